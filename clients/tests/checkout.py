@@ -65,7 +65,7 @@ class Checkout:
         for program in PROGRAMS.glob("parley*"):
             (folder / program.name).symlink_to(program)
         path = shlex.quote(f"{self.directory}/built:{os.environ['PATH']}")
-        # An error status fails the command. The retries stand for a reader's pauses.
+        # An error status fails the command. The retries simulate a reader's pauses.
         curl = "--fail-with-body --silent --show-error --retry 30 --retry-delay 1"
         wrappers = {
             "bin/curl": f'exec {shutil.which("curl")} {curl} --retry-connrefused "$@"',
@@ -121,7 +121,7 @@ class Checkout:
 
 
 class Shell:
-    """One bash for a page, so that variables and background jobs last."""
+    """One bash for a page, so that variables and background jobs persist."""
 
     def __init__(self, checkout: Checkout) -> None:
         self._checkout = checkout
@@ -166,7 +166,7 @@ class Shell:
             return output.read_text(errors="replace")
 
         has_ended = select.select([self._process.stdout], [], [], TIMEOUT)[0]
-        reply = self._process.stdout.readline().strip() if has_ended else "none in time"
+        reply = self._process.stdout.readline().strip() if has_ended else "none (timed out)"
         if not ready:
             assert reply == "0", f"{command}\nexit code: {reply}\n{printed()[-3000:]}"
             return printed()

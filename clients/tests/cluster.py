@@ -1,4 +1,4 @@
-"""Real nodes on the loopback interface, and the ways in which they fail."""
+"""Real nodes on the loopback interface, and fault injection for them."""
 
 import contextlib
 import json
@@ -31,7 +31,7 @@ def until(condition: Callable[[], T | None], what: str, seconds: float = 60) -> 
     end = time.monotonic() + seconds
     while not (result := condition()):
         if time.monotonic() > end:
-            raise TimeoutError(f"waited {seconds} s in vain for {what}")
+            raise TimeoutError(f"timed out after {seconds} s waiting for {what}")
         time.sleep(0.05)
     return result
 
@@ -100,7 +100,7 @@ class Cluster:
                     [PROGRAMS / "parley-node"], env=variables, stdout=log, stderr=log
                 )
         if wait:
-            what = f"nodes {nodes} to serve; their logs are in {self.directory}"
+            what = f"nodes {nodes} to become ready; their logs are in {self.directory}"
             until(lambda: all(self.is_ready(node) for node in nodes), what)
 
     def kill(self, node: int) -> None:
@@ -116,7 +116,7 @@ class Cluster:
 
     def is_ready(self, node: int) -> bool:
         try:
-            return self.ask("GET", "/ready", node=node, timeout=1)[0] == 200
+            return self.request("GET", "/ready", node=node, timeout=1)[0] == 200
         except OSError:
             return False
 
@@ -124,7 +124,10 @@ class Cluster:
         def find() -> int | None:
             for node in self._processes:
                 with contextlib.suppress(OSError):
-                    if self.ask("GET", "/cluster", node=node, timeout=1)[1].get("role") == "leader":
+                    if (
+                        self.request("GET", "/cluster", node=node, timeout=1)[1].get("role")
+                        == "leader"
+                    ):
                         return node
             return None
 
@@ -138,10 +141,10 @@ class Cluster:
         key = {"CLUSTER_KEY": self.settings["CLUSTER_KEY"]}
         return subprocess.check_output(command, env=key, text=True).strip()
 
-    def ask(
+    def request(
         self, method: str, path: str, body: object = None, node: int = 0, timeout: float = 30
     ) -> tuple[int, Any]:
-        """One request without a library: the status, and the answer's JSON or bytes."""
+        """Sends a request without a client library; returns the status and the JSON or bytes."""
         request = urllib.request.Request(
             self.url(node or min(self._processes)) + path,
             None if body is None else json.dumps(body).encode(),
@@ -149,13 +152,13 @@ class Cluster:
             method=method,
         )
         try:
-            answer = _direct.open(request, timeout=timeout)
+            response = _direct.open(request, timeout=timeout)
         except urllib.error.HTTPError as error:
-            answer = error
-        with answer:
-            content = answer.read()
-            is_json = content and "json" in answer.headers.get("Content-Type", "")
-            return answer.status, json.loads(content) if is_json else content
+            response = error
+        with response:
+            content = response.read()
+            is_json = content and "json" in response.headers.get("Content-Type", "")
+            return response.status, json.loads(content) if is_json else content
 
     def history(self, name: str) -> list[str]:
         """The messages of a room, read without a library."""
@@ -175,13 +178,13 @@ class Cluster:
             [room] = [each["room_id"] for each in rooms if each["room_name"] == name]
             send("join_room", room_id=room, username="test")
             receive("join_room_success")
-            # A long history comes in parts. This message comes after the last of them.
+            # A long history arrives in batches. This message marks its end.
             send("send_message", room_id=room, username="test", content="the end")
             return list(iter(lambda: receive("new_message")["content"], "the end"))
 
 
 class Proxy:
-    """Stands in front of one node, at `url`, and loses answers when it is told to."""
+    """A TCP proxy for one node, at `url`, that drops responses on request."""
 
     def __init__(self, node_url: str) -> None:
         self._node = ("127.0.0.1", int(node_url.rpartition(":")[2]))
@@ -189,7 +192,7 @@ class Proxy:
         self._clients: set[socket.socket] = set()
         self._losses: list[tuple[bytes, bool]] = []
         self.url = f"http://127.0.0.1:{self._listener.getsockname()[1]}"
-        #: How many answers were lost.
+        #: The number of dropped responses.
         self.lost = 0
         threading.Thread(target=self._accept, daemon=True).start()
 
@@ -197,23 +200,23 @@ class Proxy:
         return self
 
     def __exit__(self, *_: object) -> None:
-        _end(self._listener, *self._clients)
+        _shut_down(self._listener, *self._clients)
         self._listener.close()
 
-    def lose(self, mark: bytes, hang: bool = False) -> None:
-        """The next bytes from the node that contain `mark` do not arrive.
+    def lose(self, marker: bytes, hang: bool = False) -> None:
+        """Drops the next data from the node that contains `marker`.
 
-        The connection ends, or with `hang` stays open and silent.
+        The connection is closed, or with `hang` stays open and silent.
         """
-        self._losses.append((mark, hang))
+        self._losses.append((marker, hang))
 
     def cut(self) -> None:
-        """Ends all connections."""
-        _end(*self._clients)
+        """Closes all connections."""
+        _shut_down(*self._clients)
 
     @property
     def connections(self) -> int:
-        """How many connections clients have open."""
+        """The number of open client connections."""
         return len(self._clients)
 
     def _accept(self) -> None:
@@ -221,19 +224,21 @@ class Proxy:
             while True:
                 client, _ = self._listener.accept()
                 self._clients.add(client)
-                threading.Thread(target=self._ask, args=[client], daemon=True).start()
+                threading.Thread(target=self._forward_requests, args=[client], daemon=True).start()
 
-    def _ask(self, client: socket.socket) -> None:
+    def _forward_requests(self, client: socket.socket) -> None:
         with client, socket.socket() as node:
             with contextlib.suppress(OSError):
                 node.connect(self._node)
-                threading.Thread(target=self._answer, args=[node, client], daemon=True).start()
+                threading.Thread(
+                    target=self._forward_responses, args=[node, client], daemon=True
+                ).start()
                 while data := client.recv(65_536):
                     node.sendall(data)
-            _end(client, node)
+            _shut_down(client, node)
         self._clients.discard(client)
 
-    def _answer(self, node: socket.socket, client: socket.socket) -> None:
+    def _forward_responses(self, node: socket.socket, client: socket.socket) -> None:
         with contextlib.suppress(OSError):
             while data := node.recv(65_536):
                 if self._losses and self._losses[0][0] in data:
@@ -243,10 +248,10 @@ class Proxy:
                         return
                     break
                 client.sendall(data)
-        _end(client)
+        _shut_down(client)
 
 
-def _end(*sockets: socket.socket) -> None:
+def _shut_down(*sockets: socket.socket) -> None:
     for each in sockets:
         with contextlib.suppress(OSError):
             each.shutdown(socket.SHUT_RDWR)

@@ -23,7 +23,7 @@ let package = Package(
 
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Open nodes that all tests share: use names of your own, and do them no harm."""
+    """Open nodes that all tests share: use unique names, and inject no faults."""
     with Cluster(tmp_path_factory.mktemp("cluster")) as nodes:
         yield nodes
 
@@ -37,7 +37,7 @@ def own_cluster(tmp_path: Path) -> Iterator[Cluster]:
 
 @pytest.fixture
 def closed_cluster(tmp_path: Path) -> Iterator[Cluster]:
-    """Nodes of one test that demand tokens."""
+    """Nodes for one test that require tokens."""
     with Cluster(tmp_path / "closed", ACCESS="closed") as nodes:
         yield nodes
 

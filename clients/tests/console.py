@@ -18,11 +18,11 @@ from websockets.sync.client import ClientConnection, connect
 
 from cluster import PROGRAMS, ROOT, Cluster, until
 
-PATIENCE = 60_000
+TIMEOUT_MS = 60_000
 MARKUP = "<img src=x onerror=alert(1)> & 100% a/b?#"
 SVG = b"""<svg xmlns="http://www.w3.org/2000/svg" width="300" height="300" onload="alert(1)">
 <script>alert(2)</script><circle cx="150" cy="150" r="120" fill="teal"/></svg>"""
-LOOKS: list[tuple[str, Literal["light", "dark"], int, int]] = [
+APPEARANCES: list[tuple[str, Literal["light", "dark"], int, int]] = [
     ("light", "light", 1200, 800),
     ("dark", "dark", 1200, 800),
     ("phone", "light", 360, 740),
@@ -30,15 +30,15 @@ LOOKS: list[tuple[str, Literal["light", "dark"], int, int]] = [
 
 
 class Console:
-    """One tab. All that the browser logs as an error fails the test, unless it is allowed."""
+    """One tab. Any error that the browser logs fails the test, unless it is allowed."""
 
     def __init__(self, browser: Browser, cluster: Cluster) -> None:
         self.cluster = cluster
         self.page = browser.new_context(reduced_motion="reduce").new_page()
         self.errors: list[str] = []
         self.allowed: list[str] = []
-        self.page.set_default_timeout(PATIENCE)
-        self.page.on("console", self._note)
+        self.page.set_default_timeout(TIMEOUT_MS)
+        self.page.on("console", self._on_console_message)
         self.page.on("pageerror", lambda error: self.errors.append(f"{error.stack or error}"))
         self.page.on("dialog", lambda dialog: self.errors.append(f"dialog: {dialog.message}"))
         if os.environ.get("CONSOLE_FROM_DISK"):
@@ -57,7 +57,7 @@ class Console:
             headers = {name: served.headers[name]}
             route.fulfill(path=ROOT / "clients/console/index.html", headers=headers)
 
-    def _note(self, message: ConsoleMessage) -> None:
+    def _on_console_message(self, message: ConsoleMessage) -> None:
         line = f"{message.text} at {message.location['url']}"
         is_allowed = any(re.search(pattern, line) for pattern in self.allowed)
         if message.type in ("error", "warning") and not is_allowed:
@@ -104,7 +104,7 @@ class Console:
         self.page.keyboard.press("Enter")
 
     def ticks(self, count: int) -> None:
-        """Waits until the console has asked its node so many more times."""
+        """Waits until the console has polled its node `count` more times."""
         for _ in range(count):
             with self.page.expect_response(re.compile(f"{self.cluster.url(1)}/(metrics|ready)")):
                 pass
@@ -113,95 +113,103 @@ class Console:
         """Checks the view in light, in dark and at the width of a phone."""
         if not self.page.evaluate("'axe' in window"):
             self.page.evaluate(Axe().axe_script)
-        for look, scheme, width, height in LOOKS:
+        for appearance, scheme, width, height in APPEARANCES:
             self.page.emulate_media(color_scheme=scheme)
             self.page.set_viewport_size({"width": width, "height": height})
             if directory := os.environ.get("SCREENSHOTS"):
-                self.page.screenshot(path=Path(directory, f"{name}-{look}.png"), full_page=True)
-            # Dark differs from light only in its colours.
+                self.page.screenshot(
+                    path=Path(directory, f"{name}-{appearance}.png"), full_page=True
+                )
+            # Dark differs from light only in its colors.
             rules = {"runOnly": ["color-contrast"]} if scheme == "dark" else {}
             options = {"resultTypes": ["violations"], **rules}
             found = self.page.evaluate("options => axe.run(options)", options)["violations"]
-            assert [(each["id"], each["nodes"][0]["html"]) for each in found] == [], (name, look)
-            assert self.page.evaluate("document.documentElement.scrollWidth") <= width, (name, look)
+            assert [(each["id"], each["nodes"][0]["html"]) for each in found] == [], (
+                name,
+                appearance,
+            )
+            assert self.page.evaluate("document.documentElement.scrollWidth") <= width, (
+                name,
+                appearance,
+            )
         self.page.set_viewport_size({"width": 1200, "height": 800})
 
 
-def ask(cluster: Cluster, method: str, path: str, body: object = None) -> Any:
-    status, answer = cluster.ask(method, path, body)
-    assert status == 200, answer
-    return answer
+def call(cluster: Cluster, method: str, path: str, body: object = None) -> Any:
+    status, response = cluster.request(method, path, body)
+    assert status == 200, response
+    return response
 
 
 def add_waiter(cluster: Cluster, node: int, lock: str, owner: str) -> socket.socket:
     waiter = socket.create_connection(("127.0.0.1", urlsplit(cluster.url(node)).port))
     target = f"/lock/{lock}?owner={owner}&wait=900&ttl=900"
     waiter.sendall(f"POST {target} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".encode())
-    until(lambda: owner in ask(cluster, "GET", f"/lock/{lock}")["waiters"], "a waiter")
+    until(lambda: owner in call(cluster, "GET", f"/lock/{lock}")["waiters"], "a waiter")
     return waiter
 
 
 def add_dead_letters(cluster: Cluster, queue: str, count: int) -> None:
     for number in range(count):
         body = {"invoice": 4100 + number, "to": "ann@example.org"}
-        ask(cluster, "POST", f"/queue/{queue}?attempts=1&priority=9", body)
-    ask(cluster, "POST", f"/queue/{queue}/receive?max={count}&visibility=0.1")
+        call(cluster, "POST", f"/queue/{queue}?attempts=1&priority=9", body)
+    call(cluster, "POST", f"/queue/{queue}/receive?max={count}&visibility=0.1")
     until(lambda: stats(cluster, queue)["dead_letters"] == count, "dead letters")
 
 
 def stats(cluster: Cluster, queue: str) -> Any:
-    return ask(cluster, "GET", f"/queue/{queue}/stats")
+    return call(cluster, "GET", f"/queue/{queue}/stats")
 
 
-def png(colour: str) -> bytes:
+def png(color: str) -> bytes:
     shape = Image.effect_mandelbrot((640, 480), (-2.2, -1.2, 1.0, 1.2), 40)
     file = io.BytesIO()
-    ImageOps.colorize(shape, colour, "white", whitepoint=120).save(file, "PNG")
+    ImageOps.colorize(shape, color, "white", whitepoint=120).save(file, "PNG")
     return file.getvalue()
 
 
-class Speaker:
+class ChatUser:
     """Another user in a room."""
 
     def __init__(self, connection: ClientConnection, user: str, room: str) -> None:
         self.connection = connection
-        made = self.ask("create_room", "room_created", room_name=room, creator_id=user)
-        self.place = {"room_id": made["room_id"], "username": user}
-        self.ask("join_room", "join_room_success", **self.place)
+        created = self.request("create_room", "room_created", room_name=room, creator_id=user)
+        self.member = {"room_id": created["room_id"], "username": user}
+        self.request("join_room", "join_room_success", **self.member)
 
-    def ask(self, kind: str, answer: str, **data: str) -> Any:
+    def request(self, kind: str, expected: str, **data: str) -> Any:
         self.connection.send(json.dumps({"type": kind, "data": data}))
-        while (message := json.loads(self.connection.recv(60)))["type"] != answer:
+        while (message := json.loads(self.connection.recv(60)))["type"] != expected:
             assert "error" not in message["type"], message
         return message["data"]
 
-    def say(self, text: str) -> None:
-        self.ask("send_message", "message_sent", content=text, **self.place)
+    def send(self, text: str) -> None:
+        self.request("send_message", "message_sent", content=text, **self.member)
 
 
-def speaker(cluster: Cluster, node: int, held: contextlib.ExitStack) -> Speaker:
+def chat_user(cluster: Cluster, node: int, held: contextlib.ExitStack) -> ChatUser:
     url = cluster.url(node).replace("http", "ws")
-    return Speaker(held.enter_context(connect(url, proxy=None, max_queue=None)), "ben", "tea")
+    return ChatUser(held.enter_context(connect(url, proxy=None, max_queue=None)), "ben", "tea")
 
 
-def fill(cluster: Cluster, node: int, held: contextlib.ExitStack, directory: Path) -> Speaker:
-    """Gives every view something to show. Connections that must last go to `node`."""
-    ask(cluster, "POST", "/lock/backup?ttl=900&owner=alice")
-    ask(cluster, "POST", "/lock/index?ttl=900&owner=eve&lock_type=shared")
-    ask(cluster, "POST", f"/lock/{quote(MARKUP, '')}?ttl=900")
+def fill(cluster: Cluster, node: int, held: contextlib.ExitStack, directory: Path) -> ChatUser:
+    """Gives every view something to show. Long-lived connections go to `node`."""
+    call(cluster, "POST", "/lock/backup?ttl=900&owner=alice")
+    call(cluster, "POST", "/lock/index?ttl=900&owner=eve&lock_type=shared")
+    call(cluster, "POST", f"/lock/{quote(MARKUP, '')}?ttl=900")
     for owner in ["bob", "carol"]:
         held.enter_context(add_waiter(cluster, node, "backup", owner))
     for number in range(12):
-        ask(cluster, "POST", f"/queue/{'thumbnails' if number % 4 else 'mail'}", {"n": number})
+        call(cluster, "POST", f"/queue/{'thumbnails' if number % 4 else 'mail'}", {"n": number})
     add_dead_letters(cluster, "mail", 3)
-    ask(cluster, "POST", "/cache/front-page?ttl=900", {"data": MARKUP})
-    ask(cluster, "POST", "/cache/user:7", {"data": {"name": "Ann", "teams": ["ops", "web"]}})
-    files = {f"{colour}.png": png(colour) for colour in ["navy", "darkgreen", "maroon"]}
+    call(cluster, "POST", "/cache/front-page?ttl=900", {"data": MARKUP})
+    call(cluster, "POST", "/cache/user:7", {"data": {"name": "Ann", "teams": ["ops", "web"]}})
+    files = {f"{color}.png": png(color) for color in ["navy", "darkgreen", "maroon"]}
     for name, content in {**files, "script.svg": SVG, "notes.txt": b"no picture"}.items():
         (directory / name).write_bytes(content)
         command = [str(PROGRAMS / "parley"), "images", "send-image", str(directory / name)]
         subprocess.run(command, env=cluster.environment, check=True, capture_output=True)
-    ben = speaker(cluster, node, held)
+    ben = chat_user(cluster, node, held)
     for text in ["The backup is done.", MARKUP, "Tea at four?"]:
-        ben.say(text)
+        ben.send(text)
     return ben

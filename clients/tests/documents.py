@@ -67,9 +67,9 @@ class Command:
 
 
 def blocks(page: str) -> list[tuple[str, str, str]]:
-    """The mark, the language and the text of each code block."""
+    """The marker, the language and the text of each code block."""
     found = _BLOCK.findall((ROOT / page).read_text())
-    return [(mark, language, textwrap.dedent(text)) for mark, language, text in found]
+    return [(marker, language, textwrap.dedent(text)) for marker, language, text in found]
 
 
 def inline_code() -> list[str]:
@@ -86,9 +86,9 @@ def commands(page: str) -> list[Command]:
         strings = re.findall(rf"""(?<!\* )(["`])({_PROGRAM}.*?)\1[,;)]""", sources)
         return [Command(page, "sh", text) for _, text in strings]
     found = []
-    for mark, language, text in blocks(page):
+    for marker, language, text in blocks(page):
         # scripts/test-docker runs these, and fails if it leaves one out.
-        if mark and page == "docs/Deployment.md":
+        if marker and page == "docs/Deployment.md":
             continue
         is_shell = language in ("sh", "bash", "shell", "console")
         if is_shell or (not language and re.match(rf"\$ |{_PROGRAM}", text)):
@@ -114,7 +114,7 @@ def _split(page: str, language: str, text: str) -> list[Command]:
 def _is_complete(text: str) -> bool:
     if text.endswith("\\"):
         return False
-    # Bash only warns of a here-document without an end.
+    # Bash only warns of an unterminated here-document.
     return not subprocess.run(["bash", "-nc", text], capture_output=True).stderr
 
 

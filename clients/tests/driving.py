@@ -74,7 +74,7 @@ class Driver:
         return result
 
     def finish(self) -> int:
-        """Ends the input, and returns the exit code."""
+        """Closes the input, and returns the exit code."""
         assert self.process.stdin
         self.process.stdin.close()
         return self.process.wait(TIMEOUT)

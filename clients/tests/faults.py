@@ -1,8 +1,8 @@
 """Runs programs that use the libraries while they and the nodes are killed and paused.
 
-Each program (in trial/) sends jobs, works on them, counts under a lock, changes a value of its own
-by conditional writes, chats and uploads. It prints what was acknowledged, a line of JSON each.
-verdict.py compares that with what the cluster has at the end.
+Each program (in trial/) sends jobs, processes them, increments a counter under a lock and another
+with conditional writes, chats and uploads. It prints one line of JSON for each acknowledged
+operation. verdict.py compares those with the final state of the cluster.
 """
 
 import json
@@ -15,12 +15,12 @@ from pathlib import Path
 
 from cluster import NODES, Cluster, until
 from installing import Program
-from verdict import Event, Left
+from verdict import Event, FinalState
 
 
 class Trial:
-    #: What the parts of a program print.
-    PARTS = frozenset({"sent", "done", "locked", "swapped", "said", "heard", "uploaded"})
+    #: The events that the loops of a program print.
+    EVENTS = frozenset({"sent", "done", "locked", "swapped", "posted", "received", "uploaded"})
 
     def __init__(self, cluster: Cluster, programs: dict[str, Program], seed: int) -> None:
         self.cluster = cluster
@@ -31,7 +31,7 @@ class Trial:
         self._running: dict[str, subprocess.Popen[bytes]] = {}
 
     def run(self, seconds: float) -> None:
-        """Disturbs the programs for so long, sees that they go on afterwards, and stops them."""
+        """Injects faults for `seconds`, checks that the programs recover, and stops them."""
         try:
             for kind in self.programs:
                 self._start(kind)
@@ -40,7 +40,7 @@ class Trial:
             faults = [self._kill_node, self._pause_node, self._kill_worker, self._pause_worker]
             faults += [self._kill_all_nodes]
             while time.monotonic() < end:
-                # Each kind has its turn, also in a short run.
+                # Each kind of fault occurs at least once, even in a short run.
                 for fault in self.random.sample(faults, len(faults)):
                     self.faults[fault.__name__.strip("_")] += 1
                     fault()
@@ -52,7 +52,7 @@ class Trial:
             for process in self._running.values():
                 process.terminate()
             for kind, process in self._running.items():
-                assert process.wait(90) == 0, self._complaint(kind)
+                assert process.wait(90) == 0, self._describe_exit(kind)
         finally:
             for process in self._running.values():
                 process.kill()
@@ -62,33 +62,35 @@ class Trial:
         """What each process has printed, by its name."""
         return {name: _lines(log) for name, log in self.logs.items()}
 
-    def left(self) -> Left:
-        """Reads what the cluster has, without any library."""
+    def final_state(self) -> FinalState:
+        """Reads the state of the cluster without a client library."""
         events = self.events()
         images = [
             each["uploaded"] for lines in events.values() for each in lines if "uploaded" in each
         ]
-        return Left(
+        return FinalState(
             waiting=[job["id"] for job in self._drain("trial")],
             done=[job["id"] for job in self._drain("trial-done")],
             grants=[(grant["fence"], grant["count"]) for grant in self._drain("trial-fences")],
             values={
-                name: self.cluster.ask("GET", f"/cache/trial-{name}")[1].get("data", 0)
+                name: self.cluster.request("GET", f"/cache/trial-{name}")[1].get("data", 0)
                 for name in events
             },
-            image={id: self.cluster.ask("GET", f"/images/{id}")[1] for id in images},
+            image={id: self.cluster.request("GET", f"/images/{id}")[1] for id in images},
             chat=self.cluster.history("trial"),
         )
 
     def _drain(self, queue: str) -> list[Event]:
         def is_settled() -> bool:
-            stats = self.cluster.ask("GET", f"/queue/{queue}/stats")[1]
+            stats = self.cluster.request("GET", f"/queue/{queue}/stats")[1]
             return bool(stats.get("in_flight") == stats.get("delayed") == 0)
 
         until(is_settled, f"the jobs of {queue} to come back", 400)
         messages: list[Event] = []
         while True:
-            status, answer = self.cluster.ask("POST", f"/queue/{queue}/receive?max=100&ack=auto")
+            status, answer = self.cluster.request(
+                "POST", f"/queue/{queue}/receive?max=100&ack=auto"
+            )
             if status == 404:
                 return messages
             messages += [each["message"] for each in answer["messages"]]
@@ -111,30 +113,30 @@ class Trial:
     def _errors(self, kind: str) -> Path:
         return self.cluster.directory / f"{kind}.errors"
 
-    def _complaint(self, kind: str) -> str:
+    def _describe_exit(self, kind: str) -> str:
         code = self._running[kind].returncode
         return f"{kind} ended with {code}: {self._errors(kind).read_text()[-2000:]}"
 
     def _check_alive(self) -> None:
         for kind, process in self._running.items():
-            assert process.poll() is None, self._complaint(kind)
+            assert process.poll() is None, self._describe_exit(kind)
 
     def _wait_for_progress(self) -> None:
-        """Each part of each program must work again: none may hang after a fault."""
+        """Each loop of each program must make progress: none may hang after a fault."""
         newest = {name.rstrip("0123456789"): log for name, log in self.logs.items()}
         before = {kind: len(_lines(log)) for kind, log in newest.items()}
         for kind, log in newest.items():
 
             def missing(log: Path = log, start: int = before[kind]) -> frozenset[str]:
                 self._check_alive()
-                return self.PARTS - {key for each in _lines(log)[start:] for key in each}
+                return self.EVENTS - {key for each in _lines(log)[start:] for key in each}
 
             try:
                 until(lambda: not missing(), "progress", 120)
             except TimeoutError:
                 raise AssertionError(f"{kind} has stopped printing {missing()}") from None
 
-    # Faults. The programs' leases last 3 s, and a library asks /health after 5 s of silence.
+    # Faults. The programs' leases last 3 s, and a library polls /health after 5 s of silence.
 
     def _some_node(self) -> int:
         return self.cluster.leader() if self.random.random() < 0.5 else self.random.choice(NODES)

@@ -17,12 +17,12 @@ class Request:
     #: With the gateway's prefix.
     path: str
     query: dict[str, str]
-    #: By their names in lower case.
+    #: Keyed by lowercase name.
     headers: dict[str, str]
 
 
 def page(status: int, body: str = "", kind: str = "text/html", **headers: str) -> bytes:
-    """A response that no node has written."""
+    """A response from a proxy rather than from a node."""
     fields = {"Content-Type": kind, "Content-Length": len(body), "Connection": "close", **headers}
     lines = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
     return f"HTTP/1.1 {status} Page\r\n{lines}\r\n{body}".encode()
@@ -57,7 +57,7 @@ class Gateway:
         self._listener.close()
 
     def cut(self) -> None:
-        """Ends all connections."""
+        """Closes all connections."""
         _shut_down(*self._sockets)
 
     def seen(self, suffix: str) -> list[Request]:

@@ -47,21 +47,21 @@ class Program:
 
 
 class Installations:
-    """One folder for each language and way ("archive" or "git"), made when it is needed."""
+    """One folder for each language and origin ("archive" or "git"), created on demand."""
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
         self._archives = directory / "archives"
         self._made: set[Path] = set()
 
-    def program(self, language: str, way: str, source: str) -> Program:
+    def program(self, language: str, origin: str, source: str) -> Program:
         """A program with this source that uses the installed library."""
-        folder = self._directory / f"{language}-{way}"
+        folder = self._directory / f"{language}-{origin}"
         if folder not in self._made:
             if not self._archives.exists():
                 run("scripts/libraries", DIST=str(self._archives))
             folder.mkdir(exist_ok=True)
-            getattr(self, f"_install_{language}")(folder, way == "git")
+            getattr(self, f"_install_{language}")(folder, origin == "git")
             self._made.add(folder)
         if language == "swift":
             (folder / "Sources/program/main.swift").write_text(source)

@@ -85,7 +85,7 @@ def gateway(cluster: Cluster) -> Iterator[Gateway]:
 
 @pytest.fixture(scope="session")
 def closed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Shared nodes that demand tokens. They also speak TLS, as nodes.test."""
+    """Shared nodes that require tokens. They also accept TLS, as nodes.test."""
     folder = tmp_path_factory.mktemp("closed")
     make = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=test -keyout key -out cert"
     names = ["-addext", "subjectAltName=DNS:nodes.test"]
@@ -100,7 +100,7 @@ def hosts(directory: Path, *addresses: str) -> dict[str, str]:
     assert [*Path("/usr/lib").glob("*/libnss_wrapper.so")], "apt install libnss-wrapper"
     file, draft = directory / "hosts", directory / "hosts.new"
     draft.write_text("".join(f"{address} nodes.test\n" for address in addresses))
-    # The wrapper notices a change by the time of modification, in whole seconds.
+    # The wrapper notices a change by the modification time, in whole seconds.
     modified = file.stat().st_mtime + 1 if file.exists() else time.time()
     os.utime(draft, (modified, modified))
     draft.replace(file)
@@ -108,7 +108,7 @@ def hosts(directory: Path, *addresses: str) -> dict[str, str]:
 
 
 def stats(cluster: Cluster, queue: str) -> dict[str, int]:
-    return dict(cluster.ask("GET", f"/queue/{queue}/stats")[1])
+    return dict(cluster.request("GET", f"/queue/{queue}/stats")[1])
 
 
 def first(responses: list[bytes], suffix: str = "") -> Callable[[Request], bytes | None]:
@@ -119,7 +119,7 @@ def first(responses: list[bytes], suffix: str = "") -> Callable[[Request], bytes
 # Responses that do not come from a node
 
 
-def test_a_call_moves_on_after_a_foreign_response(
+def test_a_call_fails_over_after_a_foreign_response(
     start: Start, cluster: Cluster, name: str
 ) -> None:
     with contextlib.ExitStack() as stack:
@@ -143,7 +143,7 @@ def test_a_call_moves_on_after_a_foreign_response(
     assert stats(cluster, name)["depth"] == 1
 
 
-def test_the_error_after_foreign_responses_says_whether_it_may_be_done(
+def test_the_error_after_foreign_responses_shows_whether_the_outcome_is_unknown(
     start: Start, gateway: Gateway, name: str
 ) -> None:
     driver = start(gateway.url, timeout=1)
@@ -158,7 +158,7 @@ def test_the_error_after_foreign_responses_says_whether_it_may_be_done(
         until(is_reported, f"{kind} with the status {status}")
 
 
-def test_a_worker_outlasts_foreign_responses(
+def test_a_worker_survives_foreign_responses(
     start: Start, cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
     driver = start(gateway.url)
@@ -167,11 +167,11 @@ def test_a_worker_outlasts_foreign_responses(
     gateway.intercept = first(responses := FOREIGN[:2], "/receive")
     gateway.cut()
     until(lambda: not responses, "the worker to try again")
-    cluster.ask("POST", f"/queue/{name}", {"n": 1})
+    cluster.request("POST", f"/queue/{name}", {"n": 1})
     assert driver.read()["job"] == {"n": 1}
 
 
-def test_timeout_pages_end_no_wait(
+def test_timeout_pages_do_not_end_a_wait(
     start: Start, cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
     is_over = threading.Event()
@@ -190,13 +190,13 @@ def test_timeout_pages_end_no_wait(
         return sum(float(each.query.get("wait", 0)) >= 1 for each in gateway.seen(suffix))
 
     # Three pages take longer than the timeout.
-    until(lambda: min(waits("/receive"), waits(f"/lock/{name}")) > 3, "the waits to go on")
+    until(lambda: min(waits("/receive"), waits(f"/lock/{name}")) > 3, "the waits to be retried")
     is_over.set()
-    cluster.ask("POST", f"/queue/{name}", {"n": 1})
+    cluster.request("POST", f"/queue/{name}", {"n": 1})
     assert (worker.read()["job"], locker.read()["ok"] > 0) == ({"n": 1}, True)
 
 
-def test_an_undecodable_job_ends_no_worker(
+def test_an_undecodable_job_does_not_stop_a_worker(
     start: Start, cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
     def damage(data: bytes) -> bytes:
@@ -206,7 +206,7 @@ def test_an_undecodable_job_ends_no_worker(
 
     gateway.rewrite = damage
     for data in [{"garbled": 1}, {"incomplete": 1}, {"good": 1}]:
-        cluster.ask("POST", f"/queue/{name}", data)
+        cluster.request("POST", f"/queue/{name}", data)
     driver = start(gateway.url)
     driver.begin("work", queue=name, grace=0)
     assert driver.read()["job"] == {"good": 1}
@@ -325,7 +325,7 @@ def test_a_certificate_may_be_pasted_and_is_checked_against_the_name(
     assert str(file) in start(node, timeout=1, **variables).failure("get", key=name)["detail"]
 
 
-def test_the_token_function_is_asked_once_more_after_401(
+def test_the_token_function_is_called_again_after_401(
     start: Start, closed: Cluster, name: str
 ) -> None:
     tokens = ["expired.long.ago", closed.access]
@@ -346,7 +346,7 @@ def test_the_token_function_is_asked_once_more_after_401(
 def test_a_signal_lets_the_running_job_finish(
     start: Start, cluster: Cluster, name: str, tmp_path: Path, number: int
 ) -> None:
-    cluster.ask("POST", f"/queue/{name}", {"until": str(tmp_path / "done")})
+    cluster.request("POST", f"/queue/{name}", {"until": str(tmp_path / "done")})
     driver = start(cluster.nodes)
     driver.begin("work", queue=name, grace=TIMEOUT)
     assert "job" in driver.read()
@@ -357,14 +357,14 @@ def test_a_signal_lets_the_running_job_finish(
     assert (left["depth"], left["delayed"], left["in_flight"]) == (0, 0, 0)
 
 
-def test_a_second_sigint_ends_the_grace(start: Start, cluster: Cluster, name: str) -> None:
+def test_a_second_sigint_ends_the_grace_period(start: Start, cluster: Cluster, name: str) -> None:
     def interrupt() -> bool:
         # Signals that arrive together count as one.
         driver.process.send_signal(signal.SIGINT)
         time.sleep(0.2)
         return stats(cluster, name)["depth"] == 1
 
-    cluster.ask("POST", f"/queue/{name}", {"until": "/nonexistent"})
+    cluster.request("POST", f"/queue/{name}", {"until": "/nonexistent"})
     driver = start(cluster.nodes)
     driver.begin("work", queue=name, grace=3600)
     assert "job" in driver.read()
@@ -372,7 +372,7 @@ def test_a_second_sigint_ends_the_grace(start: Start, cluster: Cluster, name: st
 
 
 def test_a_stopping_worker_asks_for_a_refund(start: Start, cluster: Cluster, name: str) -> None:
-    cluster.ask("POST", f"/queue/{name}?attempts=1", {"until": "/nonexistent"})
+    cluster.request("POST", f"/queue/{name}?attempts=1", {"until": "/nonexistent"})
     driver = start(cluster.nodes)
     driver.begin("work", queue=name, grace=0.1)
     assert "job" in driver.read()
@@ -388,7 +388,7 @@ def test_an_older_node_gets_a_plain_nack(
     problem = {"title": "Invalid parameter", "status": 400, "detail": "It knows no 'refund'."}
     refusal = page(400, json.dumps(problem), "Application/Problem+JSON; charset=utf-8")
     gateway.intercept = lambda request: refusal if "refund" in request.query else None
-    cluster.ask("POST", f"/queue/{name}", {"until": "/nonexistent"})
+    cluster.request("POST", f"/queue/{name}", {"until": "/nonexistent"})
     driver = start(gateway.url)
     driver.begin("work", queue=name, grace=0.1)
     assert "job" in driver.read()
@@ -445,16 +445,18 @@ def many_rooms(closed: Cluster) -> list[str]:
     names = [f"many-{number:03}" for number in range(280)]
     with connect(closed.url(closed.leader()).replace("http", "ws"), proxy=None) as chat:
 
-        def ask(kind: str, *requests: dict[str, str]) -> None:
+        def request(kind: str, *requests: dict[str, str]) -> None:
             for data in requests:
                 chat.send(json.dumps({"type": kind, "data": data}))
             for _ in requests:
                 assert "error_code" not in json.loads(chat.recv(TIMEOUT))["data"]
 
-        ask("authenticate", {"token": closed.access})
+        request("authenticate", {"token": closed.access})
         room = {"creator_id": "test", "description": "d" * 4000}
         for index in range(0, len(names), 20):
-            ask("create_room", *(room | {"room_name": name} for name in names[index : index + 20]))
+            request(
+                "create_room", *(room | {"room_name": name} for name in names[index : index + 20])
+            )
     return names
 
 
@@ -478,7 +480,7 @@ def test_since_wins_over_history(start: Start, cluster: Cluster, name: str) -> N
     assert "history" in driver.stderr
 
 
-def test_a_dedup_of_false_is_no_key(cluster: Cluster, name: str) -> None:
+def test_a_dedup_of_false_is_not_a_key(cluster: Cluster, name: str) -> None:
     script = "for (const n of [1, 2]) await new Parley().send(process.argv[1], {n}, {dedup: false})"
     library = f'const {{Parley}} = await import("{ROOT}/clients/javascript/index.js");'
     command = ["node", "--input-type=module", "-e", library + script, name]

@@ -59,7 +59,7 @@ def gateway(cluster: Cluster) -> Iterator[Gateway]:
 
 
 def test_a_foreign_response_is_an_outage(cluster: Cluster, gateway: Gateway, name: str) -> None:
-    cluster.ask("POST", f"/cache/{name}", {"data": 7})
+    cluster.request("POST", f"/cache/{name}", {"data": 7})
     for words, output in [(["cache", "get", name], "7"), (["queue", "send", name, "{}"], "")]:
         gateway.intercept = first(responses := list(FOREIGN))
         assert output in parley(gateway.url, *words, "--timeout", "1m")
@@ -75,7 +75,7 @@ def test_a_foreign_response_is_an_outage(cluster: Cluster, gateway: Gateway, nam
     assert "no node could" in parley(gateway.url, "cache", "get", name, "--timeout", "1s", code=3)
 
 
-def test_a_foreign_response_loses_no_lock(gateway: Gateway, name: str) -> None:
+def test_a_foreign_response_does_not_lose_a_lock(gateway: Gateway, name: str) -> None:
     responses = [page(404), page(409), page(200)]
     gateway.intercept = lambda request: (
         first(responses)(request) if request.method == "PUT" else None
@@ -85,7 +85,7 @@ def test_a_foreign_response_loses_no_lock(gateway: Gateway, name: str) -> None:
         assert (process.communicate("held"), process.returncode) == (("held", ""), 0)
 
 
-def test_timeout_pages_end_no_wait(cluster: Cluster, gateway: Gateway, name: str) -> None:
+def test_timeout_pages_do_not_end_a_wait(cluster: Cluster, gateway: Gateway, name: str) -> None:
     responses = [page(408), page(200, "<h1>Back soon</h1>")]
 
     def time_out(request: Request) -> bytes | None:
@@ -95,7 +95,7 @@ def test_timeout_pages_end_no_wait(cluster: Cluster, gateway: Gateway, name: str
         return responses.pop()
 
     gateway.intercept = time_out
-    cluster.ask("POST", f"/queue/{name}", {"n": 1})
+    cluster.request("POST", f"/queue/{name}", {"n": 1})
     received = parley(gateway.url, "queue", "receive", name, "--wait", "1m", "--timeout", "1s")
     assert received.endswith('{"n":1}')
 
@@ -151,7 +151,7 @@ def test_a_token_file_is_read_again_after_401(
             file.write_text("expired.long.ago")
             parley(gateway.url, *words, given="hello\n", PARLEY_ACCESS=str(file))
 
-        # A wait that outlives its token goes on with the next one, more than once.
+        # A wait that outlives its token continues with the next one, more than once.
         def expire(request: Request) -> bytes | None:
             if len(gateway.seen("/receive")) > 2:
                 return None
@@ -159,7 +159,7 @@ def test_a_token_file_is_read_again_after_401(
             return page(401, '{"title": "UNAUTHENTICATED"}', "application/problem+json")
 
         gateway.intercept = expire
-        closed_cluster.ask("POST", f"/queue/{name}", {"n": 1})
+        closed_cluster.request("POST", f"/queue/{name}", {"n": 1})
         parley(gateway.url, "queue", "receive", name, "--wait", "1m", PARLEY_ACCESS=str(file))
 
         gateway.intercept = lambda _: None
@@ -168,20 +168,20 @@ def test_a_token_file_is_read_again_after_401(
 
 
 def test_a_refund_keeps_the_attempt(cluster: Cluster, gateway: Gateway, name: str) -> None:
-    def give_back() -> tuple[int, int]:
+    def nack() -> tuple[int, int]:
         receipt = parley(gateway.url, "queue", "receive", name).split()[0]
         parley(gateway.url, "queue", "nack", name, receipt, "--refund")
         return stats(cluster, name)["depth"], stats(cluster, name)["dead_letters"]
 
-    cluster.ask("POST", f"/queue/{name}?attempts=1", {})
-    assert give_back() == (1, 0)
+    cluster.request("POST", f"/queue/{name}?attempts=1", {})
+    assert nack() == (1, 0)
     # An older node refuses the parameter, and gets a plain nack.
     refusal = page(400, '{"title": "Invalid parameter"}', "application/problem+json")
     gateway.intercept = lambda request: refusal if "refund" in request.query else None
-    assert give_back() == (0, 1)
+    assert nack() == (0, 1)
 
 
-def test_the_screen_ends_when_its_terminal_is_gone() -> None:
+def test_the_full_screen_client_exits_when_its_terminal_closes() -> None:
     # It is not the controlling terminal, so no SIGHUP comes.
     master, terminal = pty.openpty()
     with subprocess.Popen(
@@ -212,7 +212,7 @@ def test_errors_name_the_real_cause(cluster: Cluster, name: str) -> None:
         assert cause in parley(cluster.nodes, "queue", "send", name, given=given, code=1)
     value = json.dumps({"a": "cut \ude00"})
     assert "surrogate" in parley(cluster.nodes, "cache", "set", name, value, code=2)
-    assert cluster.ask("GET", f"/cache/{name}")[0] == 404
+    assert cluster.request("GET", f"/cache/{name}")[0] == 404
     with running(cluster.nodes, "cache", "set", name, "{'a': 1}") as process:
         assert "stored as a string" in process.communicate()[1]
     assert parley(cluster.nodes, "cache", "get", name) == "{'a': 1}"

@@ -1,6 +1,6 @@
 """The libraries and examples of an earlier commit work with today's nodes and libraries.
 
-Their own tests of that time are taken from git and run again.
+That commit's tests are taken from git and run again.
 """
 
 import io

@@ -1,6 +1,6 @@
 """The web console in headless Chromium, against real nodes.
 
-SCREENSHOTS names a directory for pictures of all views. With CONSOLE_FROM_DISK=1 the console's
+SCREENSHOTS names a directory for screenshots of all views. With CONSOLE_FROM_DISK=1 the console's
 files come from the work tree instead of the node, so a change needs no build.
 """
 
@@ -18,15 +18,15 @@ from urllib.parse import urlsplit
 import pytest
 from console import (
     MARKUP,
-    PATIENCE,
     SVG,
+    TIMEOUT_MS,
     Console,
     add_dead_letters,
     add_waiter,
-    ask,
+    call,
+    chat_user,
     fill,
     png,
-    speaker,
     stats,
 )
 from playwright.sync_api import Browser, Locator, expect, sync_playwright
@@ -38,21 +38,21 @@ Opener = Callable[[Cluster], Console]
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
-    expect.set_options(timeout=PATIENCE)
+    expect.set_options(timeout=TIMEOUT_MS)
     with sync_playwright() as playwright:
         yield playwright.chromium.launch(executable_path=shutil.which("chromium"))
 
 
 @pytest.fixture
 def held() -> Iterator[contextlib.ExitStack]:
-    """Connections that last as long as the test."""
+    """Connections that stay open until the test ends."""
     with contextlib.ExitStack() as stack:
         yield stack
 
 
 @pytest.fixture
 def new_console(browser: Browser) -> Iterator[Opener]:
-    """Name it after the cluster's fixture, so that the tab is closed before the nodes end."""
+    """List it after the cluster fixture, so that the tab closes before the nodes stop."""
     consoles: list[Console] = []
 
     def make(cluster: Cluster) -> Console:
@@ -83,14 +83,14 @@ def test_every_view_outlives_the_node_that_served_the_page(
     console.submit({"Your name": "ann"})
     console.sees("joined as ann", "Tea at four?")
 
-    # The node hangs first, so that the line is certainly on its way when the node dies.
+    # The node hangs first, so that the message is certainly in flight when the node dies.
     console.allow_failed_connections(leader)
     own_cluster.pause(leader)
     console.submit({"Message": "Yes, please."})
     console.sees("sending")
     console.kill(leader)
     expect(page.locator(".unsent")).to_have_count(0)
-    ben.say("I bring the cake.")
+    ben.send("I bring the cake.")
     expect(page.locator(".message p")).to_have_text(
         ["The backup is done.", MARKUP, "Tea at four?", "Yes, please.", "I bring the cake."]
     )
@@ -133,17 +133,17 @@ def test_every_view_outlives_the_node_that_served_the_page(
 
 def test_the_listed_addresses_are_the_http_ports(cluster: Cluster) -> None:
     for node in NODES:
-        listed = cluster.ask("GET", "/cluster", node=node)[1]["urls"]
+        listed = cluster.request("GET", "/cluster", node=node)[1]["urls"]
         assert [f"http://{address}" for address in listed] == cluster.urls
 
 
 def test_a_room_beyond_the_first_megabyte_is_listed_and_joined(
     own_cluster: Cluster, held: contextlib.ExitStack, new_console: Opener
 ) -> None:
-    ben = speaker(own_cluster, 1, held)
+    ben = chat_user(own_cluster, 1, held)
     for number in range(270):
         room = {"room_name": f"team {number}", "description": "d" * 4096}
-        ben.ask("create_room", "room_created", creator_id="ben", **room)
+        ben.request("create_room", "room_created", creator_id="ben", **room)
     console = new_console(own_cluster)
     console.open("/chat?prefix=team+269")
     console.page.get_by_role("link", name="team 269").click()
@@ -209,12 +209,12 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
     console.press("Purge the queue", confirm="Purge")
     console.sees("Purged 1 message", within="#toast")
 
-    ask(cluster, "POST", "/lock/backup?owner=alice&ttl=900")
+    call(cluster, "POST", "/lock/backup?owner=alice&ttl=900")
     held.enter_context(add_waiter(cluster, 1, "backup", "bob"))
     console.go("/locks/backup")
     console.press("Release the lock", confirm="Release")
     console.sees("Nobody waits")
-    assert ask(cluster, "GET", "/lock/backup")["owners"] == ["bob"]
+    assert call(cluster, "GET", "/lock/backup")["owners"] == ["bob"]
 
     console.go("/cache")
     console.submit({"Key": "a/b", "Value, as JSON or text": "hello", "Seconds to live": "900"})
@@ -224,7 +224,7 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
     console.submit({"Value, as JSON or text": "[1, 2]"})
     console.press("Replace")
     console.sees("never")
-    assert ask(cluster, "GET", "/cache/a%2Fb")["data"] == [1, 2]
+    assert call(cluster, "GET", "/cache/a%2Fb")["data"] == [1, 2]
     console.press("Delete the value", confirm="Delete")
     console.sees("The cache is empty")
 
@@ -234,9 +234,9 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
     console.go("/chat/other")
     console.press("Create the room")
     console.sees("joined as ann")
-    ben = speaker(cluster, 1, held)
+    ben = chat_user(cluster, 1, held)
     for number in range(130):
-        ben.say(f"{number}")
+        ben.send(f"{number}")
     console.go("/chat/tea")
     expect(page.locator(".message p")).to_have_text([f"{number}" for number in range(30, 130)])
     expect(page.locator(".message").last).to_be_in_viewport()
@@ -248,7 +248,7 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
 
 def test_keyboard_and_refresh(own_cluster: Cluster, new_console: Opener) -> None:
     keys = [{"method": "POST", "path": f"/cache/k{n:02}", "body": {"data": n}} for n in range(60)]
-    ask(own_cluster, "POST", "/batch", {"operations": keys})
+    call(own_cluster, "POST", "/batch", {"operations": keys})
     console = new_console(own_cluster)
     page = console.page
 
@@ -266,15 +266,15 @@ def test_keyboard_and_refresh(own_cluster: Cluster, new_console: Opener) -> None
     expect(page.get_by_role("heading", name="Cache", exact=True)).to_be_focused()
     tab_to(page.get_by_role("searchbox"))
     page.keyboard.type("k5")
-    ask(own_cluster, "POST", "/cache/a", {"data": 0})
+    call(own_cluster, "POST", "/cache/a", {"data": 0})
     expect(console.row("a")).to_be_visible()
     expect(page.get_by_role("searchbox")).to_be_focused()
     expect(page.get_by_role("searchbox")).to_have_value("k5")
 
     tab_to(page.get_by_role("link", name="k03"))
     page.get_by_role("link", name="k03").select_text()
-    ask(own_cluster, "DELETE", "/cache/a")
-    ask(own_cluster, "POST", "/cache/b", {"data": 0})
+    call(own_cluster, "DELETE", "/cache/a")
+    call(own_cluster, "POST", "/cache/b", {"data": 0})
     expect(console.row("b")).to_be_visible()
     expect(page.get_by_role("link", name="k03")).to_be_focused()
     assert page.evaluate("String(getSelection())") == "k03"
@@ -309,7 +309,7 @@ def test_load_hidden_nodes_and_no_leader(own_cluster: Cluster, new_console: Open
     assert page.locator("#median").inner_text() == "\N{EN DASH}"
 
     def shows_load() -> bool:
-        ask(cluster, "POST", "/queue/jobs", {})
+        call(cluster, "POST", "/queue/jobs", {})
         figures = " ".join(page.locator("#throughput, #median").all_inner_texts())
         return bool(re.fullmatch(r"[1-9][\d.]* [\d.]+ m?s", figures))
 
@@ -329,16 +329,16 @@ def test_load_hidden_nodes_and_no_leader(own_cluster: Cluster, new_console: Open
     console.go("/queues")
     expect(console.row("jobs")).to_be_visible()
     console.kill(1)
-    console.sees("No node answers", "jobs")
+    console.sees("No node responses", "jobs")
 
 
 def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     cluster, console = closed_cluster, new_console(closed_cluster)
     page = console.page
-    answers: list[tuple[int, str]] = []
-    page.on("response", lambda answer: answers.append((answer.status, answer.url)))
+    responses: list[tuple[int, str]] = []
+    page.on("response", lambda response: responses.append((response.status, response.url)))
     console.allowed.append(r"^Failed to load resource: .* status of 401")
-    ask(cluster, "POST", "/queue/jobs", {})
+    call(cluster, "POST", "/queue/jobs", {})
     console.open("/queues")
     expect(page.get_by_label("Token")).to_be_focused()
     console.inspect("closed")
@@ -347,7 +347,7 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     console.submit({"Token": f'  "Authorization: Bearer {cluster.access}"'})
     expect(console.row("jobs")).to_be_visible()
     # No token and the wrong one. The library repeats a refused request once.
-    assert [status for status, _ in answers].count(401) == 4
+    assert [status for status, _ in responses].count(401) == 4
     page.reload()
     expect(console.row("jobs")).to_be_visible()
     assert page.evaluate("[localStorage.length, document.cookie]") == [0, ""]
@@ -356,7 +356,7 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     assert "jobs" not in page.locator("main").inner_text()
     assert page.evaluate("sessionStorage.length") == 0
 
-    # A limited token: each refusal is asked for once, and the other views work.
+    # A limited token: each forbidden URL is requested once, and the other views work.
     console.allowed.append(r"^Failed to load resource: .* status of 403 .*/(cluster|locks\?.*)$")
     rights = ["--read", "queue*:", "--write", "room:tea"]
     console.go("token=" + cluster.token("--user", "zoë", *rights))
@@ -366,7 +366,7 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
         console.go(f"/{view}")
         console.sees(view.title(), "Your token does not allow this view")
     console.ticks(2)
-    forbidden = [url for status, url in answers if status == 403]
+    forbidden = [url for status, url in responses if status == 403]
     assert len(forbidden) == len(set(forbidden))
     console.inspect("forbidden")
     console.go("/chat")
@@ -376,7 +376,7 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     console.sees("joined as zoë", "before")
     expect(page.locator(".unsent")).to_have_count(0)
 
-    # A line that is typed while the token is revoked goes out with the next token.
+    # A message typed while the token is revoked is sent with the next token.
     page.goto("about:blank")
     console.open(cluster.token("--user", "ann", "--write", "*"))
     expect(page.locator(".link.feeds")).to_have_count(2)
@@ -384,11 +384,11 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     console.go("/chat/tea")
     console.sees("joined as ann", "before")
     caller = json.loads(page.evaluate("atob(sessionStorage.token.split('.')[1])"))["iss"]
-    ask(cluster, "POST", f"/access/revoked/{caller}%2Fann")
+    call(cluster, "POST", f"/access/revoked/{caller}%2Fann")
     console.sees("Enter a token", "before")
     console.submit({"Message": "after"})
     console.sees("not confirmed")
-    ask(cluster, "DELETE", f"/access/revoked/{caller}%2Fann")
+    call(cluster, "DELETE", f"/access/revoked/{caller}%2Fann")
     console.submit({"Token": cluster.token("--user", "ann", "--write", "*", "--for", "1h")})
     expect(page.locator(".unsent")).to_have_count(0)
     expect(page.locator(".message p")).to_have_text(["before", "after"])

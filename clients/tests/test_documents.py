@@ -1,6 +1,6 @@
 """Each shell command in the documents and in the console is run, here or by another test.
 
-A new command is run as it stands, against the nodes of `make up`, and must succeed. If it needs
+A new command is run verbatim, against the nodes of `make up`, and must succeed. If it needs
 preparation or cannot be run here, add a rule to documents.toml.
 """
 

@@ -1,4 +1,4 @@
-"""The programs in examples/ do what they say, also when a node dies on the way."""
+"""The programs in examples/ work as documented, even when a node dies."""
 
 import contextlib
 import http.client
@@ -21,7 +21,7 @@ from parley import Parley, Unavailable
 
 LIBRARY = str(ROOT / "clients/python")
 
-PATIENCE = 90
+TIMEOUT = 90
 Start = Callable[..., subprocess.Popen[bytes]]
 
 
@@ -53,26 +53,26 @@ def test_each_photo_gets_a_thumbnail(own_cluster: Cluster, start: Start, tmp_pat
     (tmp_path / "cut.png").write_bytes((tmp_path / photos[7]).read_bytes()[:200])
     workers = [start("photos.py", "work") for _ in range(2)]
     watcher = start("photos.py", "watch")
-    assert start("photos.py", "add", photos[0]).wait(PATIENCE) == 0
-    until(lambda: own_cluster.ask("GET", "/cache/thumbnail:0.png")[0] == 200, "a thumbnail")
+    assert start("photos.py", "add", photos[0]).wait(TIMEOUT) == 0
+    until(lambda: own_cluster.request("GET", "/cache/thumbnail:0.png")[0] == 200, "a thumbnail")
 
     uploader = start("photos.py", "add", *photos[1:], "notes.txt", "cut.png")
     own_cluster.kill(own_cluster.leader())
-    assert uploader.wait(PATIENCE) == 0
+    assert uploader.wait(TIMEOUT) == 0
     expected = {f"{name} has a thumbnail" for name in photos}
     expected |= {"notes.txt is not a photo", "cut.png is not a photo"}
     # Killing the watcher ends its output, so a missing line cannot hang the test.
-    (limit := threading.Timer(PATIENCE, watcher.kill)).start()
+    (limit := threading.Timer(TIMEOUT, watcher.kill)).start()
     assert watcher.stdout
     while expected and (line := watcher.stdout.readline()):
         expected.discard(line.decode().strip().partition(" ")[2])
     limit.cancel()
     assert expected == set()
-    small = start("photos.py", "get", photos[4]).communicate(timeout=PATIENCE)[0]
+    small = start("photos.py", "get", photos[4]).communicate(timeout=TIMEOUT)[0]
     assert Image.open(io.BytesIO(small)).size == (200, 100)
     for worker in workers:
         worker.terminate()
-    assert [worker.wait(PATIENCE) for worker in workers] == [0, 0]
+    assert [worker.wait(TIMEOUT) for worker in workers] == [0, 0]
 
 
 def test_the_nightly_job_makes_one_report(
@@ -85,20 +85,20 @@ def test_the_nightly_job_makes_one_report(
     doomed = host()
     until((tmp_path / "runs").exists, "the first host to run the command")
     others = [host(), host()]
-    until(lambda: own_cluster.ask("GET", "/lock/nightly")[1]["waiter_count"] == 2, "the others")
+    until(lambda: own_cluster.request("GET", "/lock/nightly")[1]["waiter_count"] == 2, "the others")
     own_cluster.kill(own_cluster.leader())
     doomed.kill()
 
-    said = []
+    outputs = []
     for each in others:
         assert each.stdin
         each.stdin.close()
     for each in others:
-        assert each.wait(PATIENCE) == 0 and each.stdout
-        said.append(each.stdout.read().split()[-1])
-    assert sorted(said) == [b"already.", b"here."]
-    assert host().communicate(timeout=PATIENCE)[0].endswith(b"already.\n")
-    reports = own_cluster.ask("POST", "/queue/reports/receive?max=10")[1]["messages"]
+        assert each.wait(TIMEOUT) == 0 and each.stdout
+        outputs.append(each.stdout.read().split()[-1])
+    assert sorted(outputs) == [b"already.", b"here."]
+    assert host().communicate(timeout=TIMEOUT)[0].endswith(b"already.\n")
+    reports = own_cluster.request("POST", "/queue/reports/receive?max=10")[1]["messages"]
     assert [report["message"]["text"] for report in reports] == ["all is well\n"]
     assert (tmp_path / "runs").read_text() == "\n\n"
 
@@ -112,38 +112,38 @@ def test_a_stopped_nightly_job_ends_its_command_and_a_long_output_is_cut(
     with (tmp_path / "alive").open("rb") as alive:
         host.terminate()
         assert select.select([alive], [], [], 30)[0], "the command's child still runs"
-    assert host.wait(PATIENCE) == 1
-    assert own_cluster.ask("GET", "/lock/nightly")[1]["owners"] == []
+    assert host.wait(TIMEOUT) == 1
+    assert own_cluster.request("GET", "/lock/nightly")[1]["owners"] == []
 
-    assert start("nightly.py", "seq", 400_000).wait(PATIENCE) == 0
-    report = own_cluster.ask("POST", "/queue/reports/receive")[1]["message"]
+    assert start("nightly.py", "seq", 400_000).wait(TIMEOUT) == 0
+    report = own_cluster.request("POST", "/queue/reports/receive")[1]["message"]
     assert report["text"].endswith("\n400000\n")
 
 
 def test_no_shop_shows_an_outdated_price(own_cluster: Cluster, start: Start) -> None:
-    def ask(port: int, method: str, path: str) -> tuple[int, str]:
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, PATIENCE)) as shop:
+    def request(port: int, method: str, path: str) -> tuple[int, str]:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, TIMEOUT)) as shop:
             try:
                 shop.request(method, path)
             except ConnectionRefusedError:
                 return 0, "not started yet"
-            answer = shop.getresponse()
-            return answer.status, answer.read().decode()
+            response = shop.getresponse()
+            return response.status, response.read().decode()
 
     def change(cents: int) -> None:
-        until(lambda: ask(ports[cents % 2], "PUT", f"/tea/{cents}")[0] == 200, "a change")
+        until(lambda: request(ports[cents % 2], "PUT", f"/tea/{cents}")[0] == 200, "a change")
         changes.append(cents)
 
     def browse(port: int) -> None:
         while not done.is_set():
             newest = changes[-1]
-            assert int(ask(port, "GET", "/tea")[1]) >= newest
+            assert int(request(port, "GET", "/tea")[1]) >= newest
 
     ports, done = free_ports(2), threading.Event()
     changes: list[int] = []
     for port in ports:
         start("shop.py", "shop.db", port)
-    until(lambda: all(ask(port, "GET", "/tea")[0] == 404 for port in ports), "both shops")
+    until(lambda: all(request(port, "GET", "/tea")[0] == 404 for port in ports), "both shops")
     change(0)
     with ThreadPoolExecutor() as pool:
         customers = [pool.submit(browse, port) for port in ports * 2]
@@ -155,8 +155,8 @@ def test_no_shop_shows_an_outdated_price(own_cluster: Cluster, start: Start) -> 
         finally:
             done.set()
     assert [customer.exception() for customer in customers] == [None] * 4
-    assert ask(ports[0], "GET", "/tea") == (200, "30\n")
-    assert own_cluster.ask("GET", "/cache/price:tea")[1]["data"] == 30
+    assert request(ports[0], "GET", "/tea") == (200, "30\n")
+    assert own_cluster.request("GET", "/cache/price:tea")[1]["data"] == 30
 
 
 def test_a_slow_loader_cannot_store_an_outdated_price(
@@ -173,8 +173,8 @@ def test_a_slow_loader_cannot_store_an_outdated_price(
         other.change_price("milk", 1)
         monkeypatch.setattr(slow, "stored_price", overtaken)
         assert [slow.price("milk"), other.price("milk"), slow.price("milk")] == [1, 2, 2]
-        # A shop that cannot tell the cache must not change the database.
-        with Parley(f"127.0.0.1:{free_ports(1)[0]}", timeout=0.1) as away:
+        # A shop that cannot reach the cache must not change the database.
+        with Parley(f"127.0.0.1:{free_ports(1)[0]}", timeout=0.1) as unreachable:
             with pytest.raises(Unavailable):
-                make(away, database).change_price("milk", 3)
+                make(unreachable, database).change_price("milk", 3)
             assert other.stored_price("milk") == 2

@@ -29,7 +29,7 @@ SETTINGS = {"STATE_LIMIT": "256M", "RATE_LIMIT": "1000"} if FULL_SIZE else {"STA
 
 
 class Caller:
-    """A user with one connection. Nothing is repeated, so that every error shows."""
+    """A user with one connection. It never retries, so that every error shows."""
 
     def __init__(self, cluster: Cluster, node: int, token: str) -> None:
         self.token = token
@@ -37,7 +37,9 @@ class Caller:
             cluster.url(node).removeprefix("http://"), timeout=90
         )
 
-    def ask(self, method: str, path: str, body: object = None, **fields: str) -> tuple[int, Any]:
+    def request(
+        self, method: str, path: str, body: object = None, **fields: str
+    ) -> tuple[int, Any]:
         fields = {name.replace("_", "-"): value for name, value in fields.items()}
         content = body if isinstance(body, bytes | None) else json.dumps(body)
         self.connection.request(
@@ -52,7 +54,7 @@ class Caller:
 @pytest.fixture
 def nodes(tmp_path: Path) -> Iterator[Cluster]:
     with Cluster(tmp_path, ACCESS="closed", **SETTINGS) as cluster:
-        until(lambda: cluster.ask("GET", "/cluster")[1]["cluster_version"] >= 11, "version 11")
+        until(lambda: cluster.request("GET", "/cluster")[1]["cluster_version"] >= 11, "version 11")
         yield cluster
 
 
@@ -62,7 +64,7 @@ def token(cluster: Cluster, user: str, *scopes: str) -> str:
 
 
 def waiting_workers(cluster: Cluster, node: int = 0) -> object:
-    return cluster.ask("GET", "/queue/jobs/stats", node=node)[1].get("waiting_consumers")
+    return cluster.request("GET", "/queue/jobs/stats", node=node)[1].get("waiting_consumers")
 
 
 def use_modestly(cluster: Cluster, node: int, stop: threading.Event) -> Counter[object]:
@@ -71,33 +73,33 @@ def use_modestly(cluster: Cluster, node: int, stop: threading.Event) -> Counter[
     ben = Caller(cluster, node, token(cluster, name, f"lock:{name}", f"queue:{name}", "room*:"))
     outcomes: Counter[object] = Counter()
 
-    def ask(method: str, path: str, body: object = None, **fields: str) -> Any:
-        status, answer = ben.ask(method, path, body, **fields)
+    def request(method: str, path: str, body: object = None, **fields: str) -> Any:
+        status, reply = ben.request(method, path, body, **fields)
         outcomes[status] += 1
-        return answer
+        return reply
 
     with connect(cluster.url(node).replace("http", "ws"), proxy=None) as chat:
 
-        def say(kind: str, **data: object) -> Any:
+        def chat_request(kind: str, **data: object) -> Any:
             chat.send(json.dumps({"type": kind, "data": data}))
             while (reply := json.loads(chat.recv(90)))["type"] == "new_message":
                 pass
             outcomes[reply["data"].get("error_code", 200)] += 1
             return reply["data"]
 
-        say("authenticate", token=ben.token)
-        room = say("create_room", room_name=name, creator_id=name)["room_id"]
-        say("join_room", room_id=room, username=name)
+        chat_request("authenticate", token=ben.token)
+        room = chat_request("create_room", room_name=name, creator_id=name)["room_id"]
+        chat_request("join_room", room_id=room, username=name)
         for number in itertools.count():
             key = f"parley-slot/a/{number + 1}"
-            if fence := ask("POST", f"/lock/{name}", Idempotency_Key=key).get("token"):
-                ask("DELETE", f"/lock/{name}?token={fence}")
+            if fence := request("POST", f"/lock/{name}", Idempotency_Key=key).get("token"):
+                request("DELETE", f"/lock/{name}?token={fence}")
             fields = {"Idempotency_Key": f"job {number}"} if number % 20 == 0 else {}
-            ask("POST", f"/queue/{name}", {"number": number}, **fields)
-            if receipt := ask("POST", f"/queue/{name}/receive").get("receipt"):
-                ask("POST", f"/queue/{name}/ack", {"receipt": receipt})
+            request("POST", f"/queue/{name}", {"number": number}, **fields)
+            if receipt := request("POST", f"/queue/{name}/receive").get("receipt"):
+                request("POST", f"/queue/{name}/ack", {"receipt": receipt})
             if number % 5 == 0:
-                say("send_message", room_id=room, username=name, content="hello")
+                chat_request("send_message", room_id=room, username=name, content="hello")
             if stop.wait(0.2):
                 break
     return outcomes
@@ -119,19 +121,19 @@ def open_without_reading(cluster: Cluster, node: int, access: str) -> socket.soc
 
 
 def repeat_until(refusal: int, caller: Caller, path: str, body: object, keys: str = "") -> int:
-    """Repeats a request until it gets this status; returns how often it was done."""
+    """Repeats a request until it gets this status; returns the number of successes."""
     done = 0
     for number in range(200_000):
         fields = {"Idempotency_Key": f"{keys} {number}"} if keys else {}
-        status, answer = caller.ask("POST", path, body, **fields)
-        if status == refusal and (status != 429 or answer["title"] == "Too many keys"):
+        status, reply = caller.request("POST", path, body, **fields)
+        if status == refusal and (status != 429 or reply["title"] == "Too many keys"):
             return done
         done += status == 200
     raise AssertionError(f"{path} was never refused with {refusal}")
 
 
 def be_greedy(cluster: Cluster, access: str, stack: contextlib.ExitStack) -> None:
-    """Uses up its keys, leaves large answers unread, and fills the state through all nodes."""
+    """Uses up its keys, leaves large responses unread, and fills the state through all nodes."""
 
     def in_parallel(count: int, *arguments: Any) -> int:
         def run(number: int) -> int:
@@ -143,7 +145,7 @@ def be_greedy(cluster: Cluster, access: str, stack: contextlib.ExitStack) -> Non
             return sum(pool.map(run, range(count)))
 
     large = {"data": "x" * 900_000}
-    assert Caller(cluster, 1, access).ask("POST", "/cache/ann", large)[0] == 200
+    assert Caller(cluster, 1, access).request("POST", "/cache/ann", large)[0] == 200
     if FULL_SIZE:
         print("\nkeys:", in_parallel(24, 429, "/cache/ann2", {"data": 1}, "key"))
     for _ in range(2_000 if FULL_SIZE else 20):
@@ -170,7 +172,7 @@ def test_a_greedy_caller_is_refused_and_named_while_others_are_served(nodes: Clu
         be_greedy(nodes, ann, stack)
 
         operator = Caller(nodes, 1, nodes.access)
-        metrics = operator.ask("GET", "/metrics", Accept="text/plain")[1]
+        metrics = operator.request("GET", "/metrics", Accept="text/plain")[1]
         assert 'parley_pool_nearly_exhausted{pool="state",caller="web/a\\"nn"} 1' in metrics
         doctor = subprocess.run(
             [PROGRAMS / "parley", "doctor"], env=nodes.environment, capture_output=True, text=True
@@ -179,8 +181,8 @@ def test_a_greedy_caller_is_refused_and_named_while_others_are_served(nodes: Clu
         assert "the pool state is " in doctor and f"web/{user} holds the most" in doctor
         log = nodes.directory / "node1.log"
         until(lambda: "pool=state caller=" in log.read_text(), "a warning in the log")
-        assert operator.ask("POST", "/access/revoked/web%2Fa%22nn")[0] == 200
-        assert Caller(nodes, 1, ann).ask("GET", "/queue/ann/stats")[0] == 401
+        assert operator.request("POST", "/access/revoked/web%2Fa%22nn")[0] == 200
+        assert Caller(nodes, 1, ann).request("GET", "/queue/ann/stats")[0] == 401
         stop.set()
         outcomes = sum((future.result() for future in modest), Counter[object]())
     print("outcomes of the modest callers:", dict(outcomes))
@@ -191,7 +193,9 @@ def test_a_greedy_caller_is_refused_and_named_while_others_are_served(nodes: Clu
     )
     assert outcomes[200] > 0 and set(outcomes) <= tolerated
     newcomer = Caller(nodes, 2, token(nodes, "cem", "lock:c"))
-    until(lambda: newcomer.ask("POST", "/lock/c", Idempotency_Key="1")[0] == 200, "a new caller")
+    until(
+        lambda: newcomer.request("POST", "/lock/c", Idempotency_Key="1")[0] == 200, "a new caller"
+    )
 
 
 @pytest.mark.parametrize("victim", ["leader", "follower"])
@@ -201,9 +205,9 @@ def test_a_job_does_not_go_to_a_killed_node(nodes: Cluster, victim: str) -> None
 
     def receive(node: int) -> tuple[Any, float]:
         worker = Caller(nodes, node, nodes.access)
-        while (answer := worker.ask("POST", "/queue/jobs/receive?wait=60"))[0] == 503:
+        while (reply := worker.request("POST", "/queue/jobs/receive?wait=60"))[0] == 503:
             pass
-        return answer[1], time.monotonic()
+        return reply[1], time.monotonic()
 
     with ThreadPoolExecutor(2) as pool:
         pool.submit(receive, dead)
@@ -216,11 +220,11 @@ def test_a_job_does_not_go_to_a_killed_node(nodes: Cluster, victim: str) -> None
         else:
             until(lambda: waiting_workers(nodes, live) == 1, "the dead node's worker to leave")
         sent = time.monotonic()
-        assert nodes.ask("POST", "/queue/jobs?attempts=1", {"a": 1}, node=live)[0] == 200
+        assert nodes.request("POST", "/queue/jobs?attempts=1", {"a": 1}, node=live)[0] == 200
         job, received = worker.result()
     print(f"\nthe {victim} was killed; the job took {(received - sent) * 1000:.0f} ms")
     assert job["deliveries"] == 1
-    metrics = Caller(nodes, live, nodes.access).ask("GET", "/metrics", Accept="text/plain")[1]
+    metrics = Caller(nodes, live, nodes.access).request("GET", "/metrics", Accept="text/plain")[1]
     assert 'parley_rare_paths_total{path="waitWithdrawn"} 0' not in metrics
 
 
@@ -243,7 +247,7 @@ def test_an_upload_ends_with_its_token(nodes: Cluster) -> None:
     def body() -> Iterator[bytes]:
         yield b"x" * 1_500_000
         until(offset, "the first pieces")
-        assert nodes.ask("POST", "/access/revoked/web%2Fann", node=1)[0] == 200
+        assert nodes.request("POST", "/access/revoked/web%2Fann", node=1)[0] == 200
         yield b"x" * 500_000
 
     upload = Caller(nodes, 1, ann.token).connection
@@ -274,7 +278,7 @@ def test_conditional_writes_of_a_library_need_only_a_few_keys(nodes: Cluster) ->
     command = ["node", "--input-type=module", "-e", WRITER, str(library), str(count)]
     subprocess.run(command, env=nodes.environment, check=True, timeout=900)
     seconds = time.monotonic() - start
-    keys = nodes.ask("GET", "/metrics", node=nodes.leader())[1]["idempotency_key_count"]
+    keys = nodes.request("GET", "/metrics", node=nodes.leader())[1]["idempotency_key_count"]
     print(f"\n{count} conditional writes in {seconds:.0f} s left {keys} keys")
-    assert nodes.ask("GET", "/cache/k49")[1]["data"] == count // 50 - 1
+    assert nodes.request("GET", "/cache/k49")[1]["data"] == count // 50 - 1
     assert 0 < keys <= 50

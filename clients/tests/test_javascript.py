@@ -38,7 +38,7 @@ def backend_key(cluster: Cluster, backend: str) -> str:
 
 
 def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
-    """Runs a case, and does what it orders on its standard output."""
+    """Runs a case, and executes the commands that it prints."""
     with (
         Proxy(cluster.url(1)) as proxy,
         subprocess.Popen(
@@ -49,13 +49,13 @@ def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
             text=True,
         ) as process,
     ):
-        orders: dict[str, Callable[..., object]] = {
+        commands: dict[str, Callable[..., object]] = {
             "kill": cluster.kill,
             "start": cluster.start,
             "pause": cluster.pause,
             "resume": cluster.resume,
             "key": lambda backend: backend_key(cluster, backend),
-            "lose": lambda mark, hang=False: proxy.lose(mark.encode(), hang),
+            "lose": lambda marker, hang=False: proxy.lose(marker.encode(), hang),
             "lost": lambda: proxy.lost,
             "directory": lambda: str(directory),
             "certificate": lambda: make_certificate(directory),
@@ -65,8 +65,8 @@ def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
         limit.start()
         try:
             for line in process.stdout:
-                order, *arguments = json.loads(line)
-                reply = json.dumps(orders[order](*arguments))
+                command, *arguments = json.loads(line)
+                reply = json.dumps(commands[command](*arguments))
                 with contextlib.suppress(BrokenPipeError):
                     os.write(process.stdin.fileno(), f"{reply}\n".encode())
             assert process.wait() == 0, "the case failed or hung; see its standard error"
@@ -115,11 +115,11 @@ def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> Non
         "value": "茶",
         "conflict": "Conflict",
         "job": {"n": 1},
-        "heard": "hello",
+        "received": "hello",
         "image": ["image/gif", True],
         "streamed": [True, True],
     }
 
 
-def test_the_types_fit_the_implementation_and_its_users() -> None:
+def test_the_type_declarations_match_the_implementation_and_its_users() -> None:
     subprocess.run(["tsc", "--project", ROOT / "clients/javascript"], check=True, timeout=300)

@@ -32,7 +32,7 @@ def write_settings(directory: Path, cluster: Cluster, plain: int, encrypted: int
 
 
 @pytest.mark.skipif(not NGINX.exists(), reason="nginx is not installed")
-def test_clients_get_through_with_tls_only(closed_cluster: Cluster, tmp_path: Path) -> None:
+def test_clients_can_connect_only_with_tls(closed_cluster: Cluster, tmp_path: Path) -> None:
     plain, encrypted = free_ports(2)
     write_settings(tmp_path, closed_cluster, plain, encrypted)
     certificate = "req -x509 -newkey rsa:2048 -nodes -subj /CN=test -keyout parley.key"
@@ -50,10 +50,10 @@ def test_clients_get_through_with_tls_only(closed_cluster: Cluster, tmp_path: Pa
             assert parley.room("tea", user="test").send("hello") == 1
 
             with (
-                Parley(f"127.0.0.1:{plain}", timeout=3) as careless,
+                Parley(f"127.0.0.1:{plain}", timeout=3) as plaintext,
                 pytest.raises(Unavailable, match="403, not from a Parley node"),
             ):
-                careless.cache.get("price")
+                plaintext.cache.get("price")
             browser = http.client.HTTPConnection("127.0.0.1", plain, timeout=30)
             browser.request("GET", "/")
             assert browser.getresponse().getheader("Location") == "https://127.0.0.1/"

@@ -11,15 +11,19 @@ import pytest
 from cluster import PROGRAMS, ROOT, Cluster, free_ports, until
 
 
-def answer(cluster: Cluster, method: str, path: str, **fields: str) -> tuple[int, str | None, str]:
-    """The status, the pages that may read the answer, and its text."""
+def fetch(cluster: Cluster, method: str, path: str, **fields: str) -> tuple[int, str | None, str]:
+    """The status, the allowed origin and the body of the response."""
     connection = http.client.HTTPConnection(cluster.url(1).removeprefix("http://"), timeout=30)
     try:
         connection.request(
             method, path, headers={k.replace("_", "-"): v for k, v in fields.items()}
         )
-        found = connection.getresponse()
-        return found.status, found.getheader("Access-Control-Allow-Origin"), found.read().decode()
+        response = connection.getresponse()
+        return (
+            response.status,
+            response.getheader("Access-Control-Allow-Origin"),
+            response.read().decode(),
+        )
     finally:
         connection.close()
 
@@ -28,81 +32,81 @@ def answer(cluster: Cluster, method: str, path: str, **fields: str) -> tuple[int
 def test_open_nodes_serve_pages_on_their_own_hosts(cluster: Cluster, page: str) -> None:
     site = {"Origin": page, "Sec_Fetch_Site": "cross-site"}
     preflight = {**site, "Access_Control_Request_Method": "DELETE"}
-    assert answer(cluster, "OPTIONS", "/queue/pages", **preflight)[:2] == (204, "*")
-    assert answer(cluster, "DELETE", "/queue/pages", **site)[:2] == (200, "*")
+    assert fetch(cluster, "OPTIONS", "/queue/pages", **preflight)[:2] == (204, "*")
+    assert fetch(cluster, "DELETE", "/queue/pages", **site)[:2] == (200, "*")
 
 
 @pytest.mark.parametrize("page", ["http://elsewhere.example", "http://127.0.0.1.example", "null"])
 def test_open_nodes_keep_other_pages_out(cluster: Cluster, page: str) -> None:
-    assert answer(cluster, "GET", "/locks", Origin=page)[1] is None
-    assert answer(cluster, "DELETE", "/queue/pages", Origin=page)[:2] == (403, None)
+    assert fetch(cluster, "GET", "/locks", Origin=page)[1] is None
+    assert fetch(cluster, "DELETE", "/queue/pages", Origin=page)[:2] == (403, None)
 
 
 def test_other_pages_cannot_use_up_the_keys_of_programs(cluster: Cluster) -> None:
     page = {"Origin": "http://elsewhere.example"}
-    assert answer(cluster, "DELETE", "/images/a", **page)[0] == 404
-    assert answer(cluster, "DELETE", "/images/a", **page, Idempotency_Key="order-17")[0] == 403
+    assert fetch(cluster, "DELETE", "/images/a", **page)[0] == 404
+    assert fetch(cluster, "DELETE", "/images/a", **page, Idempotency_Key="order-17")[0] == 403
 
 
 def test_loopback_addresses_do_not_count_for_a_browser_elsewhere(cluster: Cluster) -> None:
     remote = {"Host": "10.0.0.5:8000"}
-    assert '"urls":[]' in answer(cluster, "GET", "/cluster", **remote)[2]
-    assert answer(cluster, "GET", "/backup", **remote, Origin="http://localhost")[:2] == (403, None)
+    assert '"urls":[]' in fetch(cluster, "GET", "/cluster", **remote)[2]
+    assert fetch(cluster, "GET", "/backup", **remote, Origin="http://localhost")[:2] == (403, None)
 
 
 def test_closed_nodes_serve_each_page_that_has_a_token(closed_cluster: Cluster) -> None:
     page, token = "https://shop.example", f"Bearer {closed_cluster.access}"
     preflight = {"Origin": page, "Access_Control_Request_Method": "POST"}
-    assert answer(closed_cluster, "OPTIONS", "/lock/a", **preflight)[:2] == (204, "*")
-    assert answer(closed_cluster, "POST", "/lock/a", Origin=page)[:2] == (401, "*")
-    assert answer(closed_cluster, "POST", "/lock/a", Origin=page, Authorization=token)[0] == 200
-    assert answer(closed_cluster, "GET", "/clients/javascript/index.js")[0] == 200
-    assert answer(closed_cluster, "GET", "/clients/../locks")[0] == 404
+    assert fetch(closed_cluster, "OPTIONS", "/lock/a", **preflight)[:2] == (204, "*")
+    assert fetch(closed_cluster, "POST", "/lock/a", Origin=page)[:2] == (401, "*")
+    assert fetch(closed_cluster, "POST", "/lock/a", Origin=page, Authorization=token)[0] == 200
+    assert fetch(closed_cluster, "GET", "/clients/javascript/index.js")[0] == 200
+    assert fetch(closed_cluster, "GET", "/clients/../locks")[0] == 404
 
 
-def test_nodes_that_only_watch_tokens_are_open_to_few_pages(tmp_path: Path) -> None:
+def test_nodes_in_watch_mode_allow_only_their_public_origins(tmp_path: Path) -> None:
     urls = "https://a.example:8001/, b.example:8002"
     with Cluster(tmp_path, ACCESS="watch", PUBLIC_URLS=urls) as cluster:
-        named = cluster.ask("GET", "/cluster")[1]["urls"]
+        named = cluster.request("GET", "/cluster")[1]["urls"]
         assert named == ["https://a.example:8001", "b.example:8002"]
-        assert answer(cluster, "POST", "/lock/a", Origin="http://b.example")[:2] == (200, "*")
-        assert answer(cluster, "POST", "/lock/b", Origin="http://c.example")[:2] == (403, None)
+        assert fetch(cluster, "POST", "/lock/a", Origin="http://b.example")[:2] == (200, "*")
+        assert fetch(cluster, "POST", "/lock/b", Origin="http://c.example")[:2] == (403, None)
 
 
 def test_the_node_has_the_files_of_the_checkout(cluster: Cluster) -> None:
     for file in [*ROOT.glob("clients/console/*.js"), *ROOT.glob("clients/javascript/*.js")]:
-        assert cluster.ask("GET", f"/{file.relative_to(ROOT)}") == (200, file.read_bytes())
+        assert cluster.request("GET", f"/{file.relative_to(ROOT)}") == (200, file.read_bytes())
 
 
 def test_metrics_show_the_fullest_queues_and_all_dead_letters(own_cluster: Cluster) -> None:
     for number in range(120):
-        own_cluster.ask("POST", f"/queue/q{number}", {})
-    own_cluster.ask("POST", "/queue/z-long", {})
-    own_cluster.ask("POST", "/queue/z-long", {})
+        own_cluster.request("POST", f"/queue/q{number}", {})
+    own_cluster.request("POST", "/queue/z-long", {})
+    own_cluster.request("POST", "/queue/z-long", {})
     odd = "/queue/z%22%5C"
-    own_cluster.ask("POST", f"{odd}?attempts=1", {})
-    job = own_cluster.ask("POST", f"{odd}/receive")[1]
-    own_cluster.ask("POST", f"{odd}/nack", {"receipt": job["receipt"]})
+    own_cluster.request("POST", f"{odd}?attempts=1", {})
+    job = own_cluster.request("POST", f"{odd}/receive")[1]
+    own_cluster.request("POST", f"{odd}/nack", {"receipt": job["receipt"]})
 
     def metrics() -> str:
-        return answer(own_cluster, "GET", "/metrics", Accept="text/plain")[2]
+        return fetch(own_cluster, "GET", "/metrics", Accept="text/plain")[2]
 
     assert metrics().count("parley_queue_depth{") == 100
     assert 'parley_queue_depth{queue="z-long"} 2\n' in metrics()
     assert 'parley_queue_dead_letters{queue="z\\"\\\\"} 1\n' in metrics()
     assert "\nparley_dead_letters 1\n" in metrics()
-    assert own_cluster.ask("DELETE", f"{odd}/dead")[1]["count"] == 1
+    assert own_cluster.request("DELETE", f"{odd}/dead")[1]["count"] == 1
     until(lambda: "\nparley_dead_letters 0\n" in metrics(), "no dead letters")
 
 
-def test_the_doctor_tells_how_much_room_the_disk_has(tmp_path: Path) -> None:
+def test_doctor_reports_the_free_disk_space(tmp_path: Path) -> None:
     command = [str(PROGRAMS / "parley"), "doctor", "--here", "--data-dir", str(tmp_path)]
     ports = dict(
         zip(["PORT", "WEBSOCKET_PORT", "XMLRPC_PORT"], map(str, free_ports(3)), strict=True)
     )
     variables = {**ports, "BIND": f"127.0.0.1:{free_ports(1)[0]}"}
-    said = subprocess.run(command, env=variables, capture_output=True, text=True).stdout
-    [(number, unit)] = re.findall(r"has (\d+) ([MG])B left", said)
+    output = subprocess.run(command, env=variables, capture_output=True, text=True).stdout
+    [(number, unit)] = re.findall(r"has (\d+) ([MG])B left", output)
     scale = {"M": 2**20, "G": 2**30}[unit]
-    # Other programs write meanwhile.
+    # Other programs write to the disk in the meantime.
     assert abs(int(number) * scale - shutil.disk_usage(tmp_path).free) < 2**31

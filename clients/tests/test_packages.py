@@ -1,4 +1,4 @@
-"""What users install works outside the checkout, and all of it has one version."""
+"""What users install works outside the checkout, and all packages have the same version."""
 
 import re
 import signal
@@ -10,7 +10,7 @@ import pytest
 from cluster import PROGRAMS, ROOT, Cluster, until
 from installing import VERSION, Installations, run
 
-WAYS = pytest.mark.parametrize("way", ["archive", "git"])
+ORIGINS = pytest.mark.parametrize("origin", ["archive", "git"])
 
 COMMONJS = """
 const { Parley, Conflict } = require("parley-client");
@@ -31,9 +31,9 @@ def example(page: str, language: str) -> tuple[str, str]:
     return found[1], found[2]
 
 
-@WAYS
+@ORIGINS
 @pytest.mark.parametrize(
-    ("language", "page", "mark"),
+    ("language", "page", "fence"),
     [
         ("python", "README.md", "python"),
         ("python", "clients/python/README.md", "python"),
@@ -41,36 +41,38 @@ def example(page: str, language: str) -> tuple[str, str]:
         ("swift", "clients/swift/README.md", "swift"),
     ],
 )
-def test_the_first_lines_work(
+def test_the_first_example_of_a_readme_works(
     own_cluster: Cluster,
     installations: Installations,
     tmp_path: Path,
     language: str,
     page: str,
-    mark: str,
-    way: str,
+    fence: str,
+    origin: str,
 ) -> None:
-    source, output = example(page, mark)
-    program = installations.program(language, way, source)
+    source, output = example(page, fence)
+    program = installations.program(language, origin, source)
     # The library must find the other two.
     own_cluster.kill(1)
     printed = tmp_path / "printed"
     variables = {**own_cluster.environment, "PYTHONUNBUFFERED": "1"}
     with (
         printed.open("w") as file,
-        subprocess.Popen(program.command, cwd=program.directory, env=variables, stdout=file) as ran,
+        subprocess.Popen(
+            program.command, cwd=program.directory, env=variables, stdout=file
+        ) as process,
     ):
         try:
-            until(lambda: ran.poll() is not None or printed.read_text() == output, repr(output))
+            until(lambda: process.poll() is not None or printed.read_text() == output, repr(output))
             assert printed.read_text() == output
-            # A worker goes on until it is told to stop.
-            ran.terminate()
-            assert ran.wait(60) in (0, -signal.SIGTERM)
+            # A worker runs until it is signaled.
+            process.terminate()
+            assert process.wait(60) in (0, -signal.SIGTERM)
         finally:
-            ran.kill()
+            process.kill()
 
 
-@WAYS
+@ORIGINS
 @pytest.mark.parametrize(
     ("language", "source"),
     [
@@ -80,17 +82,17 @@ def test_the_first_lines_work(
     ],
 )
 def test_a_library_has_the_version(
-    installations: Installations, language: str, source: str, way: str
+    installations: Installations, language: str, source: str, origin: str
 ) -> None:
-    program = installations.program(language, way, source)
+    program = installations.program(language, origin, source)
     assert run(*program.command, directory=program.directory) == f"{VERSION}\n"
 
 
-@WAYS
+@ORIGINS
 def test_the_npm_package_can_be_required_and_has_its_own_readme(
-    cluster: Cluster, installations: Installations, way: str
+    cluster: Cluster, installations: Installations, origin: str
 ) -> None:
-    folder = installations.program("javascript", way, "").directory
+    folder = installations.program("javascript", origin, "").directory
     (folder / "program.cjs").write_text(COMMONJS)
     # Without require() of ES modules, as in Node.js 18 and in Jest.
     flag = "--no-experimental-require-module"
@@ -110,7 +112,7 @@ def test_the_npm_package_can_be_required_and_has_its_own_readme(
 @pytest.mark.parametrize(
     "page", ["clients/*/README.md", "examples/*.py", "docs/*.md", "clients/console/*.js"]
 )
-def test_jobs_for_the_queue_of_the_first_worker_have_what_it_reads(page: str) -> None:
+def test_documented_photo_jobs_have_the_field_that_the_readme_worker_reads(page: str) -> None:
     assert 'job.data["file"]' in example("README.md", "python")[0]
     # The queue, and the rest of the line. Swift names the queue last.
     sends = r"""\bsend\(\s*["']photos["'].*|send\(.*to: "photos".*|queue(?:/| send )photos .*"""

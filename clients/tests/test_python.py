@@ -26,7 +26,7 @@ from parley import AsyncJob, AsyncParley, Job, Parley, ParleyError, _rooms
 
 LIBRARY = str(ROOT / "clients/python")
 
-PATIENCE = 60
+TIMEOUT = 60
 
 
 @pytest.fixture
@@ -42,33 +42,33 @@ def proxy(cluster: Cluster) -> Iterator[Proxy]:
 
 
 @pytest.fixture
-def unlucky(proxy: Proxy) -> Iterator[Parley]:
+def proxied(proxy: Proxy) -> Iterator[Parley]:
     """A client behind the proxy."""
     with Parley(proxy.url) as client:
         yield client
 
 
 def stats(parley: Parley, queue: str) -> tuple[int, int]:
-    """How many jobs wait, and how many are taken."""
+    """The numbers of waiting and of in-flight jobs."""
     answer = parley.call("queue.stats", queue)
     return answer["depth"] + answer["delayed"], answer["in_flight"]
 
 
 def holders(parley: Parley, lock: str) -> tuple[int, int]:
-    """How many hold the lock, and how many wait."""
+    """The numbers of holders and of waiters."""
     answer = parley.call("lock.get", lock)
     return answer["owner_count"], answer["waiter_count"]
 
 
-def outlast(cluster: Cluster, seconds: float) -> None:
-    """Blocks until a lease of so many seconds, which nobody renews, has ended."""
+def wait_for_expiry(cluster: Cluster, seconds: float) -> None:
+    """Blocks until a new lease of `seconds` has expired in cluster time."""
     for _ in range(2):
-        path = f"/lock/py-clock-{seconds}?ttl={seconds}&wait={PATIENCE}"
-        assert cluster.ask("POST", path, timeout=PATIENCE)[0] == 200
+        path = f"/lock/py-clock-{seconds}?ttl={seconds}&wait={TIMEOUT}"
+        assert cluster.request("POST", path, timeout=TIMEOUT)[0] == 200
 
 
-def brief_token(cluster: Cluster) -> str:
-    """A token that asks to be renewed within two seconds, as a backend signs it."""
+def short_lived_token(cluster: Cluster) -> str:
+    """A token that expires within two seconds, signed as a backend would sign it."""
 
     def text(data: bytes) -> bytes:
         return base64.urlsafe_b64encode(data).rstrip(b"=")
@@ -98,7 +98,7 @@ def program(cluster: Cluster, code: str) -> Iterator[subprocess.Popen[str]]:
 
 
 @pytest.mark.parametrize("kind", ["Parley", "Cache", "Registers", "Lock", "Job", "Room"])
-def test_both_faces_have_the_same_methods(kind: str) -> None:
+def test_the_sync_and_async_classes_have_the_same_methods(kind: str) -> None:
     def methods(of: type) -> dict[str, object]:
         return {
             name: [(p.name, p.kind, p.default) for p in inspect.signature(f).parameters.values()]
@@ -131,14 +131,14 @@ def test_load_runs_one_loader_and_keeps_what_another_wrote(
 
     def loader() -> None:
         runs.append(1)
-        outlast(cluster, 0.1)
+        wait_for_expiry(cluster, 0.1)
 
     with ThreadPoolExecutor(8) as pool:
         values = pool.map(lambda _: parley.cache.load("py-null", loader), range(8))
     assert (list(values), runs) == ([None] * 8, [1])
     assert parley.cache.load("py-race", lambda: parley.cache.set("py-race", -1)) == -1
     assert parley.cache.load("py-brief", lambda: 7, ttl=0.1) == 7
-    until(lambda: parley.cache.entry("py-brief") is None, "the value to end")
+    until(lambda: parley.cache.entry("py-brief") is None, "the value to expire")
 
 
 def test_callers_of_load_share_an_outage(proxy: Proxy) -> None:
@@ -146,20 +146,20 @@ def test_callers_of_load_share_an_outage(proxy: Proxy) -> None:
         async with AsyncParley(proxy.url, timeout=2) as client:
 
             async def loader() -> None:
-                # This read comes after those of the others, so most of them are in line by now.
+                # This read comes after those of the others, so most of them are queued by now.
                 await client.cache.get("py-outage")
                 proxy.__exit__()
 
             loads = [client.cache.load("py-outage", loader) for _ in range(200)]
-            # In turn they would need 400 seconds.
-            async with asyncio.timeout(PATIENCE):
+            # One after the other they would take 400 seconds.
+            async with asyncio.timeout(TIMEOUT):
                 ends = await asyncio.gather(*loads, return_exceptions=True)
             assert all(isinstance(end, ParleyError) for end in ends)
 
     asyncio.run(main())
 
 
-def test_a_batch_is_done_whole_or_not_at_all(parley: Parley) -> None:
+def test_a_batch_is_atomic(parley: Parley) -> None:
     send = parley.operation("queue.send", "py-batch", {"n": 1}, limit=2)
     write = parley.operation("register.set", "py-batch", {"value": "a"}, version=0)
     assert parley.registers.get("py-batch") is None
@@ -201,24 +201,24 @@ def test_a_wrong_address_does_not_hang() -> None:
                 use()
 
 
-def test_a_lost_answer_does_nothing_twice(proxy: Proxy, unlucky: Parley) -> None:
-    for mark in [b"produced", b'"version":1', b"all done", b"produced", b"acquired", b"released"]:
-        proxy.lose(mark)
-    unlucky.send("py-lost", {})
-    assert unlucky.registers.set("py-lost", "a", version=0) == 1
-    unlucky.batch([unlucky.operation("queue.send", "py-lost", {})])
-    unlucky.call("queue.send", "py-lost", {})
-    with unlucky.lock("py-lost", wait=0) as lock:
-        assert unlucky.call("lock.get", "py-lost")["fence"] == lock.fence
-    assert (proxy.lost, stats(unlucky, "py-lost")) == (6, (3, 0))
-    assert unlucky.registers.get("py-lost") == ("a", 1)
+def test_a_lost_response_does_not_duplicate_a_write(proxy: Proxy, proxied: Parley) -> None:
+    for marker in [b"produced", b'"version":1', b"all done", b"produced", b"acquired", b"released"]:
+        proxy.lose(marker)
+    proxied.send("py-lost", {})
+    assert proxied.registers.set("py-lost", "a", version=0) == 1
+    proxied.batch([proxied.operation("queue.send", "py-lost", {})])
+    proxied.call("queue.send", "py-lost", {})
+    with proxied.lock("py-lost", wait=0) as lock:
+        assert proxied.call("lock.get", "py-lost")["fence"] == lock.fence
+    assert (proxy.lost, stats(proxied, "py-lost")) == (6, (3, 0))
+    assert proxied.registers.get("py-lost") == ("a", 1)
     proxy.lose(b"consumed")
     with pytest.raises(library.OutcomeUnknown):
-        unlucky.call("queue.receive", "py-lost", wait=1)
+        proxied.call("queue.receive", "py-lost", wait=1)
     proxy.lose(b"produced", hang=True)
-    with Parley(proxy.url, timeout=6) as hasty:
-        hasty.send("py-silent", {})
-    assert (proxy.lost, stats(unlucky, "py-silent")) == (8, (1, 0))
+    with Parley(proxy.url, timeout=6) as impatient:
+        impatient.send("py-silent", {})
+    assert (proxy.lost, stats(proxied, "py-silent")) == (8, (1, 0))
 
 
 # Locks
@@ -243,7 +243,7 @@ def test_a_lock_excludes_others_and_guards_its_commits(parley: Parley) -> None:
     assert parley.call("lock.get", "py-lock")["expires_in"] > 30
 
 
-def test_the_clock_ends_a_lease_that_cannot_be_renewed(cluster: Cluster) -> None:
+def test_a_lease_that_cannot_be_renewed_expires_locally(cluster: Cluster) -> None:
     with contextlib.ExitStack() as stack:
         parley = stack.enter_context(Parley((proxy := Proxy(cluster.url(1))).url))
         with (
@@ -251,7 +251,7 @@ def test_the_clock_ends_a_lease_that_cannot_be_renewed(cluster: Cluster) -> None
             parley.lock("py-cut", ttl=1) as lock,
         ):
             proxy.__exit__()
-            assert lock.lost.wait(PATIENCE)
+            assert lock.lost.wait(TIMEOUT)
 
 
 def test_a_blocked_loop_keeps_its_lock_and_a_lost_lock_cancels(cluster: Cluster) -> None:
@@ -259,10 +259,10 @@ def test_a_blocked_loop_keeps_its_lock_and_a_lost_lock_cancels(cluster: Cluster)
         async with AsyncParley(cluster.nodes) as parley:
             with pytest.raises(library.LeaseLost, match="refused to renew"):
                 async with parley.lock("py-busy", ttl=1.5) as lock:
-                    outlast(cluster, 2)
+                    wait_for_expiry(cluster, 2)
                     await lock.commit([parley.operation("cache.set", "py-busy", {"data": 1})])
                     await parley.call("lock.release", "py-busy", token=lock.fence)
-                    await asyncio.sleep(PATIENCE)
+                    await asyncio.sleep(TIMEOUT)
                     pytest.fail("the block was not cancelled")
             assert await parley.cache.get("py-busy") == 1
 
@@ -272,7 +272,7 @@ def test_a_blocked_loop_keeps_its_lock_and_a_lost_lock_cancels(cluster: Cluster)
 def test_cancelled_waits_leave_nothing_behind(proxy: Proxy, parley: Parley) -> None:
     async def wait(client: AsyncParley) -> None:
         async with client.lock("py-cancel"):
-            pytest.fail("two hold the lock")
+            pytest.fail("the lock has two holders")
 
     async def main() -> None:
         async with AsyncParley(proxy.url) as client:
@@ -288,7 +288,7 @@ def test_cancelled_waits_leave_nothing_behind(proxy: Proxy, parley: Parley) -> N
         asyncio.run(main())
 
 
-def test_a_burst_needs_few_sockets_and_waits_do_not_hold_it_up(cluster: Cluster) -> None:
+def test_a_burst_needs_few_sockets_and_is_not_blocked_by_long_polls(cluster: Cluster) -> None:
     code = """
         import asyncio, resource
         resource.setrlimit(resource.RLIMIT_NOFILE, (200, 200))
@@ -302,7 +302,7 @@ def test_a_burst_needs_few_sockets_and_waits_do_not_hold_it_up(cluster: Cluster)
         asyncio.run(main())
     """
     with program(cluster, code) as process:
-        assert process.wait(PATIENCE) == 0
+        assert process.wait(TIMEOUT) == 0
 
 
 def test_ctrl_c_cancels_the_request(cluster: Cluster, parley: Parley) -> None:
@@ -316,7 +316,7 @@ def test_ctrl_c_cancels_the_request(cluster: Cluster, parley: Parley) -> None:
         until(lambda: holders(parley, "py-ctrl-c") == (1, 1), "the program to wait")
         process.send_signal(signal.SIGINT)
         until(lambda: holders(parley, "py-ctrl-c") == (1, 0), "the program to give up")
-        assert process.communicate("alive\n", PATIENCE)[0] == "alive\n"
+        assert process.communicate("alive\n", TIMEOUT)[0] == "alive\n"
 
 
 def test_a_forked_child_works_and_leaves_the_parents_lock_alone(cluster: Cluster) -> None:
@@ -330,7 +330,7 @@ def test_a_forked_child_works_and_leaves_the_parents_lock_alone(cluster: Cluster
             print(os.wait()[1], next(room).content, lock.commit([]))
     """
     with program(cluster, code) as process:
-        assert (process.communicate(timeout=PATIENCE)[0], process.returncode) == ("0 hello []\n", 0)
+        assert (process.communicate(timeout=TIMEOUT)[0], process.returncode) == ("0 hello []\n", 0)
 
 
 # Workers
@@ -356,24 +356,24 @@ def test_a_job_returns_after_a_failure_and_ends_with_its_commit(parley: Parley) 
     assert (stats(parley, "py-work"), stats(parley, "py-work-done")) == ((1, 0), (1, 0))
 
 
-def test_a_handler_that_returns_after_the_loss_has_not_done_its_job(
-    proxy: Proxy, unlucky: Parley, parley: Parley
+def test_a_job_is_not_acknowledged_after_its_lease_is_lost(
+    proxy: Proxy, proxied: Parley, parley: Parley
 ) -> None:
     stop = threading.Event()
 
     def handle(job: Job) -> None:
-        # The cluster extends the lease, so it would take an acknowledgement. We hear nothing.
+        # The cluster extends the lease, so it would accept an ack, but its responses are dropped.
         for _ in range(100):
             proxy.lose(b"message kept", hang=True)
-        assert job.lost.wait(PATIENCE)
+        assert job.lost.wait(TIMEOUT)
         stop.set()
 
     parley.send("py-half", {})
-    unlucky.work("py-half", handle, lease=2, stop=stop)
+    proxied.work("py-half", handle, lease=2, stop=stop)
     assert sum(stats(parley, "py-half")) == 1
 
 
-def test_a_number_with_thousands_of_digits_ends_no_worker(parley: Parley) -> None:
+def test_a_number_with_thousands_of_digits_does_not_stop_a_worker(parley: Parley) -> None:
     seen, stop = [], threading.Event()
 
     def handle(job: Job) -> None:
@@ -392,12 +392,12 @@ def test_after_sigterm_a_job_is_kept_until_it_is_done(cluster: Cluster, parley: 
     with program(cluster, code) as process:
         until(lambda: stats(parley, "py-term") == (1, 1), "the first job to be taken")
         process.terminate()
-        outlast(cluster, 2)
-        assert process.communicate("done\n", PATIENCE)[0] == "done False\n"
+        wait_for_expiry(cluster, 2)
+        assert process.communicate("done\n", TIMEOUT)[0] == "done False\n"
     assert (process.returncode, stats(parley, "py-term")) == (0, (1, 0))
 
 
-def test_after_the_grace_a_handler_is_cancelled_and_its_job_given_back(
+def test_after_the_grace_period_a_handler_is_cancelled_and_its_job_requeued(
     cluster: Cluster, parley: Parley
 ) -> None:
     stop, ends = asyncio.Event(), []
@@ -408,7 +408,7 @@ def test_after_the_grace_a_handler_is_cancelled_and_its_job_given_back(
             return
         stop.set()
         try:
-            await asyncio.sleep(PATIENCE)
+            await asyncio.sleep(TIMEOUT)
         except asyncio.CancelledError:
             ends.append(job.lost.is_set())
             raise
@@ -424,18 +424,18 @@ def test_after_the_grace_a_handler_is_cancelled_and_its_job_given_back(
     assert ends == [True]
 
 
-def test_close_ends_whatever_waits(proxy: Proxy, unlucky: Parley, parley: Parley) -> None:
-    room = unlucky.room("py-close", "ann")
+def test_close_ends_all_pending_calls(proxy: Proxy, proxied: Parley, parley: Parley) -> None:
+    room = proxied.room("py-close", "ann")
     proxy.lose(b"py-hangs", hang=True)
     with ThreadPoolExecutor() as pool:
-        worker = pool.submit(unlucky.work, "py-close", print)
+        worker = pool.submit(proxied.work, "py-close", print)
         reader = pool.submit(lambda: list(room))
-        call = pool.submit(unlucky.cache.get, "py-hangs")
+        call = pool.submit(proxied.cache.get, "py-hangs")
         until(lambda: parley.call("queue.stats", "py-close")["waiting_consumers"], "the worker")
         until(lambda: proxy.lost, "the call to hang")
-        unlucky.close()
-        assert (worker.result(PATIENCE), reader.result(PATIENCE)) == (None, [])
-        assert isinstance(call.exception(PATIENCE), library.OutcomeUnknown)
+        proxied.close()
+        assert (worker.result(TIMEOUT), reader.result(TIMEOUT)) == (None, [])
+        assert isinstance(call.exception(TIMEOUT), library.OutcomeUnknown)
     until(lambda: proxy.connections == 0, "the connections to end")
 
 
@@ -443,15 +443,15 @@ def test_close_ends_whatever_waits(proxy: Proxy, unlucky: Parley, parley: Parley
 
 
 def test_a_room_has_each_message_once_and_in_order(
-    proxy: Proxy, unlucky: Parley, parley: Parley, monkeypatch: pytest.MonkeyPatch
+    proxy: Proxy, proxied: Parley, parley: Parley, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(_rooms, "_MAX_UNREAD", 4)
-    with unlucky.room("py room", "ann") as room:
+    with proxied.room("py room", "ann") as room:
         proxy.lose(b"message_sent")
         assert [room.send(f"m{n}") for n in range(1, 21)] == list(range(1, 21))
         assert (proxy.lost, len(room._membership._unread)) == (1, 4)
-        heard = [(m.content, m.sequence, m.gap) for m in itertools.islice(room, 20)]
-        assert heard == [(f"m{n}", n, False) for n in range(1, 21)]
+        received = [(m.content, m.sequence, m.gap) for m in itertools.islice(room, 20)]
+        assert received == [(f"m{n}", n, False) for n in range(1, 21)]
         with pytest.raises(ParleyError, match="400 from"):
             room.send(" ")
         assert next(parley.room("py room", "bob", since=17)).sequence == 18
@@ -463,18 +463,18 @@ def test_a_room_has_each_message_once_and_in_order(
     assert [each.creator for each in parley.rooms() if each.name == "py room"] == ["ann"]
 
 
-def test_an_upload_goes_on_where_it_stopped(proxy: Proxy, unlucky: Parley, tmp_path: Path) -> None:
+def test_an_upload_resumes_where_it_stopped(proxy: Proxy, proxied: Parley, tmp_path: Path) -> None:
     (path := tmp_path / "käfer.png").write_bytes(content := os.urandom(2_500_000))
     steps = []
-    for mark in [b"201", b"Upload-Offset: 1048576", b"Upload-Offset: 1048576", b"206"]:
-        proxy.lose(mark)
-    image = unlucky.upload(path, progress=lambda done, total: steps.append((done, total)))
+    for marker in [b"201", b"Upload-Offset: 1048576", b"Upload-Offset: 1048576", b"206"]:
+        proxy.lose(marker)
+    image = proxied.upload(path, progress=lambda done, total: steps.append((done, total)))
     assert steps == [(done, 2_500_000) for done in (1 << 20, 2 << 20, 2_500_000)]
-    assert (unlucky.download(image) == content, proxy.lost) == (True, 4)
-    assert unlucky.download(unlucky.upload(b"")) == b""
-    unlucky.delete_image(image)
+    assert (proxied.download(image) == content, proxy.lost) == (True, 4)
+    assert proxied.download(proxied.upload(b"")) == b""
+    proxied.delete_image(image)
     with pytest.raises(ParleyError, match="404 from"):
-        unlucky.download(image)
+        proxied.download(image)
 
 
 def test_the_other_methods_can_be_awaited(cluster: Cluster) -> None:
@@ -504,10 +504,10 @@ def test_the_other_methods_can_be_awaited(cluster: Cluster) -> None:
     asyncio.run(main())
 
 
-# Clusters of their own
+# Tests with their own cluster
 
 
-def test_everything_goes_on_when_its_node_is_paused(own_cluster: Cluster) -> None:
+def test_locks_workers_and_rooms_fail_over_from_a_paused_node(own_cluster: Cluster) -> None:
     stop = threading.Event()
     with Parley(own_cluster.nodes, timeout=10) as parley, ThreadPoolExecutor() as pool:
         room = parley.room("paused", "ann")
@@ -521,7 +521,7 @@ def test_everything_goes_on_when_its_node_is_paused(own_cluster: Cluster) -> Non
                     other.room("paused", "bob").send("still there?")
                     other.send("paused", {})
                     assert next(room).content == "still there?"
-                    worker.result(PATIENCE)
+                    worker.result(TIMEOUT)
                     with pytest.raises(library.Locked), other.lock("paused", wait=5):
                         pass
                 lock.commit([])
@@ -540,7 +540,7 @@ def test_closed_nodes_are_reached_over_tls_with_fresh_tokens(tmp_path: Path) -> 
 
         async def token() -> str:
             calls.append(1)
-            return "outdated" if len(calls) == 1 else brief_token(cluster)
+            return "outdated" if len(calls) == 1 else short_lived_token(cluster)
 
         async def main() -> None:
             async with AsyncParley(nodes, token=token, ca=ca) as parley:
@@ -563,7 +563,7 @@ def test_closed_nodes_are_reached_over_tls_with_fresh_tokens(tmp_path: Path) -> 
             Parley(nodes).cache.get("a")
 
 
-def test_a_gap_in_the_history_is_told(tmp_path: Path) -> None:
+def test_a_gap_in_the_history_is_reported(tmp_path: Path) -> None:
     def is_trimmed() -> bool:
         for _ in range(20):
             writer.send("x" * 5000)

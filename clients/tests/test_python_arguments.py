@@ -112,7 +112,9 @@ def test_a_lock_decorates_only_functions_that_run_when_they_are_called(parley: P
         _ = decorate(lambda: coroutine())()
 
 
-def test_a_generator_is_no_handler(parley: Parley, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_generator_is_rejected_as_a_handler(
+    parley: Parley, caplog: pytest.LogCaptureFixture
+) -> None:
     def handle(_: Job) -> Iterator[None]:
         stop.set()
         return (None for _ in range(1))

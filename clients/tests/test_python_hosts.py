@@ -60,7 +60,7 @@ def buy(port: int, item: str) -> Any:
 
 
 def run(cluster: Cluster, code: str) -> str:
-    """The output of a program, which must succeed without a word on standard error."""
+    """The output of a program, which must succeed with nothing on standard error."""
     done = subprocess.run(
         [sys.executable, "-u", "-c", inspect.cleandoc(code)],
         env=cluster.environment | {"PYTHONPATH": PYTHONPATH},
@@ -161,7 +161,7 @@ def test_processes_of_a_handler_get_the_programs_signal_handlers(cluster: Cluste
     assert run(cluster, code) == "[True]\n{-15}\nset()\nSIG_DFL True\n"
 
 
-def test_a_child_repeats_no_key_of_its_parent(cluster: Cluster) -> None:
+def test_a_forked_child_does_not_reuse_idempotency_keys(cluster: Cluster) -> None:
     code = """
         import os, parley
         p = parley.Parley()
@@ -195,7 +195,7 @@ def test_sigint_stops_an_async_worker_and_reaches_the_programs_handler(cluster: 
     assert run(cluster, code) == "done\nmine\ndone\n"
 
 
-def test_dropped_clients_close_their_sockets_and_their_rooms_go_on(
+def test_dropped_clients_close_their_sockets_and_their_rooms_keep_working(
     cluster: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def read() -> None:

@@ -8,9 +8,9 @@ from cluster import ROOT, Cluster
 DESCRIPTION = ROOT / "clients/openapi.yaml"
 
 
-def test_the_copy_of_the_description_is_that_of_the_node(cluster: Cluster) -> None:
+def test_the_openapi_copy_matches_the_node(cluster: Cluster) -> None:
     advice = "curl localhost:8001/openapi.yaml >clients/openapi.yaml; make format"
-    assert cluster.ask("GET", "/openapi.yaml")[1].decode() == DESCRIPTION.read_text(), advice
+    assert cluster.request("GET", "/openapi.yaml")[1].decode() == DESCRIPTION.read_text(), advice
 
 
 @pytest.mark.parametrize("library", ["python", "javascript", "swift"])

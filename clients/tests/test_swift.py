@@ -1,4 +1,4 @@
-"""The Swift library. The scenarios are in swift/; they ask this file for faults of the nodes."""
+"""The Swift library. The scenarios are in swift/; this file injects the faults they request."""
 
 import base64
 import contextlib
@@ -24,8 +24,10 @@ def program(swift_scenarios: Path) -> Path:
     return swift_scenarios
 
 
-def play(program: Path, scenario: str, cluster: Cluster, **others: Callable[..., Any]) -> None:
-    """Runs a scenario. Each line of it is a list: the name of an order, and its arguments."""
+def run_scenario(
+    program: Path, scenario: str, cluster: Cluster, **extra_commands: Callable[..., Any]
+) -> None:
+    """Runs a scenario. Each line that it prints is a JSON list: a command and its arguments."""
     command, pipe = [str(program), scenario], subprocess.PIPE
     with (
         contextlib.ExitStack() as stack,
@@ -33,18 +35,18 @@ def play(program: Path, scenario: str, cluster: Cluster, **others: Callable[...,
     ):
         assert process.stdin and process.stdout
         proxy = stack.enter_context(Proxy(cluster.url(1)))
-        orders: dict[str, Callable[..., Any]] = {
+        commands: dict[str, Callable[..., Any]] = {
             "node": lambda: cluster.url(1),
             "dead": lambda: f"http://127.0.0.1:{free_ports(1)[0]}",
             "token": cluster.token,
             "proxy": lambda: proxy.url,
-            "lose": lambda mark, hang=False: proxy.lose(mark.encode(), hang),
+            "lose": lambda marker, hang=False: proxy.lose(marker.encode(), hang),
             "lost": lambda: proxy.lost,
             "cut": proxy.cut,
             "end_proxy": proxy.__exit__,
             "connections": lambda: proxy.connections,
             "terminate": process.terminate,
-            **others,
+            **extra_commands,
         }
         limit = threading.Timer(180, process.kill)
         limit.start()
@@ -55,7 +57,7 @@ def play(program: Path, scenario: str, cluster: Cluster, **others: Callable[...,
                 if name == "passed":
                     assert process.wait() == 0
                     return
-                process.stdin.write(json.dumps(orders[name](*arguments)).encode() + b"\n")
+                process.stdin.write(json.dumps(commands[name](*arguments)).encode() + b"\n")
                 process.stdin.flush()
             pytest.fail(f"{scenario} ended with {process.wait()}")
         finally:
@@ -66,24 +68,24 @@ def play(program: Path, scenario: str, cluster: Cluster, **others: Callable[...,
     "scenario",
     [
         *["values", "calls", "names", "addresses", "locks", "jobs", "chat", "longHistory"],
-        *["lostAnswers", "lostChat", "cancelling", "busyProcess", "lostLeases"],
-        *["endDuringRenewal", "termination", "closing", "halfDone", "sharedOutage", "streams"],
+        *["lostResponses", "lostChat", "cancelling", "busyProcess", "lostLeases"],
+        *["endDuringRenewal", "termination", "closing", "lostJobLease", "sharedOutage", "streams"],
     ],
 )
 def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:
-    play(program, scenario, cluster)
+    run_scenario(program, scenario, cluster)
 
 
 def test_a_file_is_uploaded_in_pieces(program: Path, cluster: Cluster, tmp_path: Path) -> None:
     file = tmp_path / "cat.png"
     file.write_bytes(os.urandom(5_000_000))
-    play(program, "images", cluster, file=lambda: str(file))
+    run_scenario(program, "images", cluster, file=lambda: str(file))
 
 
 def test_an_undecodable_job_does_not_hold_up_others(program: Path, cluster: Cluster) -> None:
     with Gateway(cluster.url(1)) as gateway:
         gateway.rewrite = lambda data: data.replace(b'{"bad":1}', b"not JSON!")
-        play(program, "undecodableJobs", cluster, gateway=lambda: gateway.url)
+        run_scenario(program, "undecodableJobs", cluster, gateway=lambda: gateway.url)
 
 
 def test_holders_workers_and_listeners_leave_a_paused_node(
@@ -93,15 +95,17 @@ def test_holders_workers_and_listeners_leave_a_paused_node(
         own_cluster.pause(own_cluster.urls.index(url) + 1)
         return ",".join(other for other in own_cluster.urls if other != url)
 
-    play(program, "pausedNode", own_cluster, pause=pause)
+    run_scenario(program, "pausedNode", own_cluster, pause=pause)
 
 
-def test_workers_and_listeners_outlast_an_outage(program: Path, own_cluster: Cluster) -> None:
+def test_workers_and_listeners_survive_an_outage(program: Path, own_cluster: Cluster) -> None:
     def kill() -> None:
         for node in NODES:
             own_cluster.kill(node)
 
-    play(program, "restart", own_cluster, kill=kill, start=lambda: own_cluster.start(*NODES))
+    run_scenario(
+        program, "restart", own_cluster, kill=kill, start=lambda: own_cluster.start(*NODES)
+    )
 
 
 def test_an_outdated_list_of_rooms_is_refused(program: Path, own_cluster: Cluster) -> None:
@@ -109,15 +113,15 @@ def test_an_outdated_list_of_rooms_is_refused(program: Path, own_cluster: Cluste
         own_cluster.kill(2)
         own_cluster.kill(3)
 
-    play(program, "noLeader", own_cluster, kill=kill, ready=lambda: own_cluster.is_ready(1))
+    run_scenario(program, "noLeader", own_cluster, kill=kill, ready=lambda: own_cluster.is_ready(1))
 
 
-def test_a_gap_in_the_history_is_told(program: Path, tmp_path: Path) -> None:
+def test_a_gap_in_the_history_is_reported(program: Path, tmp_path: Path) -> None:
     with Cluster(tmp_path, HISTORY_COUNT="5") as cluster:
-        play(program, "gaps", cluster)
+        run_scenario(program, "gaps", cluster)
 
 
-def test_tokens_are_shown_and_renewed(program: Path, closed_cluster: Cluster) -> None:
+def test_tokens_are_sent_and_renewed(program: Path, closed_cluster: Cluster) -> None:
     command = [str(PROGRAMS / "parley"), "access", "key", "web"]
     key = subprocess.check_output(command, env=closed_cluster.settings).strip()
 
@@ -129,7 +133,7 @@ def test_tokens_are_shown_and_renewed(program: Path, closed_cluster: Cluster) ->
         text = encode(b'{"alg":"HS256"}') + b"." + encode(json.dumps(claims).encode())
         return (text + b"." + encode(hmac.digest(key, text, "sha256"))).decode()
 
-    play(program, "tokens", closed_cluster, short_token=short_token)
+    run_scenario(program, "tokens", closed_cluster, short_token=short_token)
 
 
 def test_https_trusts_the_named_authority_only(program: Path, tmp_path: Path) -> None:
@@ -138,22 +142,24 @@ def test_https_trusts_the_named_authority_only(program: Path, tmp_path: Path) ->
     command = ["openssl", "req", *options.split(), "-out", certificate, "-keyout", key]
     subprocess.run(command, check=True, capture_output=True)
     with Cluster(tmp_path, TLS_CERT=certificate, TLS_KEY=key) as cluster:
-        play(program, "encrypted", cluster, authority=lambda: certificate)
+        run_scenario(program, "encrypted", cluster, authority=lambda: certificate)
 
 
-def test_answers_of_proxies_and_troubled_nodes(program: Path, cluster: Cluster) -> None:
-    def serve(answers: list[str]) -> str:
-        """Starts a server, at an IPv6 address, that gives one answer on each connection."""
+def test_responses_of_proxies_and_failing_nodes(program: Path, cluster: Cluster) -> None:
+    def serve(responses: list[str]) -> str:
+        """Starts a server, at an IPv6 address, that sends one response on each connection."""
         listener = socket.create_server(("127.0.0.1", 0))
 
         def run() -> None:
             with listener:
-                for answer in answers:
+                for response in responses:
                     with listener.accept()[0] as client:
                         client.recv(65_536)
-                        client.sendall(answer.replace("\n", "\nConnection: close\r\n", 1).encode())
+                        client.sendall(
+                            response.replace("\n", "\nConnection: close\r\n", 1).encode()
+                        )
 
         threading.Thread(target=run, daemon=True).start()
         return f"[::ffff:127.0.0.1]:{listener.getsockname()[1]}"
 
-    play(program, "foreignAnswers", cluster, serve=serve)
+    run_scenario(program, "foreignResponses", cluster, serve=serve)

@@ -1,4 +1,4 @@
-"""Nothing that a library has acknowledged is lost or takes effect twice, whatever dies.
+"""No acknowledged operation is lost or takes effect twice, whichever process dies.
 
 `make trial` runs this for ten minutes.
 """
@@ -9,7 +9,7 @@ from collections import Counter
 from cluster import ROOT, Cluster
 from faults import Trial
 from installing import Installations
-from verdict import broken_promises
+from verdict import find_violations
 
 PROGRAMS = {
     "blocking": ("python", "archive", "blocking.py"),
@@ -22,9 +22,9 @@ PROGRAMS = {
 def test_trial(closed_cluster: Cluster, installations: Installations) -> None:
     programs = {
         kind: installations.program(
-            language, way, (ROOT / "clients/tests/trial" / file).read_text()
+            language, origin, (ROOT / "clients/tests/trial" / file).read_text()
         )
-        for kind, (language, way, file) in PROGRAMS.items()
+        for kind, (language, origin, file) in PROGRAMS.items()
     }
     seed = int(os.environ.get("SEED", 1))
     print(f"\nseed {seed}; the logs are in {closed_cluster.directory}")
@@ -38,7 +38,7 @@ def test_trial(closed_cluster: Cluster, installations: Installations) -> None:
         counts = Counter(
             f"{each['failed']}:{each['error']}" if "failed" in each else word
             for each in lines
-            for word in each.keys() & {"failed", *Trial.PARTS}
+            for word in each.keys() & {"failed", *Trial.EVENTS}
         )
         print(f"{kind}:", dict(sorted(counts.items())))
-    assert broken_promises(events, trial.left()) == []
+    assert find_violations(events, trial.final_state()) == []

@@ -1,4 +1,4 @@
-"""Compares what the programs of a trial were told with what the cluster has at the end."""
+"""Checks the events of a trial's programs against the cluster's final state."""
 
 import hashlib
 import zlib
@@ -12,30 +12,35 @@ Event = dict[str, Any]
 
 
 @dataclass
-class Left:
+class FinalState:
     #: The jobs that are still in the queue.
     waiting: list[str]
     #: The jobs whose result was written, in one batch with their acknowledgement.
     done: list[str]
     #: The fence and the count of each write under the lock, in the order of the writes.
     grants: list[tuple[int, int]]
-    #: The value that each process has counted up by conditional writes.
+    #: The value that each process has incremented with conditional writes.
     values: dict[str, int]
     image: dict[str, bytes]
     #: The messages of the room; the first has the sequence number 1.
     chat: list[str]
 
 
-def broken_promises(events: dict[str, list[Event]], left: Left) -> list[str]:
+def find_violations(events: dict[str, list[Event]], state: FinalState) -> list[str]:
     every = [each for lines in events.values() for each in lines]
-    found = [*_jobs(every, left), *_locks(every, left), *_said(every, left), *_images(every, left)]
+    found = [
+        *_jobs(every, state),
+        *_locks(every, state),
+        *_posts(every, state),
+        *_images(every, state),
+    ]
     for name, lines in events.items():
-        found += [*_swaps(name, lines, left), *_heard(name, lines, left)]
+        found += [*_swaps(name, lines, state), *_deliveries(name, lines, state)]
     return found
 
 
 def _refused(events: list[Event], loop: str) -> set[str]:
-    """What a library has called not done."""
+    """The IDs of operations that a library reported as definitely failed."""
     return {
         each["id"]
         for each in events
@@ -43,74 +48,78 @@ def _refused(events: list[Event], loop: str) -> set[str]:
     }
 
 
-def _twice(texts: list[str]) -> list[str]:
+def _duplicates(texts: list[str]) -> list[str]:
     return [text for text, count in Counter(texts).items() if count > 1]
 
 
-def _jobs(events: list[Event], left: Left) -> Iterator[str]:
-    kept, done = {*left.waiting, *left.done}, set(left.done)
+def _jobs(events: list[Event], state: FinalState) -> Iterator[str]:
+    kept, done = {*state.waiting, *state.done}, set(state.done)
     for each in events:
         if "sent" in each and each["sent"] not in kept:
             yield f"job {each['sent']} is lost"
         if "done" in each and each["done"] not in done:
             yield f"the result of job {each['done']} is lost"
-    for job in _twice(left.waiting + left.done):
+    for job in _duplicates(state.waiting + state.done):
         yield f"job {job} took effect twice"
     for job in _refused(events, "send") & kept:
-        yield f"job {job} was sent, but its sender was told otherwise"
+        yield f"job {job} was sent, but reported as failed"
 
 
-def _locks(events: list[Event], left: Left) -> Iterator[str]:
-    for (fence, count), (later_fence, later_count) in pairwise([(0, 0), *left.grants]):
+def _locks(events: list[Event], state: FinalState) -> Iterator[str]:
+    for (fence, count), (later_fence, later_count) in pairwise([(0, 0), *state.grants]):
         if later_fence <= fence:
             yield f"fence {later_fence} wrote after fence {fence}"
         if later_count != count + 1:
             yield f"count {later_count} follows count {count}: the lock had two holders"
-    grants = set(left.grants)
+    grants = set(state.grants)
     for each in events:
         if "locked" in each and (each["locked"], each["count"]) not in grants:
             yield f"the write with fence {each['locked']} is lost"
 
 
-def _swaps(name: str, events: list[Event], left: Left) -> Iterator[str]:
+def _swaps(name: str, events: list[Event], state: FinalState) -> Iterator[str]:
     # No other process writes this value, so a conflict can only be with its own repeated request,
     # or with an earlier one whose outcome is unknown.
     value = unknown = 0
     for each in events:
         if each.get("failed") == "swap":
             if each["error"] == "Conflict" and not unknown:
-                yield f"{name} was told of a conflict with its own write"
+                yield f"{name} got a conflict with its own write"
             unknown += each["error"] == "OutcomeUnknown"
         elif "swapped" in each:
             if not value < each["swapped"] <= value + 1 + unknown:
                 yield f"{name} counted from {value} to {each['swapped']}"
             value, unknown = each["swapped"], 0
-    # One more write may have been under way when the process was killed.
-    if not value <= left.values[name] <= value + 1 + unknown:
-        yield f"{name} counted to {value}, and the cache has {left.values[name]}"
+    # One more write may have been in flight when the process was killed.
+    if not value <= state.values[name] <= value + 1 + unknown:
+        yield f"{name} counted to {value}, and the cache has {state.values[name]}"
 
 
-def _said(events: list[Event], left: Left) -> Iterator[str]:
+def _posts(events: list[Event], state: FinalState) -> Iterator[str]:
     for each in events:
-        if "said" in each and left.chat[each["sequence"] - 1 : each["sequence"]] != [each["said"]]:
-            yield f"message {each['said']} is lost"
-    for text in _twice(left.chat):
+        if "posted" in each:
+            sequence = each["sequence"]
+            if state.chat[sequence - 1 : sequence] != [each["posted"]]:
+                yield f"message {each['posted']} is lost"
+    for text in _duplicates(state.chat):
         yield f"message {text} is in the room twice"
-    for text in _refused(events, "say") & set(left.chat):
-        yield f"message {text} was sent, but its sender was told otherwise"
+    for text in _refused(events, "post") & set(state.chat):
+        yield f"message {text} was sent, but reported as failed"
 
 
-def _heard(name: str, events: list[Event], left: Left) -> Iterator[str]:
-    heard = [(each["sequence"], each["heard"], each["gap"]) for each in events if "heard" in each]
-    said = [(place + 1, text, False) for place, text in enumerate(left.chat)]
-    if heard != said[: len(heard)]:
-        yield f"{name} did not hear each message once and in order"
+def _deliveries(name: str, events: list[Event], state: FinalState) -> Iterator[str]:
+    received = [
+        (each["sequence"], each["received"], each["gap"]) for each in events if "received" in each
+    ]
+    posted = [(index + 1, text, False) for index, text in enumerate(state.chat)]
+    if received != posted[: len(received)]:
+        yield f"{name} did not receive each message once and in order"
 
 
-def _images(events: list[Event], left: Left) -> Iterator[str]:
+def _images(events: list[Event], state: FinalState) -> Iterator[str]:
     for each in events:
         if "uploaded" in each:
-            data = left.image[each["uploaded"]]
+            data = state.image[each["uploaded"]]
             sums = [hashlib.sha256(data).hexdigest(), zlib.adler32(data)]
             if each.get("sha256", each.get("adler32")) not in sums:
-                yield f"image {each['uploaded']} has other bytes"
+                yield f"image {each['uploaded']} has different contents"

@@ -1,7 +1,7 @@
 // No argument is ignored or altered silently. Many calls here are wrong on purpose.
 
 import assert from "node:assert/strict";
-import { connect, fails, hear, logged, name } from "./tools.js";
+import { connect, fails, receive, logged, name } from "./tools.js";
 
 /** @type {import("./tools.js").Json} */
 const parley = connect();
@@ -99,6 +99,6 @@ export async function zeroIsADedupKeyAndNullIsNoSequence() {
   assert.equal(await parley.send(name, {}, { dedup: 0 }), first);
   const ann = parley.room(name, { user: "ann" });
   await Promise.all(["a", "b", "c"].map((text) => ann.send(text)));
-  const [last] = await hear(parley.room(name, { user: "ben", since: null, history: 1 }), 1);
+  const [last] = await receive(parley.room(name, { user: "ben", since: null, history: 1 }), 1);
   assert.deepEqual([last.content, logged], ["c", []]);
 }

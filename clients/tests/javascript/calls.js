@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { runInNewContext } from "node:vm";
 import { Conflict, ParleyError, version } from "../../javascript/index.js";
-import { connect, fails, impostor, name, order, proxy, reply, until, urls } from "./tools.js";
+import { connect, fails, mockNode, name, control, proxy, reply, until, urls } from "./tools.js";
 
 export function addressesAreReadAsPeopleTypeThem() {
   const parley = connect(" a:1/ , https://b/parley/ [::1]:3,,a:1");
@@ -40,7 +40,7 @@ export async function callReachesAnyRoute() {
   await fails(parley.call("cache.get", name, { tll: 1 }), "TypeError", /no parameter "tll"/);
 }
 
-export async function valuesAreWrittenOnConditions() {
+export async function conditionalWritesWork() {
   const { cache, registers } = connect();
   assert.equal(await cache.get(name), undefined);
   const version = await cache.set(name, null, { version: 0 });
@@ -82,7 +82,7 @@ export async function loadRunsOneLoaderAndYieldsToOtherWriters() {
   assert.equal(await cache.load(key, () => cache.set(key, "newer").then(() => "older")), "newer");
 }
 
-export async function aBatchIsDoneWholeOrNotAtAll() {
+export async function aBatchIsAtomic() {
   const parley = connect();
   const first = parley.operation("cache.set", name, { body: { data: 1 } });
   const second = parley.operation("register.set", name, { body: { value: "a" }, ifMatch: 7 });
@@ -98,34 +98,34 @@ export async function aBatchIsDoneWholeOrNotAtAll() {
   await fails(parley.call("queue.send", name, { body: {}, limit: 1 }), "Full");
 }
 
-export async function aRetryDoesNothingTwice() {
+export async function aRetryDoesNotDuplicateAWrite() {
   const parley = connect(proxy);
-  await order("lose", "message produced");
+  await control("lose", "message produced");
   await parley.send(name, {});
-  await order("lose", "message produced");
+  await control("lose", "message produced");
   await parley.call("queue.send", name, { body: {} });
-  await order("lose", "all done");
+  await control("lose", "all done");
   await parley.batch([parley.operation("queue.send", name, { body: {} })]);
   assert.equal((await parley.call("queue.stats", name)).depth, 3);
-  await order("lose", "data updated");
+  await control("lose", "data updated");
   await parley.cache.set(name, 1, { version: 0 });
-  await order("lose", "message consumed");
+  await control("lose", "message consumed");
   await fails(parley.call("queue.take", name), "OutcomeUnknown");
-  assert.equal(await order("lost"), 5);
+  assert.equal(await control("lost"), 5);
 }
 
 export async function aSilentConnectionLeavesTimeForAnother() {
   const parley = connect(proxy, { timeout: 9 });
-  await order("lose", "message produced", true);
+  await control("lose", "message produced", true);
   await parley.send(name, {});
-  assert.deepEqual([(await parley.call("queue.stats", name)).depth, await order("lost")], [1, 1]);
+  assert.deepEqual([(await parley.call("queue.stats", name)).depth, await control("lost")], [1, 1]);
 }
 
-export async function aBurstStandsInLine() {
+export async function aBurstIsQueued() {
   /** @type {(() => void)[]} */
   const open = [];
   let isHolding = true;
-  const slow = await impostor((request, response) => {
+  const slow = await mockNode((request, response) => {
     const body = JSON.stringify({ key: name, queue: name });
     const answer = () => response.writeHead(200, { "Content-Type": "application/json" }).end(body);
     if (isHolding && request.url.startsWith("/cache")) open.push(answer);
@@ -145,20 +145,20 @@ export async function aBurstStandsInLine() {
   await Promise.all(reads);
 }
 
-export async function errorsSayWhetherSomethingWasDone() {
-  const hasty = { timeout: 1 };
-  const gone = await impostor(() => {});
+export async function errorsShowWhetherTheOutcomeIsUnknown() {
+  const shortTimeout = { timeout: 1 };
+  const gone = await mockNode(() => {});
   gone.close();
-  const parley = connect(gone.url, hasty);
+  const parley = connect(gone.url, shortTimeout);
   const cause = new RegExp(`ECONNREFUSED.*at ${gone.url}`);
-  const silent = await impostor(() => {});
+  const silent = await mockNode(() => {});
   /** @param {number} status */
   const answering = async (status, isNode = true) => {
-    const { url } = await impostor((_, response) => {
+    const { url } = await mockNode((_, response) => {
       if (isNode) reply(response, status, {}, { "Retry-After": "60" });
       else response.writeHead(status, { "Content-Type": "text/html" }).end();
     });
-    return connect(url, hasty);
+    return connect(url, shortTimeout);
   };
   await Promise.all([
     fails(parley.send(name, {}), "Unavailable", cause),
@@ -166,8 +166,8 @@ export async function errorsSayWhetherSomethingWasDone() {
     fails(parley.work(name, () => {}), "Unavailable", cause),
     fails(parley.room(name, { user: "ann" }).send("hello"), "Unavailable", cause),
     fails(parley.rooms(), "Unavailable", cause),
-    fails(connect(silent.url, hasty).send(name, {}), "OutcomeUnknown", /no answer/),
-    fails(connect(silent.url, hasty).lock(name, () => {}), "Unavailable", /no answer/),
+    fails(connect(silent.url, shortTimeout).send(name, {}), "OutcomeUnknown", /no answer/),
+    fails(connect(silent.url, shortTimeout).lock(name, () => {}), "Unavailable", /no answer/),
     fails((await answering(503)).send(name, {}), "Unavailable", /503/),
     fails((await answering(504)).send(name, {}), "OutcomeUnknown", /504/),
     fails((await answering(507)).send(name, {}), "Full"),
@@ -184,17 +184,17 @@ export async function bytesOfAnotherRealmAreBytes() {
   assert.deepEqual(parley.operation("cache.set", name, { body }).body, { data: 7 });
 }
 
-export async function tooManyKeysIsNoRateLimit() {
-  const full = await impostor((_, response) => {
+export async function tooManyKeysIsNotARateLimit() {
+  const full = await mockNode((_, response) => {
     response.writeHead(429, { "Content-Type": "application/problem+json" });
     response.end('{"title": "Too many keys"}');
   });
   await fails(connect(full.url).cache.set(name, 1, { version: 0 }), "Full");
 }
 
-export async function retryAfterCounts() {
+export async function retryAfterIsHonored() {
   let requests = 0;
-  const busy = await impostor((request, response) => {
+  const busy = await mockNode((request, response) => {
     if (request.url !== "/health") requests++;
     response.writeHead(429, { "Retry-After": "60" }).end();
   });
@@ -216,10 +216,10 @@ export async function cancellingClosesTheConnections() {
   await parley.send(name, {});
 }
 
-export async function imagesComeBackAsTheyWere() {
+export async function imagesRoundTrip() {
   const parley = connect();
   const bytes = new Uint8Array(randomBytes(5 << 20));
-  const path = `${await order("directory")}/kätzchen.png`;
+  const path = `${await control("directory")}/kätzchen.png`;
   await writeFile(path, bytes);
   /** @type {number[]} */
   const steps = [];
@@ -241,13 +241,13 @@ export async function imagesComeBackAsTheyWere() {
 export async function anUploadIsNotForgottenAfter423() {
   /** @type {string[]} */
   const methods = [];
-  const unsure = await impostor((request, response) => {
+  const unsure = await mockNode((request, response) => {
     if (request.url !== "/health") methods.push(request.method);
     reply(response, 423);
   });
   const parley = connect([proxy, unsure.url, urls[1]]);
   const bytes = new Uint8Array(randomBytes(100_000));
-  await order("lose", "Upload-Offset: 65536");
+  await control("lose", "Upload-Offset: 65536");
   const id = await parley.upload(bytes, { pieceSize: 32_768 });
   assert.deepEqual([methods, parley.node], [["HEAD"], urls[1]]);
   assert.deepEqual(await parley.download(id), bytes);

@@ -1,4 +1,4 @@
-// Cases with nodes of their own. They demand tokens, and their rooms keep five messages.
+// Cases with their own cluster, which requires tokens and keeps five messages per room.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
@@ -7,9 +7,9 @@ import { readFile } from "node:fs/promises";
 import { connect as dial } from "node:net";
 import process from "node:process";
 import { createServer } from "node:tls";
-import { aborted, connect, fails, hear, logged, name, order, until, urls } from "./tools.js";
+import { aborted, connect, fails, receive, logged, name, control, until, urls } from "./tools.js";
 
-export async function workGoesOnWhenItsNodeIsPausedOrKilled() {
+export async function workContinuesWhenItsNodeIsPausedOrKilled() {
   const parley = connect(undefined, { timeout: 9 });
   const room = parley.room(name, { user: "test" });
   await room.joined();
@@ -17,18 +17,19 @@ export async function workGoesOnWhenItsNodeIsPausedOrKilled() {
   const working = parley.work(name, () => jobs++, { lease: 2 });
   await until(async () => (await parley.call("queue.stats", name)).waiting_consumers === 1);
 
-  await order("pause", 1);
+  await control("pause", 1);
   const other = connect(urls[2]);
   await other.room(name, { user: "ann" }).send("one");
-  assert.equal((await hear(room, 1))[0].content, "one");
-  await order("resume", 1);
+  assert.equal((await receive(room, 1))[0].content, "one");
+  await control("resume", 1);
   assert.equal(parley.node, urls[1]);
 
   await parley.lock(name, async ({ commit }) => {
     const bytes = new Uint8Array(randomBytes(200_000));
     /** @type {Promise<unknown> | undefined} */
     let killed;
-    const progress = (/** @type {number} */ done) => killed ??= done ? order("kill", 2) : undefined;
+    const progress = (/** @type {number} */ done) =>
+      killed ??= done ? control("kill", 2) : undefined;
     const id = await parley.upload(bytes, { pieceSize: 32_768, progress, timeout: 60 });
     await killed;
     assert.deepEqual(await parley.download(id, { timeout: 60 }), bytes);
@@ -40,47 +41,47 @@ export async function workGoesOnWhenItsNodeIsPausedOrKilled() {
   await working;
 }
 
-export async function leasesEndAndWorkersReturnWhenAllNodesWereAway() {
+export async function leasesExpireAndWorkersRecoverAfterAnOutage() {
   const parley = connect();
   let jobs = 0;
   const working = parley.work(name, () => jobs++, { timeout: 2, lease: 2 });
   await until(async () => (await parley.call("queue.stats", name)).waiting_consumers === 1);
   const holding = parley.lock(name, { ttl: 2 }, async ({ signal }) => {
-    for (const node of [1, 2, 3]) await order("kill", node);
+    for (const node of [1, 2, 3]) await control("kill", node);
     await aborted(signal);
   });
   await fails(holding, "LeaseLost", /not renewed in time/);
   await until(() => logged.length >= 2);
-  await order("start", 1, 2, 3);
+  await control("start", 1, 2, 3);
   await parley.send(name, {});
   await until(() => jobs > 0);
   await parley.close();
   await working;
 }
 
-export async function gapsAreTold() {
+export async function gapsAreReported() {
   const parley = connect();
   const ann = parley.room(name, { user: "ann" });
-  // Long messages, because a room forgets its history in blocks.
+  // Long messages, because a room trims its history in blocks.
   for (let n = 0; n < 30; n++) await ann.send("🍵".repeat(5000));
-  const [first, second] = await hear(parley.room(name, { user: "ben", since: 1 }), 2);
+  const [first, second] = await receive(parley.room(name, { user: "ben", since: 1 }), 2);
   assert.deepEqual([first.sequence > 2, first.gap, second.gap], [true, true, false]);
 }
 
 export async function tokensAreSentAndRenewed() {
-  const stranger = connect(undefined, { token: "" });
-  assert.equal((await fails(stranger.cache.get(name), "ParleyError")).status, 401);
-  assert.equal((await fails(stranger.rooms(), "ParleyError")).status, 401);
-  const room = stranger.room(name, { user: "ann" });
-  assert.equal((await fails(hear(room, 1), "ParleyError")).status, 401);
+  const anonymous = connect(undefined, { token: "" });
+  assert.equal((await fails(anonymous.cache.get(name), "ParleyError")).status, 401);
+  assert.equal((await fails(anonymous.rooms(), "ParleyError")).status, 401);
+  const room = anonymous.room(name, { user: "ann" });
+  assert.equal((await fails(receive(room, 1), "ParleyError")).status, 401);
 
   await connect().room(name, { user: "ben" }).send("one");
-  const key = await order("key", "web");
+  const key = await control("key", "web");
   /** @param {object} json */
   const part = (json) => Buffer.from(JSON.stringify(json)).toString("base64url");
-  let asked = 0;
+  let tokenCalls = 0;
   const token = () => {
-    if (++asked === 2) throw new Error("the backend is away");
+    if (++tokenCalls === 2) throw new Error("the backend is down");
     const exp = Math.floor(Date.now() / 1000) + 3;
     const claims = { iss: "web", sub: "ann", exp, read: [`room:${name}`] };
     const text = `${part({ alg: "HS256" })}.${part(claims)}`;
@@ -89,12 +90,12 @@ export async function tokensAreSentAndRenewed() {
   let changes = 0;
   const ann = connect(undefined, { token }).room(name, { user: "ann", onChange: () => changes++ });
   assert.equal((await fails(ann.send("two"), "ParleyError")).status, 403);
-  await until(() => asked >= 3);
+  await until(() => tokenCalls >= 3);
   assert.deepEqual([ann.state, changes], ["joined", 1]);
 }
 
 export async function httpsTrustsTheNamedAuthority() {
-  const directory = await order("certificate");
+  const directory = await control("certificate");
   const [key, cert] = await Promise.all(["key", "cert"].map((f) => readFile(`${directory}/${f}`)));
   const server = createServer({ key, cert }, (/** @type {import("./tools.js").Json} */ client) => {
     const node = dial(Number(new URL(urls[0]).port), "127.0.0.1");
@@ -124,8 +125,8 @@ export async function aListenerLeavesANodeThatHasLostItsLeader() {
   const parley = connect(undefined, { timeout: 3 });
   const room = parley.room(name, { user: "test" });
   await room.joined();
-  await order("kill", 2);
-  await order("kill", 3);
+  await control("kill", 2);
+  await control("kill", 3);
   await until(() => room.state !== "joined");
   // The node waits for some seconds before it lists the rooms of its own copy.
   const alone = connect(urls[0], { timeout: 12 });
@@ -134,7 +135,7 @@ export async function aListenerLeavesANodeThatHasLostItsLeader() {
     fails(alone.rooms(), "Unavailable"),
   ]);
   assert.equal(stale[0].name, name);
-  await order("start", 2);
+  await control("start", 2);
   await connect(urls[1]).room(name, { user: "ann" }).send("one");
-  assert.equal((await hear(room, 1))[0].content, "one");
+  assert.equal((await receive(room, 1))[0].content, "one");
 }

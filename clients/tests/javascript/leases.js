@@ -4,16 +4,16 @@ import assert from "node:assert/strict";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  aborted, connect, fails, impostor, logged, name, order, proxy, reply, until,
+  aborted, connect, fails, mockNode, logged, name, control, proxy, reply, until,
 } from "./tools.js";
 
 const other = connect();
 const state = () => other.call("lock.get", name);
 const stats = () => other.call("queue.stats", name);
 
-export async function aGrantThatEndedBeforeItsAnswerIsAskedForAgain() {
+export async function aGrantThatExpiredInFlightIsRequestedAgain() {
   let late = 2;
-  const { url } = await impostor((request, response) => {
+  const { url } = await mockNode((request, response) => {
     const status = request.method === "POST" && late-- > 0 ? 409 : 200;
     reply(response, status, { lock_name: name, fence: 7 });
   });
@@ -22,13 +22,13 @@ export async function aGrantThatEndedBeforeItsAnswerIsAskedForAgain() {
   await fails(connect(url).lock(name, () => {}, { wait: 0 }), "Locked", /Raise ttl/);
 }
 
-export async function aGrantOnItsWayIsReleasedWhenTheCallIsCancelled() {
+export async function aGrantInFlightIsReleasedWhenTheCallIsCancelled() {
   const stop = new AbortController();
-  await order("lose", "lock acquired", true);
-  const asking = connect(proxy).lock(name, () => {}, { ttl: 600, signal: stop.signal });
-  await until(async () => await order("lost") === 1);
+  await control("lose", "lock acquired", true);
+  const acquiring = connect(proxy).lock(name, () => {}, { ttl: 600, signal: stop.signal });
+  await until(async () => await control("lost") === 1);
   stop.abort();
-  await fails(asking, "AbortError");
+  await fails(acquiring, "AbortError");
   assert.equal((await state()).status, "available");
 }
 
@@ -81,9 +81,9 @@ export async function aLostLockIsNoticed() {
   await fails(writer, "LeaseLost");
   assert.equal(await parley.cache.get(name), undefined);
   await fails(parley.lock(name, ({ fence }) => steal(fence)), "LeaseLost", /before its release/);
-  await order("lose", "lock released");
+  await control("lose", "lock released");
   await connect(proxy).lock(name, () => {});
-  assert.equal(await order("lost"), 1);
+  assert.equal(await control("lost"), 1);
 }
 
 export async function watchingALockOutlastsTheTimeout() {
@@ -101,38 +101,38 @@ export async function aBlockedEventLoopLearnsOfTheLoss() {
 }
 
 export async function aLockWhoseGrantWasLostIsFound() {
-  await order("lose", "lock acquired");
+  await control("lose", "lock acquired");
   await connect(proxy).lock(name, { ttl: 3600, wait: 0 }, async ({ fence }) => {
     assert.equal((await state()).fence, fence);
   });
-  assert.equal(await order("lost"), 1);
+  assert.equal(await control("lost"), 1);
 }
 
-export async function aWorkerTakesOnlyWhatItHasHandsFor() {
+export async function aWorkerRespectsItsConcurrency() {
   const stop = new AbortController();
   for (let n = 0; n < 5; n++) await other.send(name, { n }, { priority: n, dedup: `${n}` });
   await other.send(name, { n: 0 }, { dedup: "0" });
   /** @type {number[]} */
-  const begun = [];
+  const started = [];
   let mayEnd = false;
   const working = connect().work(name, async ({ data }) => {
-    begun.push(data.n);
+    started.push(data.n);
     await until(() => mayEnd);
   }, { concurrency: 2, signal: stop.signal });
-  await until(() => begun.length === 2);
+  await until(() => started.length === 2);
   assert.equal((await stats()).depth, 3);
   mayEnd = true;
-  await until(() => begun.length === 5);
+  await until(() => started.length === 5);
   stop.abort();
   await working;
   const { depth, in_flight } = await stats();
-  assert.deepEqual([begun, depth, in_flight, logged], [[4, 3, 2, 1, 0], 0, 0, []]);
+  assert.deepEqual([started, depth, in_flight, logged], [[4, 3, 2, 1, 0], 0, 0, []]);
 }
 
-export async function aFailedJobComesAgainAndCommitsOnce() {
+export async function aFailedJobIsRedeliveredAndCommitsOnce() {
   const [parley, stop] = [connect(proxy), new AbortController()];
   const id = await parley.send(name, {});
-  await order("lose", "all done");
+  await control("lose", "all done");
   await parley.work(name, async (job) => {
     if (job.deliveries === 1) throw new RangeError("no");
     stop.abort();
@@ -145,34 +145,34 @@ export async function aFailedJobComesAgainAndCommitsOnce() {
   assert.equal(depth + in_flight + delayed, 0);
 }
 
-export async function sigtermKeepsLeasesAndGivesBackTheRest() {
+export async function sigtermKeepsLeasesAndRequeuesUnfinishedJobs() {
   for (const kind of ["slow", "endless"]) await other.send(name, { kind });
-  let begun = 0;
+  let started = 0;
   const working = connect().work(name, async ({ data }) => {
-    if (++begun === 2) process.kill(process.pid, "SIGTERM");
+    if (++started === 2) process.kill(process.pid, "SIGTERM");
     await (data.kind === "slow" ? sleep(2500) : new Promise(() => {}));
   }, { concurrency: 2, lease: 2, grace: 4 });
   await working;
   const { messages } = await other.call("queue.receive", name, { max: 9 });
   assert.deepEqual([messages.length, messages[0].message], [1, { kind: "endless" }]);
   const listeners = ["SIGTERM", "SIGINT"].map((signal) => process.listenerCount(signal));
-  assert.deepEqual([begun, logged, listeners], [2, [], [0, 0]]);
+  assert.deepEqual([started, logged, listeners], [2, [], [0, 0]]);
 }
 
 export async function closeEndsEverything() {
   const parley = connect();
   await parley.send(name, {});
-  let begun = 0;
+  let started = 0;
   /** @param {{signal: AbortSignal}} held */
-  const hold = ({ signal }) => (begun++, aborted(signal));
+  const hold = ({ signal }) => (started++, aborted(signal));
   const room = parley.room(name, { user: "ann" });
   const tasks = [
     parley.work(name, hold, { lease: 3600 }),
     parley.lock(name, hold, { ttl: 3600 }),
     fails(parley.call("queue.receive", `${name}-2`, { wait: 600 }), "OutcomeUnknown", /closed/),
   ];
-  parley.lock(`${name}-2`, () => (begun++, new Promise(() => {})), { ttl: 3600 });
-  await until(() => begun === 3 && room.state === "joined");
+  parley.lock(`${name}-2`, () => (started++, new Promise(() => {})), { ttl: 3600 });
+  await until(() => started === 3 && room.state === "joined");
   await parley.close();
   await Promise.all(tasks);
   assert.deepEqual([(await stats()).depth, (await state()).status], [1, "available"]);

@@ -16,7 +16,7 @@ export async function visit({ nodes, token }) {
 
   const room = parley.room("page", { user: "ann" });
   await room.send("hello");
-  const heard = (await room[Symbol.asyncIterator]().next()).value.content;
+  const received = (await room[Symbol.asyncIterator]().next()).value.content;
   const file = new File(["GIF89a".repeat(20_000)], "a.gif");
   const image = await parley.downloadBlob(await parley.upload(file, { pieceSize: 32_768 }));
   const streamed = await Promise.all([undefined, file.size].map(async (size) => {
@@ -29,7 +29,7 @@ export async function visit({ nodes, token }) {
     value: await parley.cache.get("page/1"),
     conflict: String(conflict).split(":")[0],
     job,
-    heard,
+    received,
     image: [image.type, await image.text() === await file.text()],
     streamed,
   };

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { reader } from "../../javascript/node-socket.js";
-import { connect, fails, hear, name, order, proxy, until, urls } from "./tools.js";
+import { connect, fails, receive, name, control, proxy, until, urls } from "./tools.js";
 
 /** @param {{content: string}[]} messages */
 const contents = (messages) => messages.map(({ content }) => content);
@@ -24,7 +24,7 @@ export async function membersTalkUntilTheRoomIsDeleted() {
   await fails(ann.send("x".repeat(100_000)), "ParleyError");
   await fails(ann.send("x".repeat(2 << 20)), "ParleyError", /1 MiB/);
   const ben = connect(urls[1]).room(name, { user: "ben", history: 2 });
-  assert.deepEqual(contents(await hear(ben, 2)), ["b", long]);
+  assert.deepEqual(contents(await receive(ben, 2)), ["b", long]);
   const listed = (await parley.rooms()).find((room) => room.name === name);
   assert.deepEqual([listed?.description, listed?.creator], ["for all", "ann"]);
   await fails(ben.delete(), "ParleyError");
@@ -32,7 +32,7 @@ export async function membersTalkUntilTheRoomIsDeleted() {
   await until(() => changes.length === 3);
 
   const cat = parley.room(name, { user: "cat", since: 2 });
-  const [{ id, timestamp, ...rest }] = await hear(cat, 1);
+  const [{ id, timestamp, ...rest }] = await receive(cat, 1);
   assert.deepEqual(rest, { username: "ann", content: long, sequence: 3, epoch: 0, gap: false });
   assert.ok(id && Date.parse(timestamp));
   await until(() => changes.length === 4);
@@ -53,7 +53,7 @@ export async function aUserMayBeInARoomTwice() {
     second.close();
   }
   await connect(urls[1]).room(name, { user: "ben" }).send("last");
-  assert.deepEqual(contents(await hear(first, 3)), ["hello", "hello", "last"]);
+  assert.deepEqual(contents(await receive(first, 3)), ["hello", "hello", "last"]);
   assert.deepEqual([first.members, changes], [["ann", "ben"], 2]);
 }
 
@@ -62,37 +62,37 @@ export async function aLostConnectionLosesAndRepeatsNothing() {
   await ann.send("before");
   const ben = connect(proxy).room(name, { user: "ben", history: 0 });
   await ben.joined();
-  await order("lose", "new_message");
+  await control("lose", "new_message");
   await ann.send("one");
-  await until(async () => await order("lost") === 1);
-  await order("lose", "message_sent");
+  await until(async () => await control("lost") === 1);
+  await control("lose", "message_sent");
   assert.deepEqual([await ben.send("two"), await ben.send("three")], [3, 4]);
-  const heard = await hear(ben, 3);
-  assert.deepEqual(contents(heard), ["one", "two", "three"]);
-  assert.ok(heard.every(({ gap }) => !gap));
+  const received = await receive(ben, 3);
+  assert.deepEqual(contents(received), ["one", "two", "three"]);
+  assert.ok(received.every(({ gap }) => !gap));
 }
 
 export async function aListenerNoticesASilentConnection() {
   const ben = connect(proxy, { timeout: 3 }).room(name, { user: "ben" });
   await ben.joined();
-  await order("lose", "new_message", true);
+  await control("lose", "new_message", true);
   await connect().room(name, { user: "ann" }).send("one");
-  assert.deepEqual(contents(await hear(ben, 1)), ["one"]);
-  assert.equal(await order("lost"), 1);
+  assert.deepEqual(contents(await receive(ben, 1)), ["one"]);
+  assert.equal(await control("lost"), 1);
 }
 
 export async function aLateReaderMissesNothing() {
   const parley = connect();
-  // Together they send more than a room keeps unread.
+  // Together they send more messages than a room buffers.
   const rooms = Array.from({ length: 21 }, (_, n) => parley.room(name, { user: `user${n}` }));
   await Promise.all(rooms.map(async (room) => {
     for (let n = 0; n < 50; n++) await room.send("hello");
   }));
-  const heard = await hear(rooms[0], 1050);
-  assert.ok(heard.every(({ sequence, gap }, index) => sequence === index + 1 && !gap));
+  const received = await receive(rooms[0], 1050);
+  assert.ok(received.every(({ sequence, gap }, index) => sequence === index + 1 && !gap));
 }
 
-export function framesAreReadWhereverTheyAreCut() {
+export function framesAreReadWhereverTheyAreSplit() {
   const text = new TextEncoder().encode("ü".repeat(35_000));
   const bytes = Uint8Array.from([
     ...[0x01, 1, 0xc3, 0x89, 1, 7, 0x80, 1, 0xbc], // "ü" in two frames, a ping between them

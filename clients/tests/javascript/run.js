@@ -1,5 +1,5 @@
-// Runs one case: node run.js FILE CASE. The process must end by itself, without a timer or a
-// socket left over.
+// Runs one case: node run.js FILE CASE. The process must exit by itself, with no timer or
+// socket left open.
 
 import process from "node:process";
 import { finish } from "./tools.js";

@@ -6,7 +6,7 @@ import { createReadStream } from "node:fs";
 import { readdir, writeFile } from "node:fs/promises";
 import process from "node:process";
 import { PassThrough, Readable } from "node:stream";
-import { connect, fails, name, order, proxy } from "./tools.js";
+import { connect, fails, name, control, proxy } from "./tools.js";
 
 const bytes = new Uint8Array(randomBytes(150_000));
 const pieceSize = 32_768;
@@ -23,7 +23,7 @@ async function* chunks(onRead = (/** @type {number} */ _offset) => {}) {
 
 export async function streamsOfAllKindsAreUploaded() {
   const parley = connect();
-  const directory = process.env.TMPDIR = await order("directory");
+  const directory = process.env.TMPDIR = await control("directory");
   await writeFile(`${directory}/cat.png`, bytes);
   for (const size of [undefined, bytes.length]) {
     for (const stream of [chunks(), new Blob([bytes]).stream()]) {
@@ -39,18 +39,18 @@ export async function streamsOfAllKindsAreUploaded() {
   assert.deepEqual(await readdir(directory), ["cat.png"]);
 }
 
-export async function aStreamWithASizeIsSentAsItIsReadAndOutlastsALostAnswer() {
+export async function aStreamWithASizeIsSentAsItIsReadAndSurvivesALostResponse() {
   const parley = connect(proxy);
   let [safe, ahead] = [0, 0];
   const stream = chunks((offset) => ahead = Math.max(ahead, offset - safe));
-  await order("lose", "Upload-Offset: 65536");
+  await control("lose", "Upload-Offset: 65536");
   const progress = (/** @type {number} */ done) => safe = done;
   const id = await parley.upload(stream, { size: bytes.length, pieceSize, progress });
-  assert.deepEqual([await parley.download(id), await order("lost")], [bytes, 1]);
+  assert.deepEqual([await parley.download(id), await control("lost")], [bytes, 1]);
   assert.ok(ahead <= pieceSize);
 }
 
-export async function aWrongStreamLeavesNoImage() {
+export async function anInvalidStreamLeavesNoImage() {
   const parley = connect();
   /** @type {(stream: import("./tools.js").Json, size?: number) => Promise<string>} */
   const upload = (stream, size) => parley.upload(stream, { name, size, pieceSize });

@@ -1,4 +1,4 @@
-// What the cases share. test_javascript.py owns the nodes and a proxy in front of the first one.
+// Helpers for the cases. test_javascript.py owns the nodes and a proxy in front of the first one.
 
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
@@ -39,16 +39,16 @@ export function connect(nodes, options) {
 }
 
 /**
- * Lets the Python side do something, such as `order("kill", 2)`.
+ * Sends a command to the Python side, such as `control("kill", 2)`.
  * @param {unknown[]} words
  */
-export async function order(...words) {
+export async function control(...words) {
   console.log(JSON.stringify(words));
   return JSON.parse((await replies.next()).value);
 }
 
 /**
- * Waits for a true result. The Python side ends a case that waits for too long.
+ * Waits for a true result. The Python side enforces the timeout.
  * @param {() => unknown} condition
  */
 export async function until(condition) {
@@ -78,7 +78,7 @@ export async function fails(promise, kind, message = /./) {
  * @param {number} count
  * @returns {Promise<import("../../javascript/index.js").Message[]>}
  */
-export async function hear(room, count) {
+export async function receive(room, count) {
   const iterator = room[Symbol.asyncIterator]();
   const messages = [];
   while (messages.length < count) messages.push((await iterator.next()).value);
@@ -86,11 +86,11 @@ export async function hear(room, count) {
 }
 
 /**
- * A server in place of a node, for answers that real nodes seldom give.
- * @param {(request: Json, response: Json) => void} answer
+ * A mock node, for responses that real nodes rarely send.
+ * @param {(request: Json, response: Json) => void} handler
  */
-export async function impostor(answer) {
-  const server = createServer(answer);
+export async function mockNode(handler) {
+  const server = createServer(handler);
   await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
   const close = () => {
     server.close();
@@ -101,7 +101,7 @@ export async function impostor(answer) {
 }
 
 /**
- * Answers in the form that a node uses.
+ * Responds in the format that a node uses.
  * @param {Json} response
  * @param {number} status
  * @param {object} [json]

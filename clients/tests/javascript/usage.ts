@@ -1,4 +1,4 @@
-// Never run: tsc checks that index.d.ts fits the implementation, and that programs fit index.d.ts.
+// Never run: tsc checks that index.d.ts matches the implementation and typical programs.
 
 import * as declared from "parley-client";
 import * as errors from "../../javascript/errors.js";

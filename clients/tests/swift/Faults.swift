@@ -1,53 +1,53 @@
-// Lost answers, lost leases, and nodes that die or stand still.
+// Lost responses, lost leases, and nodes that are killed or paused.
 
 import Foundation
 import ParleyClient
 
-func lostAnswers() async throws {
-    let parley = Parley(order("proxy").string!)
-    order("lose", "message produced")
+func lostResponses() async throws {
+    let parley = Parley(control("proxy").string!)
+    control("lose", "message produced")
     try await parley.send("s-lost", ["a": 1])
-    order("lose", "all done")
+    control("lose", "all done")
     try await parley.batch([parley.operation("queue.send", "s-lost", body: ["a": 2])])
-    order("lose", "message produced")
+    control("lose", "message produced")
     try await parley.call("queue.send", "s-lost", body: ["a": 3])
-    order("lose", "depth")
-    same(try await parley.stat("s-lost", "depth"), 3)
-    order("lose", "data updated")
+    control("lose", "depth")
+    expectEqual(try await parley.stat("s-lost", "depth"), 3)
+    control("lose", "data updated")
     try await parley.cache.set("s-lost", 1, version: 0)
-    order("lose", "message consumed")
-    await refused(.outcomeUnknown) {
+    control("lose", "message consumed")
+    await expectError(.outcomeUnknown) {
         try await parley.call("queue.take", "s-lost", parameters: ["ack": "auto"])
     }
-    same(try await parley.stat("s-lost", "depth"), 2)
+    expectEqual(try await parley.stat("s-lost", "depth"), 2)
     for shared in [false, true] {
-        order("lose", "lock acquired")
+        control("lose", "lock acquired")
         try await parley.lock("s-lost", shared: shared) { _ in
-            same(try await parley.state(ofLock: "s-lost")["owner_count"], 1)
-            order("lose", "lock released")
+            expectEqual(try await parley.state(ofLock: "s-lost")["owner_count"], 1)
+            control("lose", "lock released")
         }
     }
     let bytes = Data((0..<200_000).map { UInt8($0 % 251) })
-    order("lose", "Upload-Offset: 131072")
+    control("lose", "Upload-Offset: 131072")
     let id = try await parley.upload(bytes, pieceSize: 65_536)
     check(try await parley.download(id) == bytes)
-    same(order("lost"), 11)
+    expectEqual(control("lost"), 11)
 }
 
 func lostChat() async throws {
-    let room = Parley(order("proxy").string!).room("s-lost", user: "ann")
+    let room = Parley(control("proxy").string!).room("s-lost", user: "ann")
     let other = Parley().room("s-lost", user: "ben")
-    order("lose", "message_sent")
-    same(try await room.send("one"), 1)
-    order("cut")
-    same(try await other.send("two"), 2)
-    same(try await room.send("three"), 3)
-    same(try await room.take(3).map(\.content), ["one", "two", "three"])
-    same(order("lost"), 1)
+    control("lose", "message_sent")
+    expectEqual(try await room.send("one"), 1)
+    control("cut")
+    expectEqual(try await other.send("two"), 2)
+    expectEqual(try await room.send("three"), 3)
+    expectEqual(try await room.take(3).map(\.content), ["one", "two", "three"])
+    expectEqual(control("lost"), 1)
 }
 
 func cancelling() async throws {
-    let parley = Parley(order("proxy").string!)
+    let parley = Parley(control("proxy").string!)
     let direct = Parley()
     try await direct.lock("s-cancel") { _ in
         let waiters = (0..<100).map { _ in Task { try await parley.lock("s-cancel") { _ in } } }
@@ -58,39 +58,39 @@ func cancelling() async throws {
         }
         try await until { try await direct.state(ofLock: "s-cancel")["waiter_count"] == 0 }
     }
-    // These are cancelled at all stages: in line, connecting, and waiting for the answer.
+    // These are cancelled at all stages: queued, connecting, and waiting for the response.
     let readers = (0..<500).map { _ in Task { try await parley.cache.get("s-cancel") } }
     for reader in readers.shuffled() {
         await Task.yield()
         reader.cancel()
     }
     for reader in readers { _ = await reader.result }
-    // The grant is on its way, so the node does not take it back.
-    order("lose", "lock acquired", true)
-    let asker = Task { try await parley.lock("s-on-its-way", ttl: 600) { _ in } }
-    try await until { order("lost") == 1 }
-    asker.cancel()
-    _ = await asker.result
-    same(try await direct.state(ofLock: "s-on-its-way")["status"], "available")
+    // The grant is already in flight, so the node does not revoke it.
+    control("lose", "lock acquired", true)
+    let acquirer = Task { try await parley.lock("s-on-its-way", ttl: 600) { _ in } }
+    try await until { control("lost") == 1 }
+    acquirer.cancel()
+    _ = await acquirer.result
+    expectEqual(try await direct.state(ofLock: "s-on-its-way")["status"], "available")
     let holder = Task {
         try await parley.lock("s-cancel", ttl: 600) { _ in
             try await direct.cache.set("s-cancel", "held")
-            try await forEver()
+            try await sleepForever()
         }
     }
     try await until { try await parley.cache.get("s-cancel") == "held" }
     holder.cancel()
     _ = await holder.result
-    same(try await direct.state(ofLock: "s-cancel")["status"], "available")
+    expectEqual(try await direct.state(ofLock: "s-cancel")["status"], "available")
     await parley.close()
-    try await until { order("connections") == 0 }
+    try await until { control("connections") == 0 }
 }
 
 /// All threads of Swift's pool compute for longer than the leases last.
 func busyProcess() async throws {
     let parley = Parley(token: { "" })
     try await parley.send("s-busy", ["a": 1])
-    let seen = Notes<Int>()
+    let seen = Collector<Int>()
     let worker = Task {
         try await parley.work("s-busy", lease: 3) { job in
             try await parley.lock("s-busy", ttl: 3) { lock in
@@ -106,60 +106,60 @@ func busyProcess() async throws {
         }
     }
     try await until { try await parley.isEmpty("s-busy") }
-    same(seen.all, [1])
+    expectEqual(seen.all, [1])
     worker.cancel()
 }
 
-/// The holder ends while a renewal waits for its answer.
+/// The holder finishes while a renewal is in flight.
 func endDuringRenewal() async throws {
-    let parley = Parley(order("proxy").string!, token: { "" })
+    let parley = Parley(control("proxy").string!, token: { "" })
     try await parley.lock("s-renewing", ttl: 6) { _ in
-        order("lose", "lock renewed", true)
-        try await until { order("lost") == 1 }
+        control("lose", "lock renewed", true)
+        try await until { control("lost") == 1 }
     }
-    same(try await parley.state(ofLock: "s-renewing")["status"], "available")
+    expectEqual(try await parley.state(ofLock: "s-renewing")["status"], "available")
 }
 
 func lostLeases() async throws {
     let direct = Parley()
     let write = try direct.operation("cache.set", "s-gone", body: ["data": 1])
-    await refused(.leaseLost) {
+    await expectError(.leaseLost) {
         try await direct.lock("s-gone") { lock in
             try await direct.call("lock.release", "s-gone", parameters: ["token": lock.fence])
-            await refused(.leaseLost, "409") { try await lock.commit([write]) }
+            await expectError(.leaseLost, "409") { try await lock.commit([write]) }
         }
     }
     try await direct.send("s-gone", ["a": 1])
-    let ends = Notes<Bool>()
+    let ends = Collector<Bool>()
     let worker = Task {
         try await direct.work("s-gone", lease: 2) { job in
             try await direct.call("queue.purge", "s-gone")
-            try? await forEver()
-            await refused(.leaseLost) { try await job.commit([write]) }
+            try? await sleepForever()
+            await expectError(.leaseLost) { try await job.commit([write]) }
             ends.add(job.lost)
         }
     }
     // No node can be reached, so only the local clock can end this.
-    await refused(.leaseLost) {
-        try await Parley(order("proxy").string!).lock("s-gone", ttl: 2) { _ in
-            order("end_proxy")
-            try await forEver()
+    await expectError(.leaseLost) {
+        try await Parley(control("proxy").string!).lock("s-gone", ttl: 2) { _ in
+            control("end_proxy")
+            try await sleepForever()
         }
     }
     try await until { ends.all == [true] }
     worker.cancel()
-    same(try await direct.cache.get("s-gone"), nil)
+    expectEqual(try await direct.cache.get("s-gone"), nil)
 }
 
-/// The cluster extends the lease, so it would take an acknowledgement. The worker hears nothing.
-func halfDone() async throws {
-    let (parley, seen) = (Parley(order("proxy").string!), Notes<Int>())
+/// The cluster extends the lease, so it would accept an ack, but its responses are dropped.
+func lostJobLease() async throws {
+    let (parley, seen) = (Parley(control("proxy").string!), Collector<Int>())
     try await parley.send("s-half", ["a": 1])
     let worker = Task {
         try await parley.work("s-half", lease: 2) { job in
-            for _ in 0..<100 { order("lose", "message kept", true) }
+            for _ in 0..<100 { control("lose", "message kept", true) }
             seen.add(job.deliveries)
-            try? await forEver()
+            try? await sleepForever()
         }
     }
     try await until { !seen.all.isEmpty }
@@ -168,15 +168,15 @@ func halfDone() async throws {
     check(try await !parley.isEmpty("s-half"))
 }
 
-/// In turn the callers would need 400 seconds to fail.
+/// One after the other, the callers would take 400 seconds to fail.
 func sharedOutage() async throws {
-    let (parley, ends) = (Parley(order("proxy").string!, timeout: 2), Notes<Bool>())
+    let (parley, ends) = (Parley(control("proxy").string!, timeout: 2), Collector<Bool>())
     for _ in 0..<200 {
         Task {
             let value = try? await parley.cache.load("s-outage") {
-                // This read comes after those of the others, so most of them are in line by now.
+                // This read comes after those of the others, so most of them are queued by now.
                 _ = try await parley.cache.get("s-outage")
-                order("end_proxy")
+                control("end_proxy")
                 return 1
             }
             ends.add(value == nil)
@@ -187,11 +187,11 @@ func sharedOutage() async throws {
 
 /// A node without a leader would list the rooms of its own copy.
 func noLeader() async throws {
-    let node = order("node").string!
-    order("kill")
-    try await until { order("ready") == false }
-    // The node waits for some seconds before it answers so.
-    await refused(.unavailable) { try await Parley(node, timeout: 8).rooms() }
+    let node = control("node").string!
+    control("kill")
+    try await until { control("ready") == false }
+    // The node waits for some seconds before it gives up.
+    await expectError(.unavailable) { try await Parley(node, timeout: 8).rooms() }
 }
 
 /// The job outlasts its lease after SIGTERM, and is still acknowledged.
@@ -199,15 +199,15 @@ func termination() async throws {
     let parley = Parley()
     for _ in 0..<2 { try await parley.send("s-term", ["a": 1]) }
     try await parley.work("s-term", lease: 2) { _ in
-        order("terminate")
+        control("terminate")
         try await Task.sleep(for: .seconds(2.5))
     }
-    same(try await parley.stat("s-term", "depth"), 1)
-    same(try await parley.stat("s-term", "in_flight"), 0)
+    expectEqual(try await parley.stat("s-term", "depth"), 1)
+    expectEqual(try await parley.stat("s-term", "in_flight"), 0)
     check(signal(SIGTERM, SIG_DFL) == nil)
 }
 
-/// A holder, a worker and a listener are all at the node that stands still.
+/// A holder, a worker and a listener are all connected to the paused node.
 func pausedNode() async throws {
     let parley = Parley()
     let node = try await parley.call("node.health").node
@@ -215,13 +215,13 @@ func pausedNode() async throws {
     while try await reader.call("node.health").node != node { reader = Parley() }
     let room = reader.room("paused", user: "ann")
     try await room.join()
-    let seen = Notes<JSON>()
+    let seen = Collector<JSON>()
     let worker = Task { try await parley.work("paused") { seen.add($0.data) } }
     try await until { try await parley.stat("paused", "waiting_consumers") == 1 }
     try await parley.lock("paused", ttl: 8) { _ in
-        let others = Parley(order("pause", .string(node)).string!)
+        let others = Parley(control("pause", .string(node)).string!)
         try await others.room("paused", user: "ben").send("still here")
-        same(try await room.take(1).map(\.content), ["still here"])
+        expectEqual(try await room.take(1).map(\.content), ["still here"])
         // The first message may go to the paused node's waiter, and return only with its lease.
         for _ in 0..<2 { try await others.send("paused", ["a": 1]) }
         try await until { !seen.all.isEmpty }
@@ -229,46 +229,46 @@ func pausedNode() async throws {
     worker.cancel()
 }
 
-/// The cluster is away for longer than the timeout.
+/// The cluster is down for longer than the timeout.
 func restart() async throws {
-    let (log, seen) = (Notes<String>(), Notes<JSON>())
+    let (log, seen) = (Collector<String>(), Collector<JSON>())
     let parley = Parley(timeout: 3, log: { log.add($0) })
     let worker = Task { try await parley.work("restart") { seen.add($0.data) } }
     let room = parley.room("restart", user: "ann")
     try await room.join()
     try await until { try await parley.stat("restart", "waiting_consumers") == 1 }
     let listener = Task { try await room.take(1) }
-    order("kill")
+    control("kill")
     try await until { ["worker", "room"].allSatisfy(log.all.joined().contains) }
-    order("start")
+    control("start")
     try await Parley().send("restart", ["a": 1])
     try await Parley().room("restart", user: "ben").send("back")
     try await until { seen.all.contains(["a": 1]) }
-    same(try await listener.value.map(\.content), ["back"])
+    expectEqual(try await listener.value.map(\.content), ["back"])
     worker.cancel()
 }
 
 func closing() async throws {
-    let parley = Parley(order("proxy").string!, timeout: 3600)
+    let parley = Parley(control("proxy").string!, timeout: 3600)
     let room = parley.room("s-close", user: "ann")
     try await room.join()
     let listener = Task { try await room.take(1) }
     let worker = Task { try await parley.work("s-close") { _ in } }
     try await until { try await parley.stat("s-close", "waiting_consumers") == 1 }
-    await refused(.leaseLost) {
+    await expectError(.leaseLost) {
         try await parley.lock("s-close", ttl: 3600) { _ in
-            order("lose", "data updated", true)
+            control("lose", "data updated", true)
             let writer = Task { try await parley.cache.set("s-close", 1) }
-            try await until { order("lost") == 1 }
+            try await until { control("lost") == 1 }
             await parley.close()
-            await refused(.outcomeUnknown) { try await writer.value }
-            try await forEver()
+            await expectError(.outcomeUnknown) { try await writer.value }
+            try await sleepForever()
         }
     }
     try await worker.value
-    same(try await listener.value, [])
-    await refused(.other, "closed") { try await parley.cache.get("a") }
-    try await until { order("connections") == 0 }
+    expectEqual(try await listener.value, [])
+    await expectError(.other, "closed") { try await parley.cache.get("a") }
+    try await until { control("connections") == 0 }
 }
 
 /// The nodes keep five messages of a room, and up to 64 KiB of older ones.
@@ -278,79 +278,84 @@ func gaps() async throws {
     for _ in 1...40 { try await room.send(String(repeating: "x", count: 5_000)) }
     let late = try await parley.room("gaps", user: "ben", since: 1).take(2)
     check(late[0].sequence > 2)
-    same(late.map(\.gap), [true, false])
+    expectEqual(late.map(\.gap), [true, false])
 }
 
 func tokens() async throws {
-    await refused(.other, "401") { try await Parley(token: "").cache.get("a") }
-    await refused(.other, "401") { try await Parley(token: "").rooms() }
-    await refused(.other, "401") { try await Parley(token: "x").room("a", user: "test").join() }
-    await refused(.unavailable, "token function") {
+    await expectError(.other, "401") { try await Parley(token: "").cache.get("a") }
+    await expectError(.other, "401") { try await Parley(token: "").rooms() }
+    await expectError(.other, "401") { try await Parley(token: "x").room("a", user: "test").join() }
+    await expectError(.unavailable, "token function") {
         let parley = Parley(
             token: {
-                try await forEver()
+                try await sleepForever()
                 return ""
             }, timeout: 0.1)
         return try await parley.cache.get("a")
     }
     let room = Parley().room("tokens", user: "test")
     try await room.send("hello")
-    let reader = Parley(token: order("token", "--read", "room:tokens").string!)
-    same(try await reader.room("tokens", user: "test").take(1).map(\.content), ["hello"])
-    await refused(.other, "403") { try await reader.room("tokens", user: "test").send("no") }
+    let reader = Parley(token: control("token", "--read", "room:tokens").string!)
+    expectEqual(try await reader.room("tokens", user: "test").take(1).map(\.content), ["hello"])
+    await expectError(.other, "403") { try await reader.room("tokens", user: "test").send("no") }
 
-    let proxy = order("proxy").string!
-    let tokens = Notes<String>()
+    let proxy = control("proxy").string!
+    let tokens = Collector<String>()
     let parley = Parley(
         proxy,
         token: {
-            let token = order("short_token").string!
+            let token = control("short_token").string!
             tokens.add(token)
             return token
         })
     let lasting = parley.room("tokens", user: "test")
     try await lasting.join()
-    order("lose", "join_room_success")
+    control("lose", "join_room_success")
     try await until { tokens.all.count >= 4 }
-    same(try await lasting.send("later"), 2)
-    same(order("lost"), 0)  // it has not joined again
+    expectEqual(try await lasting.send("later"), 2)
+    expectEqual(control("lost"), 0)  // it has not joined again
 }
 
 func encrypted() async throws {
-    let authority = order("authority").string!
+    let authority = control("authority").string!
     let nodes = ProcessInfo.processInfo.environment["PARLEY_HTTP_NODES"]!
         .replacing("http:", with: "https:")
     let parley = Parley(nodes, ca: authority)
     let bytes = Data(repeating: 7, count: 6_000_000)
     check(try await parley.download(parley.upload(bytes)) == bytes)
-    same(try await parley.room("tls", user: "ann").send("hello"), 1)
-    await refused(.unavailable, "certificate") { try await Parley(nodes, timeout: 3).rooms() }
+    expectEqual(try await parley.room("tls", user: "ann").send("hello"), 1)
+    await expectError(.unavailable, "certificate") { try await Parley(nodes, timeout: 3).rooms() }
 }
 
-/// What only proxies and troubled nodes answer. The server gives these answers in turn.
-func foreignAnswers() async throws {
+/// Responses that only proxies and failing nodes send. The server sends them in order.
+func foreignResponses() async throws {
     let (json, tus) = ("Content-Type: Application/JSON; charset=utf-8", "Tus-Resumable: 1.0.0")
-    func answer(_ status: Int, _ header: String = "A: b", _ body: String = "") -> JSON {
+    func response(_ status: Int, _ header: String = "A: b", _ body: String = "") -> JSON {
         "HTTP/1.1 \(status) X\r\n\(header)\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
     }
     func problem(_ status: Int, _ title: String = "Refused") -> JSON {
-        answer(status, "Content-Type: application/problem+json", #"{"title": "\#(title)"}"#)
+        response(status, "Content-Type: application/problem+json", #"{"title": "\#(title)"}"#)
     }
-    func client(_ answers: JSON...) -> Parley { Parley(order("serve", .array(answers)).string!) }
+    func client(_ responses: JSON...) -> Parley {
+        Parley(control("serve", .array(responses)).string!)
+    }
     let chunks: JSON =
         "HTTP/1.1 200 OK\r\n\(json)\r\nTransfer-Encoding: chunked\r\n\r\n4\r\n{\"a\"\r\n3;x\r\n:1}\r\n0\r\n\r\n"
-    let troubled = client(
-        problem(503), answer(502), problem(429, "RATE_LIMITED"), "hello\r\n",
-        answer(200, json, "[]"), chunks)
-    same(try await troubled.call("lock.list").json, ["a": 1])
-    same(try await client("HTTP/1.0 200 OK\r\n\(json)\r\n\r\n{}").call("lock.list").json, [:])
-    await refused(.outcomeUnknown, "504") { try await client(answer(504)).call("queue.take", "a") }
-    await refused(.full) { try await client(problem(507)).send("a", ["a": 1]) }
-    await refused(.outcomeUnknown) {
-        try await client(answer(504), problem(507)).send("a", ["a": 1])
+    let failing = client(
+        problem(503), response(502), problem(429, "RATE_LIMITED"), "hello\r\n",
+        response(200, json, "[]"), chunks)
+    expectEqual(try await failing.call("lock.list").json, ["a": 1])
+    expectEqual(
+        try await client("HTTP/1.0 200 OK\r\n\(json)\r\n\r\n{}").call("lock.list").json, [:])
+    await expectError(.outcomeUnknown, "504") {
+        try await client(response(504)).call("queue.take", "a")
+    }
+    await expectError(.full) { try await client(problem(507)).send("a", ["a": 1]) }
+    await expectError(.outcomeUnknown) {
+        try await client(response(504), problem(507)).send("a", ["a": 1])
     }
     let uploader = client(
-        answer(201, "\(tus)\r\nLocation: /images/first"), problem(423), problem(503),
-        answer(200, "\(tus)\r\nUpload-Offset: 1"), answer(204, "\(tus)\r\nUpload-Offset: 2"))
-    same(try await uploader.upload(Data([1, 2])), "first")
+        response(201, "\(tus)\r\nLocation: /images/first"), problem(423), problem(503),
+        response(200, "\(tus)\r\nUpload-Offset: 1"), response(204, "\(tus)\r\nUpload-Offset: 2"))
+    expectEqual(try await uploader.upload(Data([1, 2])), "first")
 }

@@ -6,26 +6,26 @@ import ParleyClient
 func values() async throws {
     let parley = Parley()
     let cache = parley.cache
-    same(try await cache.get("s-value"), nil)
+    expectEqual(try await cache.get("s-value"), nil)
     let first = try await cache.set("s-value", Photo(file: "a"), version: 0)
-    same(try await cache.get("s-value", as: Photo.self), Photo(file: "a"))
-    same(try await cache.entry("s-value")?.version, first)
-    await refused(.conflict, "412") { try await cache.set("s-value", 1, version: 0) }
+    expectEqual(try await cache.get("s-value", as: Photo.self), Photo(file: "a"))
+    expectEqual(try await cache.entry("s-value")?.version, first)
+    await expectError(.conflict, "412") { try await cache.set("s-value", 1, version: 0) }
     let mixed: JSON = ["a": [1, 1.5, true, .null, "é"], "b": .int(.max)]
     try await cache.set("s-value", mixed, version: first)
-    same(try await cache.get("s-value"), mixed)
-    await refused(.conflict) { try await cache.delete("s-value", version: first) }
+    expectEqual(try await cache.get("s-value"), mixed)
+    await expectError(.conflict) { try await cache.delete("s-value", version: first) }
     try await cache.delete("s-value")
     try await cache.delete("s-value")
     try await cache.set("s-value", JSON.null)
-    same(try await cache.get("s-value"), .null)
+    expectEqual(try await cache.get("s-value"), .null)
     try await cache.set("s-value", 1, ttl: 0.1)
     try await until { try await cache.get("s-value") == nil }
-    await refused(.other, "413") {
+    await expectError(.other, "413") {
         try await cache.set("s-value", String(repeating: "x", count: 3_000_000))
     }
 
-    let runs = Notes<Int>()
+    let runs = Collector<Int>()
     let loaders = (0..<200).map { number in
         Task {
             try await cache.load("s-load", ttl: 60) {
@@ -34,32 +34,32 @@ func values() async throws {
             }
         }
     }
-    for loader in loaders { same([try await loader.value], runs.all) }
+    for loader in loaders { expectEqual([try await loader.value], runs.all) }
     let loaded = try await cache.load("s-race") {
         try await cache.set("s-race", "theirs")
         return "ours"
     }
-    same(loaded, "theirs")
+    expectEqual(loaded, "theirs")
     check((try? await cache.load("s-failed") { () -> Int in throw CancellationError() }) == nil)
-    same(try await cache.load("s-failed") { 2 }, 2)
+    expectEqual(try await cache.load("s-failed") { 2 }, 2)
 
-    same(try await parley.registers.get("s-color"), nil)
-    same(try await parley.registers.set("s-color", "red", version: 0), 1)
-    await refused(.conflict) { try await parley.registers.set("s-color", "blue", version: 7) }
-    same(try await parley.registers.get("s-color")?.value, "red")
+    expectEqual(try await parley.registers.get("s-color"), nil)
+    expectEqual(try await parley.registers.set("s-color", "red", version: 0), 1)
+    await expectError(.conflict) { try await parley.registers.set("s-color", "blue", version: 7) }
+    expectEqual(try await parley.registers.get("s-color")?.value, "red")
 }
 
 func calls() async throws {
     let parley = Parley()
     let description = try await parley.call("node.openapi").bytes
     check(String(decoding: description, as: UTF8.self).contains("operationId"))
-    same(try await parley.call("queue.probe", "s-calls").status, 200)
-    await refused(.other, "no operation") { try await parley.call("lock.pick", "a") }
-    await refused(.other, "needs a name") { try await parley.call("lock.get") }
-    await refused(.other, "colour") {
+    expectEqual(try await parley.call("queue.probe", "s-calls").status, 200)
+    await expectError(.other, "no operation") { try await parley.call("lock.pick", "a") }
+    await expectError(.other, "needs a name") { try await parley.call("lock.get") }
+    await expectError(.other, "colour") {
         try await parley.call("lock.list", parameters: ["colour": 1])
     }
-    await refused(.other, "control character") {
+    await expectError(.other, "control character") {
         try await parley.call("cache.get", "a", parameters: ["if_none_match": "1\r\nA: b"])
     }
     let answers = try await parley.batch([
@@ -68,19 +68,19 @@ func calls() async throws {
     ])
     let version = answers[0]["version"].int!
     let known = try await parley.call("cache.get", "s-calls", parameters: ["ifNoneMatch": version])
-    same(known.status, 304)
-    await refused(.conflict, "Operation 1") {
+    expectEqual(known.status, 304)
+    await expectError(.conflict, "Operation 1") {
         try await parley.batch([
             parley.operation("queue.send", "s-calls", body: Photo(file: "b")),
             parley.operation("cache.delete", "s-calls", parameters: ["if_match": version + 1]),
         ])
     }
-    same(try await parley.stat("s-calls", "depth"), 1)
-    await refused(.full) {
+    expectEqual(try await parley.stat("s-calls", "depth"), 1)
+    await expectError(.full) {
         try await parley.call("queue.send", "s-calls", body: ["a": 1], parameters: ["limit": 1])
     }
     // The wait is longer than the timeout, and comes on top of it.
-    await refused(.other, "404") {
+    await expectError(.other, "404") {
         try await Parley(timeout: 2).call("queue.receive", "s-none", parameters: ["wait": 2.2])
     }
 }
@@ -89,17 +89,17 @@ func names() async throws {
     let parley = Parley()
     for name in ["s/a b", "s%2F", ".", "..", "s-é猫?#&+", "ack", "invalidate"] {
         try await parley.cache.set(name, name)
-        same(try await parley.call("cache.get", name).json["key"], .string(name))
+        expectEqual(try await parley.call("cache.get", name).json["key"], .string(name))
         try await parley.lock(name) {
             try await $0.commit([parley.operation("cache.delete", name)])
         }
-        same(try await parley.cache.get(name), nil)
+        expectEqual(try await parley.cache.get(name), nil)
     }
-    await refused(.other, "needs a name") { try await parley.cache.get("") }
+    await expectError(.other, "needs a name") { try await parley.cache.get("") }
 }
 
 func addresses() async throws {
-    let (node, dead) = (order("node").string!, order("dead").string!)
+    let (node, dead) = (control("node").string!, control("dead").string!)
     let bare = node.replacing("http://", with: "")
     for parley in [
         Parley(" \(bare)/ , \(dead)"), Parley([dead, node]), Parley("WS://\(bare)"),
@@ -108,37 +108,37 @@ func addresses() async throws {
         try await parley.call("node.health")
     }
     for wrong in ["", "ftp://\(bare)", "\(node)/?a=1", "\(node)/#a", "127.0.0.1:99999", "::1"] {
-        await refused(.other) { try await Parley(wrong).call("node.health") }
+        await expectError(.other) { try await Parley(wrong).call("node.health") }
     }
     let parley = Parley(dead, timeout: 0.5)
     let cause = "\(dead): Connection refused"
-    await refused(.unavailable, cause) { try await parley.send("s-dead", ["a": 1]) }
-    await refused(.unavailable, cause) { try await parley.lock("s-dead") { _ in } }
-    await refused(.unavailable, cause) { try await parley.work("s-dead") { _ in } }
-    await refused(.unavailable, cause) { try await parley.room("s-dead", user: "a").take(1) }
+    await expectError(.unavailable, cause) { try await parley.send("s-dead", ["a": 1]) }
+    await expectError(.unavailable, cause) { try await parley.lock("s-dead") { _ in } }
+    await expectError(.unavailable, cause) { try await parley.work("s-dead") { _ in } }
+    await expectError(.unavailable, cause) { try await parley.room("s-dead", user: "a").take(1) }
 }
 
 func images() async throws {
     let parley = Parley()
-    let path = order("file").string!
+    let path = control("file").string!
     var steps: [Int] = []
     let id = try await parley.upload(path, pieceSize: 2_000_000) { done, total in
-        same(total, 5_000_000)
+        expectEqual(total, 5_000_000)
         steps.append(done)
     }
-    same(steps, [0, 2_000_000, 4_000_000, 5_000_000])
+    expectEqual(steps, [0, 2_000_000, 4_000_000, 5_000_000])
     check(try await parley.download(id) == Data(contentsOf: URL(fileURLWithPath: path)))
-    same(try await parley.call("image.progress", id).headers["content-type"], "image/png")
+    expectEqual(try await parley.call("image.progress", id).headers["content-type"], "image/png")
     try await parley.deleteImage(id)
-    await refused(.other, "404") { try await parley.download(id) }
+    await expectError(.other, "404") { try await parley.download(id) }
     for bytes in [Data(), Data("hello".utf8).dropFirst()] {
-        same(try await parley.download(parley.upload(bytes, name: "é.gif")), bytes)
+        expectEqual(try await parley.download(parley.upload(bytes, name: "é.gif")), bytes)
     }
 }
 
 func streams() async throws {
     struct SourceFailure: Error {}
-    let parley = Parley(order("proxy").string!)
+    let parley = Parley(control("proxy").string!)
     let bytes = Data((0..<100_000).map { UInt8($0 % 241) })
     func chunks(then failure: (any Error)? = nil) -> AsyncThrowingStream<Data, any Error> {
         AsyncThrowingStream { stream in
@@ -148,14 +148,14 @@ func streams() async throws {
             stream.finish(throwing: failure)
         }
     }
-    order("lose", "Upload-Offset: 60000")
+    control("lose", "Upload-Offset: 60000")
     let id = try await parley.upload(chunks(), length: bytes.count, pieceSize: 30_000)
-    same(order("lost"), 1)
+    expectEqual(control("lost"), 1)
     check(try await parley.download(id) == bytes)
     check(try await parley.download(parley.upload(chunks())) == bytes)
 
     for (length, cause) in [(0, "more than"), (70_010, "more than"), (100_001, "ended after")] {
-        await refused(.other, cause) {
+        await expectError(.other, cause) {
             try await parley.upload(chunks(), length: length, name: "s-wrong", pieceSize: 30_000)
         }
     }
@@ -180,9 +180,9 @@ func streams() async throws {
     check(try await parley.download(parley.upload(file)) == whole.dropFirst(10))
 }
 
-/// Both jobs come in one answer, which the gateway makes invalid JSON.
+/// Both jobs arrive in one response, which the gateway turns into invalid JSON.
 func undecodableJobs() async throws {
-    let (parley, seen) = (Parley(order("gateway").string!, log: { _ in }), Notes<JSON>())
+    let (parley, seen) = (Parley(control("gateway").string!, log: { _ in }), Collector<JSON>())
     for field in ["bad", "good"] { try await parley.send("s-garbled", [field: 1]) }
     let worker = Task {
         try await parley.work("s-garbled", concurrency: 4, lease: 2) { seen.add($0.data) }
@@ -195,18 +195,18 @@ func undecodableJobs() async throws {
 func locks() async throws {
     let parley = Parley()
     let (fence, waiter) = try await parley.lock("s-lock") { lock in
-        await refused(.locked) { try await parley.lock("s-lock", wait: 0) { _ in } }
-        await refused(.locked) { try await parley.lock("s-lock", wait: 0.2) { _ in } }
-        await refused(.conflict, "Operation 0") {
+        await expectError(.locked) { try await parley.lock("s-lock", wait: 0) { _ in } }
+        await expectError(.locked) { try await parley.lock("s-lock", wait: 0.2) { _ in } }
+        await expectError(.conflict, "Operation 0") {
             try await lock.commit([
                 parley.operation("cache.delete", "s-lock", parameters: ["if_match": 1])
             ])
         }
         let set = try parley.operation("cache.set", "s-lock", body: ["data": 1])
-        same(try await lock.commit([set]).map { $0["key"] }, ["s-lock"])
+        expectEqual(try await lock.commit([set]).map { $0["key"] }, ["s-lock"])
         let waiter = Task { try await parley.lock("s-lock", ttl: 2) { $0.lost ? 0 : $0.fence } }
         try await until { try await parley.state(ofLock: "s-lock")["waiter_count"] == 1 }
-        // The waiter's grant must be older than its lease, counted from the sending.
+        // The waiter's grant must be older than its lease, counted from the request.
         try await Task.sleep(for: .seconds(2))
         return (lock.fence, waiter)
     }
@@ -216,8 +216,8 @@ func locks() async throws {
             try await parley.state(ofLock: "s-lock")["owner_count"]
         }
     }
-    same(holders, 2)
-    await refused(.other, "needs a name") {
+    expectEqual(holders, 2)
+    await expectError(.other, "needs a name") {
         try await parley.lock("s-lock", wait: 0) { _ in try await parley.cache.get("") }
     }
     try await parley.lock("s-lock", wait: 0, keep: 600) { _ in }
@@ -225,10 +225,10 @@ func locks() async throws {
 }
 
 func jobs() async throws {
-    let (log, seen) = (Notes<String>(), Notes<String>())
+    let (log, seen) = (Collector<String>(), Collector<String>())
     let parley = Parley(log: { log.add($0) })
     let id = try await parley.send("s-jobs", Photo(file: "plain"), dedup: "once")
-    same(try await parley.send("s-jobs", Photo(file: "plain"), dedup: "once"), id)
+    expectEqual(try await parley.send("s-jobs", Photo(file: "plain"), dedup: "once"), id)
     try await parley.send("s-jobs", Photo(file: "flaky"), priority: 9)
     try await parley.send("s-jobs", Photo(file: "commit"), delay: 0.1)
     try await parley.send("s-jobs", ["other": 1], attempts: 1)
@@ -244,26 +244,26 @@ func jobs() async throws {
     try await until { try await parley.isEmpty("s-jobs") }
     worker.cancel()
     try await worker.value
-    same(seen.all.first, "flaky 1")
-    same(seen.all.sorted(), ["commit 1", "flaky 1", "flaky 2", "plain 1"])
-    same(log.all.map { $0.contains("failed") }, [true, true])
-    same(try await parley.stat("s-jobs", "dead_letters"), 1)
-    same(try await parley.stat("s-done", "depth"), 1)
+    expectEqual(seen.all.first, "flaky 1")
+    expectEqual(seen.all.sorted(), ["commit 1", "flaky 1", "flaky 2", "plain 1"])
+    expectEqual(log.all.map { $0.contains("failed") }, [true, true])
+    expectEqual(try await parley.stat("s-jobs", "dead_letters"), 1)
+    expectEqual(try await parley.stat("s-done", "depth"), 1)
 
     for _ in 0..<5 { try await parley.send("s-hands", Photo(file: "a")) }
-    let started = Notes<Bool>()
+    let started = Collector<Bool>()
     let stuck = Task {
         try await parley.work("s-hands", concurrency: 3, grace: 0) { _ in
             started.add(true)
-            try await Task { try await forEver() }.value  // ignores its cancellation
+            try await Task { try await sleepForever() }.value  // ignores its cancellation
         }
     }
     try await until { started.all.count == 3 }
-    same(try await parley.stat("s-hands", "in_flight"), 3)
+    expectEqual(try await parley.stat("s-hands", "in_flight"), 3)
     stuck.cancel()
     try await stuck.value
-    same(try await parley.stat("s-hands", "depth"), 5)
-    await refused(.other, "visibility") { try await parley.work("s-hands", lease: 0) { _ in } }
+    expectEqual(try await parley.stat("s-hands", "depth"), 5)
+    await expectError(.other, "visibility") { try await parley.work("s-hands", lease: 0) { _ in } }
 }
 
 func chat() async throws {
@@ -271,31 +271,33 @@ func chat() async throws {
     let (ann, ben) = (parley.room("s-tea", user: "ann"), parley.room("s-tea", user: "ben"))
     async let joined: Void = ben.join()
     let long = String(repeating: "猫", count: 5_000)
-    same([try await ann.send("hi"), try await ann.send(long)], [1, 2])
+    expectEqual([try await ann.send("hi"), try await ann.send(long)], [1, 2])
     try await joined
-    let heard = try await ben.take(2)
-    same(heard.map(\.content), ["hi", long])
-    same(heard.map { "\($0.username) \($0.sequence) \($0.gap)" }, ["ann 1 false", "ann 2 false"])
-    check(heard[0].timestamp > Date(timeIntervalSince1970: 1e9) && !heard[0].id.isEmpty)
+    let received = try await ben.take(2)
+    expectEqual(received.map(\.content), ["hi", long])
+    expectEqual(
+        received.map { "\($0.username) \($0.sequence) \($0.gap)" }, ["ann 1 false", "ann 2 false"])
+    check(received[0].timestamp > Date(timeIntervalSince1970: 1e9) && !received[0].id.isEmpty)
     try await until { try await ann.members.sorted() == ["ann", "ben"] }
-    await refused(.other, "400") { try await ann.send(" ") }
-    await refused(.other, "400") { try await parley.room("s-tea", user: "").join() }
-    same(try await parley.room("s-tea", user: "cy", since: 1, epoch: 0).take(1)[0].sequence, 2)
-    same(try await parley.room("s-tea", user: "di", history: 1).take(1)[0].sequence, 2)
+    await expectError(.other, "400") { try await ann.send(" ") }
+    await expectError(.other, "400") { try await parley.room("s-tea", user: "").join() }
+    expectEqual(
+        try await parley.room("s-tea", user: "cy", since: 1, epoch: 0).take(1)[0].sequence, 2)
+    expectEqual(try await parley.room("s-tea", user: "di", history: 1).take(1)[0].sequence, 2)
     check(try await parley.rooms().contains { $0.name == "s-tea" && $0.memberCount >= 2 })
     let listener = Task { try await ben.take(1) }
     await ben.close()
-    same(try await listener.value, [])
-    await refused(.other, "closed") { try await ben.send("late") }
-    // Also cy and di have left, because nothing refers to their rooms.
+    expectEqual(try await listener.value, [])
+    await expectError(.other, "closed") { try await ben.send("late") }
+    // cy and di have left too, because nothing refers to their rooms.
     try await until { try await ann.members == ["ann"] }
 }
 
-/// More messages than a room object keeps, and nobody iterates meanwhile.
+/// More messages than a room object keeps, while nobody iterates.
 func longHistory() async throws {
     let room = Parley().room("s-long", user: "ann")
-    for number in 1...1_050 { same(try await room.send("\(number)"), number) }
-    let heard = try await room.take(1_050)
-    same(heard.map(\.content), (1...1_050).map { "\($0)" })
-    check(!heard.contains(where: \.gap))
+    for number in 1...1_050 { expectEqual(try await room.send("\(number)"), number) }
+    let received = try await room.take(1_050)
+    expectEqual(received.map(\.content), (1...1_050).map { "\($0)" })
+    check(!received.contains(where: \.gap))
 }

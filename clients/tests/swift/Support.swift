@@ -2,8 +2,8 @@ import Foundation
 import ParleyClient
 import Synchronization
 
-func fail(_ why: String, _ file: String, _ line: Int) -> Never {
-    FileHandle.standardError.write(Data("\(file):\(line): \(why)\n".utf8))
+func fail(_ reason: String, _ file: String, _ line: Int) -> Never {
+    FileHandle.standardError.write(Data("\(file):\(line): \(reason)\n".utf8))
     exit(1)
 }
 
@@ -11,20 +11,22 @@ func check(_ isTrue: Bool, file: String = #fileID, line: Int = #line) {
     if !isTrue { fail("not true", file, line) }
 }
 
-func same<T: Equatable>(_ got: T, _ wanted: T, file: String = #fileID, line: Int = #line) {
-    if got != wanted { fail("got \(got), wanted \(wanted)", file, line) }
+func expectEqual<T: Equatable>(
+    _ actual: T, _ expected: T, file: String = #fileID, line: Int = #line
+) {
+    if actual != expected { fail("got \(actual), expected \(expected)", file, line) }
 }
 
 /// Expects an error of this kind that mentions `text`.
-func refused<T>(
+func expectError<T>(
     _ kind: ParleyError.Kind, _ text: String = ":", file: String = #fileID, line: Int = #line,
     _ body: () async throws -> T
 ) async {
     do {
-        fail("got \(try await body()), wanted \(kind)", file, line)
+        fail("got \(try await body()), expected \(kind)", file, line)
     } catch {
         guard (error as? ParleyError)?.kind == kind, "\(error)".contains(text) else {
-            fail("got \(error), wanted \(kind) with \(text)", file, line)
+            fail("got \(error), expected \(kind) with \(text)", file, line)
         }
     }
 }
@@ -34,26 +36,26 @@ func until(file: String = #fileID, line: Int = #line, _ condition: () async thro
 {
     let end = ContinuousClock.now + .seconds(60)
     while try await !condition() {
-        if .now > end { fail("waited in vain", file, line) }
+        if .now > end { fail("timed out", file, line) }
         try await Task.sleep(for: .milliseconds(20))
     }
 }
 
-func forEver() async throws { try await Task.sleep(for: .seconds(3600)) }
+func sleepForever() async throws { try await Task.sleep(for: .seconds(3600)) }
 
 private let output = Mutex(FileHandle.standardOutput)
 
-/// Asks test_swift.py to do something, and waits for its answer.
+/// Sends a command to test_swift.py, and waits for its result.
 @discardableResult
-func order(_ words: JSON...) -> JSON {
+func control(_ words: JSON...) -> JSON {
     output.withLock {
         $0.write(Data("\(JSON.array(words))\n".utf8))
         return try! JSONDecoder().decode(JSON.self, from: Data(readLine()!.utf8))
     }
 }
 
-/// What tasks have seen.
-final class Notes<Value: Sendable>: Sendable {
+/// Collects values from several tasks.
+final class Collector<Value: Sendable>: Sendable {
     private let values = Mutex<[Value]>([])
 
     var all: [Value] { values.withLock { $0 } }

@@ -5,11 +5,11 @@ import Foundation
 let scenarios: [String: @Sendable () async throws -> Void] = [
     "values": values, "calls": calls, "names": names, "addresses": addresses, "images": images,
     "locks": locks, "jobs": jobs, "chat": chat, "longHistory": longHistory,
-    "lostAnswers": lostAnswers, "lostChat": lostChat, "cancelling": cancelling,
+    "lostResponses": lostResponses, "lostChat": lostChat, "cancelling": cancelling,
     "busyProcess": busyProcess, "lostLeases": lostLeases, "termination": termination,
     "pausedNode": pausedNode, "restart": restart, "closing": closing, "gaps": gaps,
     "endDuringRenewal": endDuringRenewal, "tokens": tokens, "encrypted": encrypted,
-    "foreignAnswers": foreignAnswers, "halfDone": halfDone, "noLeader": noLeader,
+    "foreignResponses": foreignResponses, "lostJobLease": lostJobLease, "noLeader": noLeader,
     "sharedOutage": sharedOutage, "streams": streams, "undecodableJobs": undecodableJobs,
 ]
 if CommandLine.arguments[1] == "driver" {

@@ -1,4 +1,4 @@
-"""Works, locks, chats and uploads with `Parley` until SIGTERM, for test_trial.py to judge."""
+"""Works, locks, chats and uploads with `Parley` until SIGTERM, for test_trial.py to check."""
 
 import hashlib
 import itertools
@@ -22,13 +22,13 @@ joining = threading.Lock()
 joined: list[Room] = []
 
 
-def tell(**fields: object) -> None:
+def emit(**fields: object) -> None:
     with printing:
         os.write(1, json.dumps(fields).encode() + b"\n")
 
 
 def failed(loop: str, name: str, error: ParleyError) -> None:
-    tell(failed=loop, id=name, error=type(error).__name__, detail=str(error))
+    emit(failed=loop, id=name, error=type(error).__name__, detail=str(error))
 
 
 def crash() -> None:
@@ -50,7 +50,7 @@ def repeat(step: Callable[[str], None], pause: float) -> None:
 
 def send(name: str) -> None:
     parley.send("trial", {"id": name}, attempts=1000)
-    tell(sent=name)
+    emit(sent=name)
 
 
 def handle(job: Job) -> None:
@@ -62,7 +62,7 @@ def handle(job: Job) -> None:
         raise
     except BaseException:
         crash()
-    tell(done=job.data["id"])
+    emit(done=job.data["id"])
 
 
 def work(_: str) -> None:
@@ -79,13 +79,13 @@ def lock(_: str) -> None:
                 parley.operation("queue.send", "trial-fences", body=record),
             ]
         )
-        tell(locked=held.fence, count=count)
+        emit(locked=held.fence, count=count)
 
 
 def swap(_: str) -> None:
     value, version = parley.cache.entry(f"trial-{NAME}") or (0, 0)
     parley.cache.set(f"trial-{NAME}", value + 1, version=version)
-    tell(swapped=value + 1)
+    emit(swapped=value + 1)
 
 
 def room() -> Room:
@@ -95,26 +95,26 @@ def room() -> Room:
         return joined[0]
 
 
-def say(name: str) -> None:
-    tell(said=name, sequence=room().send(name))
+def post(name: str) -> None:
+    emit(posted=name, sequence=room().send(name))
 
 
-def hear(_: str) -> None:
+def listen(_: str) -> None:
     for message in room():
-        tell(heard=message.content, sequence=message.sequence, gap=message.gap)
+        emit(received=message.content, sequence=message.sequence, gap=message.gap)
 
 
 def upload(name: str) -> None:
     content = random.randbytes(random.randint(1, 600_000))
     image = parley.upload(content, name, piece_size=128 << 10)
-    tell(uploaded=image, sha256=hashlib.sha256(content).hexdigest())
+    emit(uploaded=image, sha256=hashlib.sha256(content).hexdigest())
     if parley.download(image) != content:
         raise AssertionError(f"image {image} differs from what was uploaded")
 
 
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: stop.set())
-    pauses = {send: 0.5, lock: 0.3, swap: 0.5, say: 1, upload: 5, work: 1, hear: 1}
+    pauses = {send: 0.5, lock: 0.3, swap: 0.5, post: 1, upload: 5, work: 1, listen: 1}
     threads = [threading.Thread(target=repeat, args=loop) for loop in pauses.items()]
     for thread in threads:
         thread.start()

@@ -1,4 +1,4 @@
-"""Works, locks, chats and uploads with `AsyncParley` until SIGTERM, for test_trial.py to judge."""
+"""Works, locks, chats and uploads with `AsyncParley` until SIGTERM, for test_trial.py to check."""
 
 import asyncio
 import hashlib
@@ -20,12 +20,12 @@ joining = asyncio.Lock()
 joined: list[AsyncRoom] = []
 
 
-def tell(**fields: object) -> None:
+def emit(**fields: object) -> None:
     os.write(1, json.dumps(fields).encode() + b"\n")
 
 
 def failed(loop: str, name: str, error: ParleyError) -> None:
-    tell(failed=loop, id=name, error=type(error).__name__, detail=str(error))
+    emit(failed=loop, id=name, error=type(error).__name__, detail=str(error))
 
 
 def crash() -> None:
@@ -50,7 +50,7 @@ async def repeat(step: Callable[[str], Awaitable[None]], pause: float) -> None:
 
 async def send(name: str) -> None:
     await parley.send("trial", {"id": name}, attempts=1000)
-    tell(sent=name)
+    emit(sent=name)
 
 
 async def handle(job: AsyncJob) -> None:
@@ -62,7 +62,7 @@ async def handle(job: AsyncJob) -> None:
         raise
     except Exception:
         crash()
-    tell(done=job.data["id"])
+    emit(done=job.data["id"])
 
 
 async def work(_: str) -> None:
@@ -79,13 +79,13 @@ async def lock(_: str) -> None:
                 parley.operation("queue.send", "trial-fences", body=record),
             ]
         )
-        tell(locked=held.fence, count=count)
+        emit(locked=held.fence, count=count)
 
 
 async def swap(_: str) -> None:
     value, version = await parley.cache.entry(f"trial-{NAME}") or (0, 0)
     await parley.cache.set(f"trial-{NAME}", value + 1, version=version)
-    tell(swapped=value + 1)
+    emit(swapped=value + 1)
 
 
 async def room() -> AsyncRoom:
@@ -95,26 +95,26 @@ async def room() -> AsyncRoom:
         return joined[0]
 
 
-async def say(name: str) -> None:
-    tell(said=name, sequence=await (await room()).send(name))
+async def post(name: str) -> None:
+    emit(posted=name, sequence=await (await room()).send(name))
 
 
-async def hear(_: str) -> None:
+async def listen(_: str) -> None:
     async for message in await room():
-        tell(heard=message.content, sequence=message.sequence, gap=message.gap)
+        emit(received=message.content, sequence=message.sequence, gap=message.gap)
 
 
 async def upload(name: str) -> None:
     content = random.randbytes(random.randint(1, 600_000))
     image = await parley.upload(content, name, piece_size=128 << 10)
-    tell(uploaded=image, sha256=hashlib.sha256(content).hexdigest())
+    emit(uploaded=image, sha256=hashlib.sha256(content).hexdigest())
     if await parley.download(image) != content:
         raise AssertionError(f"image {image} differs from what was uploaded")
 
 
 async def main() -> None:
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
-    pauses = {send: 0.5, lock: 0.3, swap: 0.5, say: 1, upload: 5, work: 1, hear: 1}
+    pauses = {send: 0.5, lock: 0.3, swap: 0.5, post: 1, upload: 5, work: 1, listen: 1}
     tasks = [asyncio.create_task(repeat(*loop)) for loop in pauses.items()]
     await stop.wait()
     # The last task listens until the client is closed.

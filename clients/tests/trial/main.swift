@@ -1,5 +1,5 @@
 // Works, locks, chats and uploads until SIGTERM, and prints one JSON object for each result.
-// test_trial.py kills and pauses it and the nodes, and judges the lines.
+// test_trial.py kills and pauses it and the nodes, and checks the output.
 
 import Foundation
 import ParleyClient
@@ -97,25 +97,27 @@ struct Trial {
             high = (high + low) % 65_521
         }
         Program.report(["uploaded": "\(id)", "adler32": .int(high << 16 | low)])
-        if try await parley.download(id) != bytes { Program.fail("image \(id) has other bytes") }
+        if try await parley.download(id) != bytes {
+            Program.fail("image \(id) has different contents")
+        }
     }
 
     func run() async throws {
         let room = parley.room("trial", user: name)
-        let speaker = loop("say", pause: 1) { id in
-            Program.report(["said": "\(id)", "sequence": .int(try await room.send(id))])
+        let poster = loop("post", pause: 1) { id in
+            Program.report(["posted": "\(id)", "sequence": .int(try await room.send(id))])
         }
-        let listener = loop("hear", pause: 1) { _ in
+        let listener = loop("listen", pause: 1) { _ in
             for try await message in room {
                 Program.report([
-                    "heard": "\(message.content)", "sequence": .int(message.sequence),
+                    "received": "\(message.content)", "sequence": .int(message.sequence),
                     "gap": .bool(message.gap),
                 ])
             }
         }
         let worker = loop("work", pause: 1, work)
         let loops = [
-            speaker, worker, loop("send", pause: 0.5, send), loop("lock", pause: 0.3, lock),
+            poster, worker, loop("send", pause: 0.5, send), loop("lock", pause: 0.3, lock),
             loop("swap", pause: 0.5, swap), loop("upload", pause: 5, upload),
         ]
         while !Program.isStopping.load(ordering: .relaxed) {
@@ -123,7 +125,7 @@ struct Trial {
         }
         // The signal may have come before the worker listened for it.
         worker.cancel()
-        // Steps under way may finish, unless the cluster is away.
+        // Steps in progress may finish, unless the cluster is down.
         Task {
             try await Task.sleep(for: .seconds(25))
             for loop in loops { loop.cancel() }

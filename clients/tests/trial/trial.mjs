@@ -1,4 +1,4 @@
-// Uses every service until SIGTERM, and prints what it was told. test_trial.py judges the lines.
+// Uses every service until SIGTERM, and prints the results, which test_trial.py checks.
 
 import { createHash, randomBytes, randomInt } from "node:crypto";
 import { writeSync } from "node:fs";
@@ -74,36 +74,36 @@ async function swap() {
 let room = parley.room("trial", { user: name });
 
 /** @param {string} id */
-async function say(id) {
-  print({ said: id, sequence: await room.send(id) });
+async function post(id) {
+  print({ posted: id, sequence: await room.send(id) });
 }
 
-async function hear() {
-  // A room gives up only if its first join fails, so no message is heard twice.
+async function listen() {
+  // A room gives up only if its first join fails, so no message is received twice.
   if (room.state === "closed") room = parley.room("trial", { user: name });
-  for await (const { content, sequence, gap } of room) print({ heard: content, sequence, gap });
+  for await (const { content, sequence, gap } of room) print({ received: content, sequence, gap });
 }
 
 async function upload() {
   const bytes = randomBytes(randomInt(1, 600_001));
   const id = await parley.upload(bytes, { pieceSize: 128 << 10 });
   print({ uploaded: id, sha256: createHash("sha256").update(bytes).digest("hex") });
-  if (!bytes.equals(await parley.download(id))) throw new Error(`image ${id} has other bytes`);
+  if (!bytes.equals(await parley.download(id))) throw new Error(`image ${id} differs`);
 }
 
 process.on("SIGTERM", () => {
   stop.abort();
-  // Calls under way may finish, but several in a row could take longer than the judge waits.
+  // Calls in progress may finish, but several in a row could exceed the timeout of the test.
   sleep(30_000, undefined, { ref: false }).then(() => parley.close());
 });
-const hearing = repeat("hear", 0, hear);
+const listening = repeat("listen", 0, listen);
 await Promise.all([
   repeat("send", 0.5, send),
   repeat("work", 0, () => parley.work("trial", handle, { concurrency: 4, lease: 3, signal })),
   repeat("lock", 0.3, lock),
   repeat("swap", 0.5, swap),
-  repeat("say", 1, say),
+  repeat("post", 1, post),
   repeat("upload", 5, upload),
 ]);
 await parley.close();
-await hearing;
+await listening;
