@@ -3,22 +3,19 @@
 import contextlib
 import itertools
 import os
-import random
 import re
 import select
 import shlex
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 from pathlib import Path
 from typing import Self
 
 from cluster import NODES, PROGRAMS, ROOT, until
+from ports import DEFAULT_PORTS, free_offset
 
-#: The ports that the documents use. All are moved by one offset.
-PORTS = [first + step for first in (7000, 8000, 8080, 8090, 9090) for step in range(4)]
 #: A command finds no other programs, so a new `sudo`, `docker` or `ssh` fails instead of running.
 TOOLS = """bash cat chmod cp cut date df env grep head hostname ls mkdir mv node npm openssl rm
     script sed seq sh sleep sort tail tee touch tr wc"""
@@ -32,7 +29,7 @@ class Checkout:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
-        self._offset = _free_offset()
+        self._offset = free_offset(DEFAULT_PORTS)
         ignored = shutil.ignore_patterns("build", "__pycache__", "*.egg-info")
         for name in ["scripts", "examples", "clients/python"]:
             shutil.copytree(ROOT / name, directory / name, ignore=ignored)
@@ -85,7 +82,7 @@ class Checkout:
         def move(found: re.Match[str]) -> str:
             # Server N has the ports that `make up` gives to node N.
             port = int(found[2]) + int(found[1] or 0)
-            return f"127.0.0.1:{port + self._offset}" if port in PORTS else found[0]
+            return f"127.0.0.1:{port + self._offset}" if port in DEFAULT_PORTS else found[0]
 
         text = re.sub(r"(?:localhost|127\.0\.0\.1|10\.0\.\d\.([123])):(\d{4})\b", move, text)
         text = re.sub(r"(?<= )809[12]\b", lambda port: f"{int(port[0]) + self._offset}", text)
@@ -190,12 +187,3 @@ def _groups_below(root: int) -> set[int]:
 
 def _code(command: str) -> str:
     return re.sub(r"\s#.*", "", command)
-
-
-def _free_offset() -> int:
-    while True:
-        offset = random.randrange(4_000, 22_000)
-        with contextlib.suppress(OSError):
-            for port in PORTS:
-                socket.create_server(("127.0.0.1", port + offset)).close()
-            return offset

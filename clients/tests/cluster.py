@@ -3,7 +3,6 @@
 import contextlib
 import json
 import os
-import random
 import secrets
 import signal
 import socket
@@ -17,6 +16,8 @@ from pathlib import Path
 from typing import Any, Self, TypeVar
 
 from websockets.sync.client import connect
+
+from ports import free_ports
 
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ.get("PROGRAMS") or ROOT / ".build/debug").resolve()
@@ -34,16 +35,6 @@ def until(condition: Callable[[], T | None], what: str, seconds: float = 60) -> 
             raise TimeoutError(f"timed out after {seconds} s waiting for {what}")
         time.sleep(0.05)
     return result
-
-
-def free_ports(count: int) -> list[int]:
-    """Ports below those that the system gives to clients, so a killed node gets its own back."""
-    while True:
-        first = random.randrange(12_000, 32_000)
-        with contextlib.suppress(OSError):
-            for port in range(first, first + count):
-                socket.create_server(("127.0.0.1", port)).close()
-            return list(range(first, first + count))
 
 
 class Cluster:

@@ -1,29 +1,29 @@
-"""Clusters for the tests. PROGRAMS names the directory of parley-node and parley."""
+"""Clusters for the tests. PROGRAMS names the directory of parley-node and parley.
+
+`make test` runs several files at a time, each in one process. Take ports from ports.py.
+"""
 
 import os
-import shutil
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from cluster import ROOT, Cluster
+from cluster import Cluster
 from installing import Installations
 
-MANIFEST = """// swift-tools-version: 6.0
-import PackageDescription
+#: These files start first, so that none of them is left to run alone at the end.
+SLOW_FILES = ["behaviors", "javascript", "swift", "console", "trial", "compatibility", "documents"]
 
-let library = Target.Dependency.product(name: "ParleyClient", package: "swift")
-let package = Package(
-    name: "scenarios", dependencies: [.package(path: "{library}")],
-    targets: [.executableTarget(name: "scenarios", dependencies: [library])])
-"""
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    ranks = {f"test_{name}.py": rank for rank, name in enumerate(SLOW_FILES)}
+    items.sort(key=lambda item: ranks.get(item.path.name, len(ranks)))
 
 
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Open nodes that all tests share: use unique names, and inject no faults."""
+    """Open nodes that the tests of a process share: use unique names, and inject no faults."""
     with Cluster(tmp_path_factory.mktemp("cluster")) as nodes:
         yield nodes
 
@@ -44,16 +44,14 @@ def closed_cluster(tmp_path: Path) -> Iterator[Cluster]:
 
 @pytest.fixture(scope="session")
 def installations(tmp_path_factory: pytest.TempPathFactory) -> Installations:
-    return Installations(tmp_path_factory.mktemp("installed"))
+    """INSTALLATIONS names a directory that the processes of one test run share."""
+    shared = os.environ.get("INSTALLATIONS")
+    return Installations(Path(shared) if shared else tmp_path_factory.mktemp("installed"))
 
 
 @pytest.fixture(scope="session")
-def swift_scenarios(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def swift_scenarios(installations: Installations) -> Path:
     """The program in swift/. SWIFT_SCENARIOS names one that is already built."""
     if built := os.environ.get("SWIFT_SCENARIOS"):
         return Path(built).resolve()
-    folder = tmp_path_factory.mktemp("scenarios")
-    (folder / "Package.swift").write_text(MANIFEST.format(library=ROOT / "clients/swift"))
-    shutil.copytree(ROOT / "clients/tests/swift", folder / "Sources/scenarios")
-    subprocess.run(["swift", "build"], cwd=folder, check=True)
-    return folder / ".build/debug/scenarios"
+    return installations.swift_scenarios()

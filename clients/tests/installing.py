@@ -1,8 +1,17 @@
-"""Installs the libraries into empty folders as their READMEs say: from archives, or from git."""
+"""Installs the libraries into empty folders as their READMEs say: from archives, or from git.
 
+`python installing.py DIRECTORY` does that in advance. It needs no node, so `make test` runs it
+during the build.
+"""
+
+import contextlib
+import fcntl
+import hashlib
 import os
+import shutil
 import subprocess
 import sys
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -47,31 +56,53 @@ class Program:
 
 
 class Installations:
-    """One folder for each language and origin ("archive" or "git"), created on demand."""
+    """One folder for each language and origin ("archive" or "git"), created on demand.
+
+    Several processes may use the same directory.
+    """
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
         self._archives = directory / "archives"
-        self._made: set[Path] = set()
+        directory.mkdir(exist_ok=True)
 
     def program(self, language: str, origin: str, source: str) -> Program:
         """A program with this source that uses the installed library."""
-        folder = self._directory / f"{language}-{origin}"
-        if folder not in self._made:
-            if not self._archives.exists():
-                run("scripts/libraries", DIST=str(self._archives))
-            folder.mkdir(exist_ok=True)
-            getattr(self, f"_install_{language}")(folder, origin == "git")
-            self._made.add(folder)
+        folder = self.install(language, origin)
         if language == "swift":
-            (folder / "Sources/program/main.swift").write_text(source)
-            run("swift", "build", directory=folder)
-            return Program([str(folder / ".build/debug/program")], folder)
-        if language == "python":
-            (folder / "program.py").write_text(source)
-            return Program([str(folder / "env/bin/python"), "program.py"], folder)
-        (folder / "program.mjs").write_text(source)
-        return Program(["node", "program.mjs"], folder)
+            return Program([str(self._build_swift(folder, {"main.swift": source}))], folder)
+        is_python = language == "python"
+        file = folder / (_program_name(source) + (".py" if is_python else ".mjs"))
+        file.write_text(source)
+        return Program([str(folder / "env/bin/python") if is_python else "node", file.name], folder)
+
+    def swift_scenarios(self) -> Path:
+        """The program in swift/."""
+        files = sorted((ROOT / "clients/tests/swift").glob("*.swift"))
+        sources = {file.name: file.read_text() for file in files}
+        return self._build_swift(self.install("swift", "archive"), sources)
+
+    def install(self, language: str, origin: str) -> Path:
+        folder = self._directory / f"{language}-{origin}"
+        _create_once(self._archives, lambda: run("scripts/libraries", DIST=str(self._archives)))
+        install = getattr(self, f"_install_{language}")
+        _create_once(folder, lambda: install(folder, origin == "git"))
+        return folder
+
+    def _build_swift(self, package: Path, sources: dict[str, str]) -> Path:
+        """All programs are built in the same package, so that the library is compiled once."""
+        program = package / _program_name("".join(sources.values()))
+        with _locked(package):
+            if not program.exists():
+                folder = package / "Sources/program"
+                for file in folder.iterdir():
+                    file.unlink()
+                for name, source in sources.items():
+                    (folder / name).write_text(source)
+                # At a lower priority, so that the compiler does not delay the nodes of other tests.
+                run("nice", "swift", "build", "--disable-index-store", directory=package)
+                (package / ".build/debug/program").rename(program)
+        return program
 
     def _install_python(self, folder: Path, from_git: bool) -> None:
         wheel = self._archives / f"parley_client-{VERSION}-py3-none-any.whl"
@@ -93,3 +124,40 @@ class Installations:
         (folder / "Sources/program").mkdir(parents=True)
         manifest = MANIFEST.format(dependency=dependency, package=package)
         (folder / "Package.swift").write_text(manifest)
+
+
+def _program_name(source: str) -> str:
+    return f"program-{hashlib.sha256(source.encode()).hexdigest()[:12]}"
+
+
+@contextlib.contextmanager
+def _locked(folder: Path) -> Iterator[None]:
+    with folder.with_suffix(".lock").open("w") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
+def _create_once(folder: Path, fill: Callable[[], object]) -> None:
+    """After a failure, the next caller starts over and reports the error itself."""
+    marker = folder.with_suffix(".done")
+    if marker.exists():
+        return
+    with _locked(folder):
+        if not marker.exists():
+            shutil.rmtree(folder, ignore_errors=True)
+            folder.mkdir()
+            fill()
+            marker.touch()
+
+
+def main() -> None:
+    installations = Installations(Path(sys.argv[1]))
+    for language in ["python", "javascript"]:
+        for origin in ["archive", "git"]:
+            installations.install(language, origin)
+    installations.swift_scenarios()
+    installations.program("swift", "git", (ROOT / "clients/tests/trial/main.swift").read_text())
+
+
+if __name__ == "__main__":
+    main()

@@ -28,6 +28,11 @@ def release(tmp_path: Path) -> Path:
         (pytest.fail if os.environ.get("CI") else pytest.skip)(reason)
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
         files.extractall(tmp_path / "release")
+    # The released tests pick ports at random, which could take those of a concurrent test.
+    tests = tmp_path / "release/clients/tests"
+    shutil.copy(ROOT / "clients/tests/ports.py", tests)
+    with (tests / "cluster.py").open("a") as file:
+        file.write("from ports import free_ports\n")
     return tmp_path / "release"
 
 

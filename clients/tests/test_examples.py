@@ -16,8 +16,9 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from cluster import ROOT, Cluster, free_ports, until
+from cluster import ROOT, Cluster, until
 from parley import Parley, Unavailable
+from ports import free_ports
 
 LIBRARY = str(ROOT / "clients/python")
 

@@ -122,4 +122,5 @@ def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> Non
 
 
 def test_the_type_declarations_match_the_implementation_and_its_users() -> None:
-    subprocess.run(["tsc", "--project", ROOT / "clients/javascript"], check=True, timeout=300)
+    command = ["nice", "tsc", "--project", str(ROOT / "clients/javascript")]
+    subprocess.run(command, check=True, timeout=300)

@@ -7,9 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster import ROOT, Cluster, free_ports
+from cluster import ROOT, Cluster
 from installing import run
 from parley import Parley, Unavailable
+from ports import free_ports
 
 NGINX = Path("/usr/sbin/nginx")
 

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster import PROGRAMS, ROOT, Cluster, free_ports, until
+from cluster import PROGRAMS, ROOT, Cluster, until
+from ports import free_ports
 
 
 def fetch(cluster: Cluster, method: str, path: str, **fields: str) -> tuple[int, str | None, str]:

@@ -21,8 +21,9 @@ from typing import Any
 import pytest
 
 import parley as library
-from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy, free_ports, until
+from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy, until
 from parley import AsyncJob, AsyncParley, Job, Parley, ParleyError, _rooms
+from ports import free_ports
 
 LIBRARY = str(ROOT / "clients/python")
 

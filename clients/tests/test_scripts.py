@@ -13,7 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster import NODES, PROGRAMS, ROOT, free_ports, until
+from cluster import NODES, PROGRAMS, ROOT, until
+from ports import DEFAULT_PORTS, free_offset
 
 
 class Checkout:
@@ -24,8 +25,7 @@ class Checkout:
         shutil.copytree(ROOT / "scripts", directory / "scripts")
         for name in ["Makefile", "VERSION"]:
             shutil.copy(ROOT / name, directory)
-        # The ports of `make up` are those from 7001 to 9093, plus the offset.
-        self.offset = free_ports(2_100)[0] - 7_000
+        self.offset = free_offset(DEFAULT_PORTS)
         self.variables = {
             "PATH": os.environ["PATH"],
             "HOME": str(directory),

@@ -15,8 +15,9 @@ from typing import Any
 
 import pytest
 
-from cluster import NODES, PROGRAMS, Cluster, Proxy, free_ports
+from cluster import NODES, PROGRAMS, Cluster, Proxy
 from gateway import Gateway
+from ports import free_ports
 
 
 @pytest.fixture
