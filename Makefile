@@ -1,108 +1,132 @@
-# `make` lists the targets. The scripts in scripts/ do the work.
+# The scripts in scripts/ do the work. `make help` lists the targets marked ##, and `make help-all`
+# also those marked ###, under the headings marked ##@.
 
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help up down status logs build test try demo-bug sim replay soak coverage kill-matrix bench bench-peers bench-node bench-services bench-images load-test rolling-restart partition live-check test-docker test-deb trial isolation-trial dist deb libraries lint format recording docs clean
+.PHONY: help help-all up down status logs build test try lint format clean docs recording \
+	sim replay demo-bug soak coverage kill-matrix bench load-test bench-peers bench-node \
+	bench-services bench-images live-check rolling-restart partition trial isolation-trial \
+	dist deb libraries test-deb test-docker
 
-help: ## list these commands
-	@scripts/help $(firstword $(MAKEFILE_LIST))
+list = awk -F ':.* \#+ ' '$(1) { printf "  make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
-up: ## install what is missing, build, start three local nodes, wait until they serve; ACCESS=closed demands tokens
+help:
+	@printf 'Parley: clustered chat, locks, queues, cache and images on a replicated log.\n\n'
+	@$(call list,/^[a-z-]+: ## /)
+
+##@ Local cluster
+
+up: ## build and start three local nodes; ACCESS=closed requires tokens
 	@scripts/up
 
-down: ## stop the local nodes; their data stays
-	@scripts/down
+down: ## stop the local nodes and keep their data
+	@scripts/nodes down
 
-status: ## each node's process, role, leader and log indexes
-	@scripts/status
+status: ## show each node's process, role, leader and log indexes
+	@scripts/nodes status
 
 logs: ## follow the nodes' logs; NODE=2 for one node, FOLLOW=0 for the last lines only
-	@scripts/logs
+	@scripts/nodes logs
 
-build: ## install what is missing and build all programs, optimised
-	@scripts/build
+##@ Development
 
-test: ## install what is missing and run all tests
+build: ## build all programs with optimization
+	@scripts/build release
+
+test: ## run all tests; PARTS=simulation, integration or clients selects a part
 	@scripts/test
 
-try: ## run some tests soon after an edit: TESTS=LocksTests
-	@scripts/try
+try: ## run some tests quickly after an edit: TESTS=LocksTests
+	@scripts/build try
+
+lint: ## check formatting, types and scripts
+	@scripts/lint check
+
+format: ### format the sources
+	@scripts/lint format
+
+clean: ### remove everything that was built, and keep the nodes' data
+	@scripts/build clean
+
+docs: ### build the API reference into .docs/
+	@scripts/docs
+
+recording: ### record a chat during which the leader is killed: docs/pictures/chat.svg
+	@scripts/record-chat.py
+
+##@ Simulation
+
+sim: ## simulate many seeds: SEEDS=10000 or SEEDS='100..<200', FOR=60s, MIX=swarm, JOBS=2
+	@scripts/sim run
+
+replay: ## replay one seed: SEED=7, TRACE=- or TRACE=file; OPTIMIZE=1 for a long run
+	@scripts/sim replay
 
 demo-bug: ## plant a known bug, let the simulator find it, and draw the run; BUG=11 for another
 	@scripts/demo-bug
 
-sim: ## run seeds: SEEDS=10000 or SEEDS='100..<200', FOR=60s, MIX=swarm, JOBS=2
-	@scripts/sim
+soak: ### run new seeds for MINUTES=60 or until one fails; every mark, fault and checker must be hit
+	@scripts/sim soak
 
-replay: ## repeat one seed: SEED=7, FOR=60s, MIX=swarm, TRACE=- or TRACE=file
-	@scripts/replay
-
-soak: ## run new seeds for MINUTES=60, until one fails; every mark, fault and checker must be hit
-	@scripts/soak
-
-coverage: ## line coverage of the machines under simulation: SEEDS=500
+coverage: ### measure the line coverage of the machines under simulation: SEEDS=500
 	@scripts/coverage
 
-kill-matrix: ## plant each known bug and print which checker catches it: BUGS=7,12
+kill-matrix: ### plant each known bug and print which checker catches it: BUGS=7,12
 	@scripts/kill-matrix
 
-bench: ## microbenchmarks, then a chat load on the running nodes; MICRO=0 or CHAT=0 omits one
-	@scripts/bench
+##@ Benchmarks
 
-bench-peers: ## compare Parley with NATS, Redis, etcd and nginx, if they are installed: ROUNDS=5
+bench: ## run microbenchmarks, then a chat load on the local nodes; MICRO=0 or CHAT=0 skips one
+	@scripts/bench run
+
+load-test: ### load every HTTP route of the local nodes with locust
+	@scripts/bench load-test
+
+bench-peers: ### compare Parley with NATS, Redis, etcd and nginx, if they are installed: ROUNDS=5
 	@scripts/bench-peers
 
-bench-node: ## measure what THREADS gains, and what ten times the data costs: PART=threads or growth
+bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth
 	@scripts/bench-node
 
-# The names of earlier parts of bench-peers.
+# Former targets that are now part of bench-peers.
 bench-services bench-images: bench-peers
 
-load-test: ## call every HTTP route of the running nodes under load, with locust
-	@scripts/load-test
+##@ Faults on real nodes
 
-rolling-restart: ## restart three test nodes under load, and print what clients noticed
-	@scripts/rolling-restart
-
-partition: ## cut nodes off with iptables during image uploads, as the guides do; needs root
-	@scripts/partition
-
-live-check: ## run the simulator's clients and checkers on real nodes that are killed, paused and cut off
+live-check: ### run the simulator's clients and checkers on nodes that are killed, paused and partitioned
 	@scripts/live-check
 
-test-docker: ## run the commands of docs/Deployment.md on three Docker engines; needs root
-	@scripts/test-docker || [ $$? = 77 ]
+rolling-restart: ### restart three nodes under load, and print the effect on clients
+	@scripts/rolling-restart
 
-test-deb: ## install, upgrade and purge the Debian package on a clean Debian; needs root
+partition: ### partition nodes with iptables during image uploads; needs root
+	@scripts/partition
+
+trial: ### kill and pause nodes and programs that use the client libraries: MINUTES=10
+	@scripts/trial faults
+
+isolation-trial: ### let one caller exhaust a closed cluster, and print the effect on other callers
+	@scripts/trial isolation
+
+##@ Packages
+
+dist: ### build an archive that runs on Debian without Swift
+	@scripts/package archive
+
+deb: ### build the Debian package parley-server
+	@scripts/package deb
+
+libraries: ### build the archives of the client libraries for Python, JavaScript and Swift
+	@scripts/package libraries
+
+test-deb: ### install, upgrade and purge the Debian package on a clean Debian; needs root
 	@scripts/test-deb
 
-trial: ## kill and pause nodes and programs that use the client libraries: MINUTES=10
-	@scripts/trial
+test-docker: ### run the commands of docs/Deployment.md on three Docker engines; needs root
+	@scripts/test-docker || [ $$? = 77 ]
 
-isolation-trial: ## let one caller take all it can of a closed cluster, and print what the others notice
-	@scripts/isolation-trial
+##@ Help
 
-deb: ## make the Debian package parley-server
-	@scripts/deb
-
-libraries: ## make the archives of the client libraries for Python, JavaScript and Swift
-	@scripts/libraries
-
-dist: ## make an archive that runs on Debian without Swift
-	@scripts/dist
-
-lint: ## check the format of the sources, and the scripts
-	@scripts/lint
-
-format: ## format the sources
-	@scripts/format
-
-recording: ## record a chat during which the leader is killed: docs/pictures/chat.svg
-	@scripts/record-chat.py
-
-docs: ## build the reference of the public API into .docs/
-	@scripts/docs
-
-clean: ## remove what was built; the nodes' data stays
-	@scripts/clean
+help-all: ## list all targets
+	@$(call list,/^##@/ { print "\n" substr($$0, 5) } /^[a-z-]+: ###? /)

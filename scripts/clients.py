@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the files that follow from clients/openapi.yaml and VERSION. With `check`, only compares.
+"""Generates files from clients/openapi.yaml and VERSION. With `check`, only compares them.
 
 After a change of routes: curl localhost:8001/openapi.yaml >clients/openapi.yaml; make format
 """
@@ -18,7 +18,7 @@ NOTE = "Written by scripts/clients.py from clients/openapi.yaml. Do not edit."
 
 
 class Route(NamedTuple):
-    """The fields as literals that all three languages read, but for `takes_key`."""
+    """Except for `takes_key`, the fields are literals that are valid in all three languages."""
 
     id: str
     method: str
@@ -34,12 +34,12 @@ def routes() -> list[Route]:
     for path, methods in description["paths"].items():
         for method, call in methods.items():
             names = [(each["in"], each["name"]) for each in call.get("parameters", [])]
-            query = [name for place, name in names if place == "query"]
-            headers = [name for place, name in names if place == "header"]
+            query = [name for kind, name in names if kind == "query"]
+            headers = [name for kind, name in names if kind == "header"]
             texts = (call["operationId"], method.upper(), path, query, headers)
-            name, verb, place, in_query, in_headers = map(json.dumps, texts)
+            name, verb, route, in_query, in_headers = map(json.dumps, texts)
             takes_key = "Idempotency-Key" in headers
-            found.append(Route(name, verb, place, in_query, in_headers, takes_key))
+            found.append(Route(name, verb, route, in_query, in_headers, takes_key))
     return found
 
 

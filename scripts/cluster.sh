@@ -1,9 +1,8 @@
 # shellcheck shell=bash
-# For scripts that start nodes of their own, on ports and in a directory that nothing else uses, and
-# that are gone at the end. Source it after lib.sh, with the programs that the script takes.
-# PROGRAMS=dir has programs that are built already; PORT_BASE=20000 chooses the ports; THREADS goes to the nodes. An array `needed`
-# names packages that the script takes besides.
-# Some names are for the scripts that source it.
+# For scripts that start a temporary cluster, with its own ports and directory. Source it after lib.sh,
+# with the programs that the script needs as arguments, and any extra packages in the array `needed`.
+# PROGRAMS=dir uses programs that are already built; PORT_BASE=20000 sets the ports; THREADS is passed on.
+# Some variables are used only by the scripts that source it.
 # shellcheck disable=SC2034
 
 programs=${PROGRAMS:-$release}
@@ -12,15 +11,15 @@ if [[ -z ${PROGRAMS:-} ]]; then
     install_missing "${needed[@]}"
     build_release "$@"
 fi
-# A port that is free now may be taken when it is wanted: then the node says so.
+# If one of the ports is in use, the node reports it.
 base=${PORT_BASE:-$((20000 + RANDOM % 9000))}
 work=$(mktemp -d -p "${WORK_DIR:-}")
 key=$(openssl rand -hex 32)
-# What runs, by the number of a node or another name.
+# The running processes, by node number or by name.
 declare -A pids=()
 
 finish() {
-    # The shell would name each process that it ends.
+    # Otherwise the shell reports each killed process.
     exec 2>/dev/null
     kill -KILL "${pids[@]}" || true
     wait || true
@@ -28,11 +27,11 @@ finish() {
 }
 trap finish EXIT
 
-# A node's ports: 0 for members, 1 for WebSocket, 2 for HTTP, 3 for XML-RPC, and others to spare.
+# A node's ports: 0 for members, 1 for WebSocket, 2 for HTTP, 3 for XML-RPC, and six spare ones.
 port() { printf '%s' $((base + 10 * $1 + $2)); }
 members="1=127.0.0.1:$(port 1 0),2=127.0.0.1:$(port 2 0),3=127.0.0.1:$(port 3 0)"
 
-# start NODE [NAME=VALUE...]: starts a node, perhaps with other settings.
+# start NODE [NAME=VALUE...]: starts a node, optionally with extra settings.
 start() {
     env -i PATH="$PATH" NODE_ID="$1" PEERS="$members" DATA_DIR="$work/node$1" CLUSTER_KEY="$key" \
         BIND=127.0.0.1 PORT="$(port "$1" 2)" WEBSOCKET_HOST=127.0.0.1 \
@@ -41,7 +40,7 @@ start() {
     pids[$1]=$!
 }
 
-# get NODE PATH: the body of an HTTP answer with status 200, else an error.
+# get NODE PATH: prints the response body; fails on an error status.
 get() { curl --silent --fail --max-time 1 "http://127.0.0.1:$(port "$1" 2)$2" 2>/dev/null; }
 
 wait_until_ready() {
@@ -49,17 +48,17 @@ wait_until_ready() {
     until get "$1" /ready >/dev/null; do
         kill -0 "${pids[$1]}" 2>/dev/null && ((--tries)) || {
             tail -n 5 "$work/node$1.log" >&2
-            die "node$1 does not serve"
+            die "node$1 is not ready"
         }
         sleep 0.1
     done
 }
 
-# Waits for anything else that answers by HTTP.
+# Waits until a URL responds with success.
 wait_for() {
     local tries=300
     until curl --silent --fail --max-time 2 --output /dev/null "$1"; do
-        ((--tries)) || die "no answer from $1: $(tail -n 3 "$work"/*.log)"
+        ((--tries)) || die "no response from $1: $(tail -n 3 "$work"/*.log)"
         sleep 0.1
     done
 }

@@ -1,21 +1,17 @@
 # shellcheck shell=bash
-# What the scripts share. Source it first; it changes to the package's directory.
-# Some names are for the scripts that source it.
+# Shared by all scripts. Source it first; it changes to the package's directory.
+# Some variables are used only by the scripts that source it.
 # shellcheck disable=SC2034
 
 set -euo pipefail
 
-# Without symbolic links: the system names the programs of processes so.
+# Resolve symbolic links, as the paths in /proc do.
 cd -P "$(dirname "${BASH_SOURCE[0]}")/.."
 root=$PWD
 state=$root/.parley
 nodes=(1 2 3)
 version=$(<VERSION)
 dist=$(realpath -m "${DIST:-.dist}")
-
-# What is formatted and linted.
-swift_sources=(Sources Tests Plugins Package.swift clients/swift/{Package.swift,Sources} clients/tests)
-python_sources=(clients examples scripts/clients.py)
 
 say() { printf '%s\n' "$*"; }
 warn() { printf '%s\n' "$*" >&2; }
@@ -24,9 +20,21 @@ die() {
     exit 1
 }
 
+# dispatch NAME: runs the function command_NAME, or prints the comment at the top of the script.
+dispatch() {
+    local name=command_${1:-}
+    name=${name//-/_}
+    declare -F "$name" >/dev/null || {
+        warn "usage: $0 COMMAND"
+        sed -n '2,/^# shellcheck/{/^# shellcheck/d; s/^# \?//p}' "scripts/${0##*/}" >&2
+        exit 2
+    }
+    "$name"
+}
+
 # --- Packages and programs -------------------------------------------------------------------
 
-# What Parley needs of Debian, besides the Swift toolchain.
+# The Debian packages that Parley needs, besides the Swift toolchain.
 packages=(
     libuv1-dev libssl-dev libsimdjson-dev zlib1g-dev libexpat1-dev libhiredis-dev libncurses-dev pkg-config
     libstdc++-12-dev libcurl4-openssl-dev curl openssl
@@ -48,7 +56,7 @@ satisfied() {
     esac
 }
 
-# Installs what is missing of the packages above and of those that a script needs besides.
+# install_missing [PACKAGE...]: installs the packages above and the given ones, unless they are present.
 install_missing() {
     command -v swift >/dev/null ||
         die "swift is not on the PATH: install Swift 6.2 or later from https://www.swift.org/install"
@@ -57,7 +65,7 @@ install_missing() {
 
 install_packages() {
     command -v dpkg-query >/dev/null || {
-        warn "this is no Debian: make sure that these are there: $*"
+        warn "this system has no dpkg; make sure that these are installed: $*"
         return
     }
     local missing=() package
@@ -83,7 +91,7 @@ install_packages() {
     done
 }
 
-# Puts the Python tools of the client libraries on the PATH. Installs them, and these packages, if they are missing.
+# use_tools [PACKAGE...]: installs the Python tools and the given packages, and puts the tools on the PATH.
 use_tools() {
     local tools=$root/.tools list=clients/tests/requirements.txt
     install_missing python3 python3-venv "$@"
@@ -96,22 +104,22 @@ use_tools() {
     PATH=$tools/bin:$PATH
 }
 
-programs=(parley-node parley parley-sim parley-bench)
+products=(parley-node parley parley-sim parley-bench)
 
 # build_release [PROGRAM...]: builds programs with optimization; by default all, which keeps more cores
 # busy than one after the other. They include the Swift runtime, so they run where no Swift is.
 build_release() {
     local product build=(swift build -c release --static-swift-stdlib)
-    for product in "${programs[@]}"; do
-        # A link stands for a program of build_quickly.
+    for product in "${products[@]}"; do
+        # A symbolic link is a placeholder from build_quickly.
         [[ -L $release/$product && " ${*:-$product} " == *" $product "* ]] && rm "$release/$product"
     done
-    say "Building ${*:-${programs[*]}} (optimized; the first time takes some minutes)"
+    say "Building ${*:-${products[*]}} (optimized; the first time takes some minutes)"
     (($#)) || "${build[@]}" </dev/null
     for product in "$@"; do "${build[@]}" --product "$product" </dev/null; done
 }
 
-is_optimised() { [[ -x $release/$1 && ! -L $release/$1 ]]; }
+is_optimized() { [[ -x $release/$1 && ! -L $release/$1 ]]; }
 
 # Builds one program into $quick. That takes a fraction of the time, but the program is slow.
 build_unoptimized() {
@@ -120,22 +128,22 @@ build_unoptimized() {
         --disable-index-store --product "$1" </dev/null
 }
 
-# For the first start: builds the programs that have no optimized version yet. Links among the optimized
-# programs lead to these, so that each program has one path.
+# For the first start: builds the programs that have no optimized version yet. Symbolic links in the
+# release directory point to them, so that each program has one path.
 build_quickly() {
     local product directory
     directory=$(swift build -c release --show-bin-path)
     mkdir -p "$directory"
     [[ -e $release ]] || ln -sfrn "$directory" "$release"
     for product in "$@"; do
-        is_optimised "$product" && continue
+        is_optimized "$product" && continue
         build_unoptimized "$product"
         ln -sfr "$quick/$product" "$directory"
     done
 }
 
 quick=$root/.build-quick/debug
-# Where optimised programs are; a link of the build system's own.
+# The optimized programs. SwiftPM creates this symbolic link.
 release=$root/.build/release
 
 # --- Nodes -----------------------------------------------------------------------------------
@@ -148,29 +156,28 @@ websocket_port() { printf '%s' $((8080 + port_offset + $1)); }
 xmlrpc_port() { printf '%s' $((9090 + port_offset + $1)); }
 peer_port() { printf '%s' $((7000 + port_offset + $1)); }
 
-# The process of a node if it runs, else nothing. A process id that was left behind and belongs to
-# another program by now does not count: the program and its data directory must be this node's.
+# Prints the process ID of a node if it is running. A stale ID may belong to another program by now,
+# so the program and its data directory must be this node's.
 node_pid() {
     local dir pid program
     dir=$(node_dir "$1")
     [[ -r $dir/pid ]] || return 0
     read -r pid <"$dir/pid" || true
     [[ $pid =~ ^[0-9]+$ ]] || return 0
+    # This also fails for a zombie.
     program=$(readlink "/proc/$pid/exe" 2>/dev/null) || return 0
     [[ ${program% (deleted)} == */parley-node ]] || return 0
     grep -zqxF "DATA_DIR=$dir/data" "/proc/$pid/environ" 2>/dev/null || return 0
-    # A process that ended and was not waited for has no program any more, so it is not here.
     printf '%s' "$pid"
 }
 
-# True when a node's process is of build_quickly, so that it is no use to measure it.
-is_slow() { [[ $(readlink "/proc/$1/exe" 2>/dev/null) == "$root"/.build-quick/* ]]; }
+# True if a process runs a program from build_quickly.
+is_unoptimized_process() { [[ $(readlink "/proc/$1/exe" 2>/dev/null) == "$root"/.build-quick/* ]]; }
 
-require_fast_nodes() {
-    local node
-    for node in "${nodes[@]}"; do
-        ! is_slow "$(node_pid "$node")" || die "node$node is not optimised: make build down up first"
-    done
+# Concurrent runs of make up and make down could start a node twice.
+lock_state() {
+    exec 9>"$state/lock"
+    flock -n 9 || die "another make up or make down is running"
 }
 
 # The ACCESS setting of a running node.
@@ -178,15 +185,6 @@ access_of() {
     local mode
     mode=$(sed -zn 's/^ACCESS=//p' "/proc/$1/environ" 2>/dev/null | tr -d '\0') || true
     printf '%s' "${mode:-open}"
-}
-
-# For load generators, which send no token.
-require_open_nodes() {
-    local node
-    for node in "${nodes[@]}"; do
-        [[ $(access_of "$(node_pid "$node")") != closed ]] ||
-            die "node$node is closed: make down up ACCESS=open first"
-    done
 }
 
 # Prints a short-lived token with these permissions for a running node; nothing if it is open.
@@ -205,7 +203,7 @@ node_curl() {
         <<<"${3:+Authorization: Bearer $3}"
 }
 
-# http_get NODE PATH [TOKEN]: the body of an HTTP answer with status 200, else an error.
+# http_get NODE PATH [TOKEN]: prints the response body; fails on an error status.
 http_get() { node_curl "$1" "$2" "${3:-}" --fail --max-time 2; }
 
 # One field of a flat JSON object on the standard input.

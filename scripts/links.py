@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Carries the connections between nodes, so that a node can be cut off: links.py NAME:PORT:TARGET...
+"""Proxies the links between nodes, so that a node can be partitioned: links.py NAME:PORT:TARGET...
 
-NAME is the two nodes of a link, as 1-2; what connects to PORT of 127.0.0.1 reaches TARGET there.
-Lines of the standard input say what happens: `cut N` cuts all links of node N, `heal` ends all cuts.
-Bytes that are on their way over a cut link wait, and so do new connections, as in a network that
-loses every packet. The end of the input ends the program.
+NAME is the two nodes of a link, such as 1-2. Connections to PORT on 127.0.0.1 are forwarded to TARGET.
+Commands come from standard input: `cut N` cuts all links of node N, and `heal` restores all links.
+Data and new connections on a cut link are held back, as in a network that drops every packet.
+The program exits at the end of its input.
 """
 
 import asyncio
@@ -16,26 +16,26 @@ class Link:
         name, port, target = text.split(":")
         self.nodes = name.split("-")
         self.port, self.target = int(port), int(target)
-        self.whole = asyncio.Event()
-        self.whole.set()
+        self.is_up = asyncio.Event()
+        self.is_up.set()
 
     async def accept(self, reader, writer):
         try:
-            await self.whole.wait()
-            far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self.target)
+            await self.is_up.wait()
+            target_reader, target_writer = await asyncio.open_connection("127.0.0.1", self.target)
         except OSError:
             writer.close()
             return
-        both = [self.carry(reader, far_writer), self.carry(far_reader, writer)]
+        both = [self.forward(reader, target_writer), self.forward(target_reader, writer)]
         await asyncio.gather(*both)
 
-    async def carry(self, reader, writer):
+    async def forward(self, reader, writer):
         try:
             while data := await reader.read(1 << 16):
-                await self.whole.wait()
+                await self.is_up.wait()
                 writer.write(data)
                 await writer.drain()
-            await self.whole.wait()
+            await self.is_up.wait()
         except OSError:
             pass
         writer.close()
@@ -48,13 +48,13 @@ async def main():
     lines = asyncio.StreamReader()
     loop = asyncio.get_running_loop()
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
-    print("links carry", flush=True)
+    print("ready", flush=True)
     while line := (await lines.readline()).decode().split():
         for link in links:
             if line[0] == "heal":
-                link.whole.set()
+                link.is_up.set()
             elif line[1] in link.nodes:
-                link.whole.clear()
+                link.is_up.clear()
 
 
 asyncio.run(main())

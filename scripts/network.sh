@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Three machines on a switch, for scripts that run as root. They are network namespaces, and so is the
-# switch, from where clients come: nothing here touches the machine's own network. Source it after lib.sh.
+# switch, where clients run. The host's own network is not touched. Source it after lib.sh.
 
 name=parley$$
 
@@ -12,7 +12,7 @@ skip() {
 # Node 1 is at 192.168.56.101, and so on.
 make_network() {
     local node
-    ip netns add "$name-switch" 2>/dev/null || skip "network namespaces cannot be made here"
+    ip netns add "$name-switch" 2>/dev/null || skip "network namespaces cannot be created here"
     ip -n "$name-switch" link add bridge type bridge
     ip -n "$name-switch" address add 192.168.56.9/24 dev bridge
     ip -n "$name-switch" link set bridge up

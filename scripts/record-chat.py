@@ -3,8 +3,8 @@
 
     make recording
 
-The nodes, the clients and the shell are real; each has a terminal of tmux. What stood in which line of
-which terminal, from when to when, becomes a text of the picture.
+The nodes, the clients and the shell are real; each has a terminal of tmux. Each line that a terminal
+shows becomes a text element that is visible for the same time.
 """
 
 import html
@@ -22,7 +22,7 @@ import urllib.request
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 PROGRAMS = os.environ.get("PROGRAMS", str(ROOT / ".build/release"))
 BASE = int(os.environ.get("PORT_BASE", 20000 + secrets.randbelow(9000)))
-# Name, title, columns, lines, and the place of the top left corner in characters.
+# Name, title, columns, lines, and the position of the top left corner in characters.
 TERMINALS = [
     ("ann", "ann", 48, 13, (0, 0)),
     ("ben", "ben", 48, 13, (50, 0)),
@@ -33,7 +33,7 @@ COLORS = ["#1b1f27", "#e06c75", "#98c379", "#e5c07b", "#61afef", "#c678dd", "#56
 
 
 class Film:
-    """What stood where, and when."""
+    """The lines that the terminals showed, and when."""
 
     def __init__(self, socket):
         self.socket = socket
@@ -46,7 +46,7 @@ class Film:
             ["tmux", "-L", self.socket, "-f", "/dev/null", *words],
             check=True, capture_output=True, text=True).stdout
 
-    def look(self):
+    def capture(self):
         moment = time.monotonic() - self.start
         for name, _, _, lines, _ in TERMINALS:
             text = self.tmux("capture-pane", "-p", "-e", "-t", name).split("\n")
@@ -62,11 +62,11 @@ class Film:
     def wait(self, seconds):
         end = time.monotonic() + seconds
         while time.monotonic() < end:
-            self.look()
+            self.capture()
             time.sleep(0.05)
 
     def type(self, name, text, pause=0.25):
-        """Word by word, as people do, or nearly."""
+        """Types word by word, roughly at human speed."""
         for word in re.findall(r"\S+\s*", text):
             self.tmux("send-keys", "-t", name, "-l", "--", word)
             self.wait(0.14)
@@ -74,7 +74,7 @@ class Film:
         self.tmux("send-keys", "-t", name, "Enter")
 
     def end(self):
-        self.look()
+        self.capture()
         moment = time.monotonic() - self.start
         for (name, line), (text, since) in self.now.items():
             if text.strip():
@@ -83,12 +83,12 @@ class Film:
 
 
 def spans(line):
-    """The parts of a line with their color, as tspan elements; a terminal's own markup goes."""
-    result, column, color, bold, turned = "", 0, None, False, False
+    """The parts of a line with their color, as tspan elements; escape sequences are removed."""
+    result, column, color, bold, inverse = "", 0, None, False, False
     for part in re.split(r"(\x1b\[[0-9;]*m)", line):
         if not part.startswith("\x1b["):
             if part.strip():
-                shown = COLORS[0] if turned else color or COLORS[7]
+                shown = COLORS[0] if inverse else color or COLORS[7]
                 style = f' fill="{shown}"' + (' font-weight="bold"' if bold else "")
                 result += f'<tspan x="{column * WIDTH:.0f}"{style}>{html.escape(part)}</tspan>'
             column += len(part)
@@ -97,15 +97,15 @@ def spans(line):
         while codes:
             code = codes.pop(0)
             if code == 0:
-                color, bold, turned = None, False, False
+                color, bold, inverse = None, False, False
             elif code == 1:
                 bold = True
             elif code == 2:
                 color = "#7f848e"
             elif code == 7:
-                turned = True
+                inverse = True
             elif code == 27:
-                turned = False
+                inverse = False
             elif 30 <= code <= 37 or 90 <= code <= 97:
                 color = "#7f848e" if code == 90 else COLORS[code % 10]
             elif code == 39:
@@ -115,18 +115,18 @@ def spans(line):
                 del codes[:2 if codes[0] == 5 else 4]
                 if code == 38:
                     color = COLORS[number % 8]
-    return result, turned
+    return result, inverse
 
 
 def picture(film, length):
-    """The film as an SVG that repeats; who cannot play it sees its end."""
-    rows = max(place[1] + lines for _, _, _, lines, place in TERMINALS) + 2
-    columns = max(place[0] + width for _, _, width, _, place in TERMINALS)
+    """The film as a looping SVG. Viewers without animation show the last frame."""
+    rows = max(position[1] + lines for _, _, _, lines, position in TERMINALS) + 2
+    columns = max(position[0] + width for _, _, width, _, position in TERMINALS)
     out = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {columns * WIDTH + 20:.0f} '
         f'{rows * HEIGHT + 20:.0f}" font-family="ui-monospace, Menlo, Consolas, monospace" '
         'font-size="13">',
-        "<title>Ann and Ben chat; the node that leads is killed; they go on</title>",
+        "<title>Ann and Ben chat; the leader is killed; the chat continues</title>",
     ]
     for name, title, width, lines, (left, top) in TERMINALS:
         x, y = left * WIDTH + 10, top * HEIGHT + 10
@@ -138,7 +138,7 @@ def picture(film, length):
         for owner, line, text, since, until in film.runs:
             if owner != name:
                 continue
-            body, turned = spans(text)
+            body, inverse = spans(text)
             if not body:
                 continue
             last = until >= length
@@ -151,7 +151,7 @@ def picture(film, length):
                 values.append(0)
             bar = (
                 f'<rect y="{line * HEIGHT:.0f}" width="{(width - 1) * WIDTH:.0f}" height="{HEIGHT:.0f}" '
-                'fill="#abb2bf"/>' if turned else "")
+                'fill="#abb2bf"/>' if inverse else "")
             play = "" if len(times) == 1 else (
                 f'<animate attributeName="opacity" dur="{length:.1f}s" repeatCount="indefinite" '
                 f'calcMode="discrete" keyTimes="{";".join(f"{t:.4f}" for t in times)}" '
@@ -165,7 +165,7 @@ def picture(film, length):
 
 
 def start_nodes(work):
-    """Three nodes, node 1 leads; returns their processes."""
+    """Starts three nodes with node 1 as leader; returns their processes."""
     members = ",".join(f"{n}=127.0.0.1:{BASE + 10 * n}" for n in (1, 2, 3))
     key, nodes = secrets.token_hex(32), []
     for n in (1, 2, 3):
@@ -180,7 +180,7 @@ def start_nodes(work):
         pathlib.Path(f"{work}/node{n}.pid").write_text(str(node.pid))
         nodes.append(node)
     for n in (1, 2, 3):
-        ask(f"http://127.0.0.1:{BASE + 10 * n + 2}/ready")
+        wait_for(f"http://127.0.0.1:{BASE + 10 * n + 2}/ready")
     time.sleep(3)
     shown = {"PARLEY_HTTP_NODES": http()}
     subprocess.run(
@@ -193,13 +193,13 @@ def http():
     return ",".join(f"127.0.0.1:{BASE + 10 * n + 2}" for n in (1, 2, 3))
 
 
-def ask(url):
+def wait_for(url):
     for _ in range(200):
         try:
             return urllib.request.urlopen(url, timeout=2).read()
         except OSError:
             time.sleep(0.1)
-    sys.exit(f"record-chat: no answer from {url}")
+    sys.exit(f"record-chat: no response from {url}")
 
 
 def main():

@@ -1,4 +1,4 @@
-"""Exercises the routes of the HTTP API. Run by scripts/load-test.
+"""Exercises the routes of the HTTP API. Run by `make load-test`.
 
 A request succeeds if its status is one that a correct client must expect: a queue may be empty,
 and a lock may be held by another client.

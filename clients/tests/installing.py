@@ -83,8 +83,8 @@ class Installations:
         return self._build_swift(self.install("swift", "archive"), sources)
 
     def install(self, language: str, origin: str) -> Path:
-        folder = self._directory / f"{language}-{origin}"
-        _create_once(self._archives, lambda: run("scripts/libraries", DIST=str(self._archives)))
+        folder, archives = self._directory / f"{language}-{origin}", str(self._archives)
+        _create_once(self._archives, lambda: run("scripts/package", "libraries", DIST=archives))
         install = getattr(self, f"_install_{language}")
         _create_once(folder, lambda: install(folder, origin == "git"))
         return folder

@@ -125,7 +125,7 @@ def test_the_debian_package_has_programs_that_run(tmp_path: Path) -> None:
     # installs the real package on a clean Debian.
     options = {"PROGRAMS": str(PROGRAMS), "SHLIBDEPS_OPTIONS": "--ignore-missing-info"}
     options["DPKG_DEB_COMPRESSOR_LEVEL"] = "0"
-    run("nice", "scripts/deb", directory=ROOT, DIST=str(tmp_path), **options)
+    run("nice", "scripts/package", "deb", directory=ROOT, DIST=str(tmp_path), **options)
     [package] = tmp_path.glob("*.deb")
     assert run("dpkg-deb", "--field", package, "Version").startswith(f"{VERSION}-")
     assert "libuv1" in run("dpkg-deb", "--field", package, "Depends")

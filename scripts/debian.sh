@@ -1,15 +1,15 @@
 # shellcheck shell=bash
-# For scripts that try the commands of docs/Deployment.md on a clean Debian. Source it after lib.sh; they
-# have a directory `work`.
+# For scripts that run the commands of docs/Deployment.md on a clean Debian. Source it after lib.sh, and
+# set `work` to a temporary directory.
 # shellcheck disable=SC2154
 
 cache=$root/.build-docker
 
-# make_root NAME PACKAGE...: a small Debian as $cache/NAME.tar, made once.
+# make_root NAME PACKAGE...: creates a minimal Debian as $cache/NAME.tar, unless it exists.
 make_root() {
     local directory=$cache/$1
     [[ -s $directory.tar ]] && return
-    say "Making a small Debian, once: $1"
+    say "Creating a minimal Debian (only the first time): $1"
     rm -rf "$directory"
     mkdir -p "$cache"
     {
@@ -17,7 +17,7 @@ make_root() {
             chroot "$directory" apt-get install -y --no-install-recommends "${@:2}"
     } >"$cache/log" 2>&1 || die "debootstrap failed: $(tail -n 3 "$cache/log")"
     rm -rf "$directory"/var/cache/apt/*
-    # Nothing can be fetched from within a container here.
+    # The containers of the test have no network access.
     [[ $1 != base ]] || rm -rf "$directory/var/lib/apt/lists"/* "$directory/etc/apt/sources.list"
     tar -cf "$directory.new" -C "$directory" .
     mv "$directory.new" "$directory.tar"
@@ -28,13 +28,13 @@ make_root() {
 until_true() {
     local what=$1 end=$((SECONDS + 120))
     until "${@:2}" >"$work/last" 2>&1; do
-        ((SECONDS < end)) || die "not after two minutes: $what. $(tail -n 5 "$work/last")"
+        ((SECONDS < end)) || die "timed out after two minutes: $what. $(tail -n 5 "$work/last")"
         sleep 0.3
     done
     say "  $what"
 }
 
-# expect 0 TEXT COMMAND: the command must end with 0 (or 1), and print the text.
+# expect 0 TEXT COMMAND: the command must succeed (or with 1, fail) and print the text.
 expect() {
     local code=0
     "${@:3}" >"$work/last" 2>&1 || code=1
@@ -47,8 +47,8 @@ expect() {
 
 # The commands that follow <!-- test: NAME --> on the page.
 commands() {
-    awk -v mark="<!-- test: $1 -->" '
-        $0 == mark { wanted = 1 }
+    awk -v marker="<!-- test: $1 -->" '
+        $0 == marker { wanted = 1 }
         /^```/ && inside { exit }
         inside
         /^```/ { inside = wanted }' docs/Deployment.md
