@@ -97,7 +97,7 @@ use_tools() {
     install_missing python3 python3-venv "$@"
     if ! cmp --silent "$list" "$tools/installed"; then
         say "Installing with pip, into .tools: $list"
-        python3 -m venv "$tools"
+        [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
         "$tools/bin/pip" install --quiet --disable-pip-version-check --requirement "$list" </dev/null
         cp "$list" "$tools/installed"
     fi

@@ -18,6 +18,8 @@ private func closedNode(threads: Int = 1, openFiles: Int? = nil) throws -> Clust
     let settings = [
         "CLUSTER_KEY": Cluster.key, "ACCESS": "closed", "CLIENT_MEMORY": "16M",
         "THREADS": "\(threads)",
+        // The WebSockets of these tests answer no ping while the test is busy with other clients.
+        "PING_INTERVAL": "3600",
     ]
     cluster.nodes[0].environment.merge(settings) { $1 }
     cluster.nodes[0].openFiles = openFiles

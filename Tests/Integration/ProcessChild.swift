@@ -39,7 +39,11 @@ final class ChildProcess {
         // Swift does not import GNU extensions.
         typealias CloseRange = @convention(c) (UInt32, UInt32, Int32) -> Int32
         let pool = ThreadPool(threads: 1)
-        pool.submit {
+        try? pool.run {
+            // A signal handler on this thread would not find its descriptors.
+            var all = sigset_t()
+            sigfillset(&all)
+            pthread_sigmask(SIG_BLOCK, &all, nil)
             guard let symbol = dlsym(nil, "close_range") else { return }
             let closeRangeUnshare: Int32 = 2
             _ = unsafeBitCast(symbol, to: CloseRange.self)(3, .max, closeRangeUnshare)

@@ -62,6 +62,13 @@ final class RawSocket {
         return true
     }
 
+    /// The number of sent bytes that the peer's kernel has not acknowledged yet.
+    var unacknowledgedBytes: Int {
+        var count: Int32 = 0
+        _ = ioctl(descriptor, UInt(TIOCOUTQ), &count)
+        return Int(count)
+    }
+
     enum Received: Equatable {
         case bytes([UInt8])
         case nothing

@@ -42,7 +42,13 @@ extension Live {
                 modest.send(Array(Self.request.prefix(Self.size / 2)))
                 for _ in 0..<200 {
                     let socket = try RawSocket(port: port)
-                    socket.send(Self.request)
+                    // Keep pace with the node. If many bodies were only partly read, the modest
+                    // connection would hold the most.
+                    if socket.send(Self.request) {
+                        try? eventually("the node reads the body", within: 2) {
+                            socket.unacknowledgedBytes < Self.size / 5
+                        }
+                    }
                     sockets.append(socket)
                 }
                 var refusal: HTTPAnswer?

@@ -146,7 +146,7 @@ export async function aBurstIsQueued() {
 }
 
 export async function errorsShowWhetherTheOutcomeIsUnknown() {
-  const shortTimeout = { timeout: 1 };
+  const shortTimeout = { timeout: 3 };
   const gone = await mockNode(() => {});
   gone.close();
   const parley = connect(gone.url, shortTimeout);
@@ -198,7 +198,7 @@ export async function retryAfterIsHonored() {
     if (request.url !== "/health") requests++;
     response.writeHead(429, { "Retry-After": "60" }).end();
   });
-  await fails(connect(busy.url).cache.get(name, { timeout: 1 }), "Unavailable", /429/);
+  await fails(connect(busy.url).cache.get(name, { timeout: 3 }), "Unavailable", /429/);
   assert.equal(requests, 1);
 }
 

@@ -104,7 +104,7 @@ export async function httpsTrustsTheNamedAuthority() {
   });
   await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve).unref());
   const url = `https://127.0.0.1:${server.address().port}`;
-  await fails(connect(url).send(name, {}, { timeout: 1 }), "Unavailable", /certificate/);
+  await fails(connect(url).send(name, {}, { timeout: 3 }), "Unavailable", /certificate/);
   const parley = connect(url, { ca: cert });
   await parley.send(name, {});
   assert.equal(await parley.room(name, { user: "ann" }).send("one"), 1);

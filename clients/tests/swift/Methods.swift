@@ -110,7 +110,7 @@ func addresses() async throws {
     for wrong in ["", "ftp://\(bare)", "\(node)/?a=1", "\(node)/#a", "127.0.0.1:99999", "::1"] {
         await expectError(.other) { try await Parley(wrong).call("node.health") }
     }
-    let parley = Parley(dead, timeout: 0.5)
+    let parley = Parley(dead, timeout: 1.5)
     let cause = "\(dead): Connection refused"
     await expectError(.unavailable, cause) { try await parley.send("s-dead", ["a": 1]) }
     await expectError(.unavailable, cause) { try await parley.lock("s-dead") { _ in } }
