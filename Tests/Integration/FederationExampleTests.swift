@@ -49,9 +49,9 @@ extension Live {
             var answer: RPCValue
         }
 
-        /// The commands in `docs/Protocols.md`, each with its documented output.
+        /// The commands in `docs/Migration.md`, each with its documented output.
         private func examples() throws -> [Example] {
-            let text = String(decoding: contents(of: package + "/docs/Protocols.md"), as: UTF8.self)
+            let text = String(decoding: contents(of: package + "/docs/Migration.md"), as: UTF8.self)
             var lines = text.replacing("\\\n", with: "").split(separator: "\n")[...]
             var examples: [Example] = []
             while let line = lines.popFirst() {
