@@ -88,7 +88,7 @@ struct SecureChannelTests {
         try a.seal(secret, into: &second)
         #expect(first.count == 4 + 64 + 16)
         #expect(first[4...] != second[4...])
-        #expect(!first.contains(0x41) || first.split(separator: 0x41).count > 1)
+        #expect(first.firstRange(of: secret.prefix(8)) == nil)
     }
 
     @Test("both ends detect a wrong key at the first sealed frame")

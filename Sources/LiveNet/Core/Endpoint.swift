@@ -31,7 +31,9 @@ public struct Endpoint: Equatable, Sendable, CustomStringConvertible {
     public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
     public var isLoopback: Bool {
-        host == "localhost" || host == "::1" || host.hasPrefix("127.")
+        // A name such as 127.example.org can resolve to any address.
+        host == "localhost" || host == "::1"
+            || host.hasPrefix("127.") && host.split(separator: ".").allSatisfy { UInt8($0) != nil }
     }
 
     /// The address at which a local program can reach a server that listens on this endpoint.

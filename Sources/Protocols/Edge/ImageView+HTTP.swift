@@ -25,7 +25,7 @@ extension ImageView {
                 return (head, range)
             }
             let start = first ?? length - min(length, last ?? 0)
-            let end = first == nil ? length : min(length, (last ?? length) &+ 1)
+            let end = first == nil ? length : min(length, min(last ?? length, length) + 1)
             guard start < end else {
                 head = HTTPResponse(
                     HTTPStatus(416), fields: ["Content-Range": "bytes */\(length)"])

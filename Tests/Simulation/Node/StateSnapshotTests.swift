@@ -74,7 +74,7 @@ struct StateSnapshotTests {
         let before = driver.state
         let chunks = before.snapshotChunks()
         let copy = chunks.map { Array($0.map { $0 &+ 0 }) }
-        guard let session = driver.state.nodeSession(of: NodeID(1)) else { return }
+        let session = try #require(driver.state.nodeSession(of: NodeID(1)))
         for sequence: UInt64 in 5_000..<5_400 {
             _ = driver.run(
                 session, sequence, sendOperation("more", id: sequence, key: "\(sequence)"))

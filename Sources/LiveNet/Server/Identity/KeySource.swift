@@ -37,10 +37,7 @@ enum KeySource: Equatable, Sendable {
     }
 
     private static func isLoopback(_ authority: Substring) -> Bool {
-        let host = (Endpoint(authority) ?? Endpoint(authority + ":80"))?.host ?? ""
-        let numbers = host.split(separator: ".").map { UInt8($0) }
-        return host == "localhost" || host == "::1"
-            || numbers.count == 4 && numbers[0] == 127 && !numbers.contains(nil)
+        (Endpoint(authority) ?? Endpoint(authority + ":80"))?.isLoopback == true
     }
 
     /// The path or the URL.
