@@ -254,7 +254,7 @@ struct ChatScreenTests {
     func manyMembers() {
         var run = AppRun(rows: 6)
         run.openTea((1...9).map { "user\($0)" })
-        #expect(run.rows[1...3].map { String($0.suffix(10)) }.last == "and 7 more")
+        #expect(run.rows[3].hasSuffix("and 7 more"))
     }
 
     @Test("Enter sends the line, which is shown as pending until it is acknowledged")

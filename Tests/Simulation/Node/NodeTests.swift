@@ -415,7 +415,8 @@ struct NodeChatTests {
         }
         #expect(reply.historyComplete)
         _ = net.send(1, back, sendMessage(room, "ann", "new"))
-        #expect(net.sequences(1, back) == [1 << 40 + 1, 1 << 40 + 2, 1 << 40 + 3])
+        let base: UInt64 = 1 << 40
+        #expect(net.sequences(1, back) == (1...3).map { base + $0 })
         // A client that is unaware of epochs refers to the current one.
         let guide = net.connectClient(1)
         let two = History.sequence(of: 2, in: History.currentEpoch)
