@@ -9,7 +9,7 @@ struct RateLimitedLogTests {
     func lines() {
         var lines = LogRateLimiter()
         func admit(_ peer: UInt32, _ milliseconds: Int64, _ what: String = "a") -> Int? {
-            lines.admit("\(peer): \(what)", Instant.zero + .milliseconds(milliseconds))?.silent
+            lines.admit("\(peer): \(what)", Instant.zero + .milliseconds(milliseconds))?.suppressed
         }
         #expect(admit(1, 0) == 0)
         #expect(admit(2, 1) == 0)
