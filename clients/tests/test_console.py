@@ -329,7 +329,7 @@ def test_load_hidden_nodes_and_no_leader(own_cluster: Cluster, new_console: Open
     console.go("/queues")
     expect(console.row("jobs")).to_be_visible()
     console.kill(1)
-    console.sees("No node responses", "jobs")
+    console.sees("No node answers", "jobs")
 
 
 def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:

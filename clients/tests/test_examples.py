@@ -97,8 +97,8 @@ def test_the_nightly_job_makes_one_report(
     for each in others:
         assert each.wait(TIMEOUT) == 0 and each.stdout
         outputs.append(each.stdout.read().split()[-1])
-    assert sorted(outputs) == [b"already.", b"here."]
-    assert host().communicate(timeout=TIMEOUT)[0].endswith(b"already.\n")
+    assert sorted(outputs) == [b"exists.", b"host."]
+    assert host().communicate(timeout=TIMEOUT)[0].endswith(b"already exists.\n")
     reports = own_cluster.request("POST", "/queue/reports/receive?max=10")[1]["messages"]
     assert [report["message"]["text"] for report in reports] == ["all is well\n"]
     assert (tmp_path / "runs").read_text() == "\n\n"
