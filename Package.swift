@@ -69,6 +69,7 @@ func c(_ name: String, _ path: String, uses: String = "", links: [String] = []) 
 // swift-format-ignore
 let modules: [Target] = [
     pure("ParleyKernel", "Protocols/Kernel"),
+    pure("ParleyHost", "Protocols/Host", uses: "ParleyKernel"),
     pure("ParleyRaft", "Protocols/Raft", uses: "ParleyKernel"),
     pure("ParleyLog", "Protocols/Log", uses: "ParleyRaft"),
     pure("ParleyWeb", "Protocols/Web", uses: "ParleyKernel"),
@@ -87,8 +88,8 @@ let modules: [Target] = [
     pure("ParleyEdge", "Protocols/Edge", uses: "ParleyNode ParleyWeb"),
     pure("Protocols", "Protocols/Protocols", uses: "ParleyEdge"),
 
-    pure("SimCore", "SimNet/Core", uses: "ParleyLog"),
-    pure("SimRaft", "SimNet/Raft", uses: "SimCore"),
+    pure("SimCore", "SimNet/Core", uses: "ParleyKernel"),
+    pure("SimRaft", "SimNet/Raft", uses: "SimCore ParleyRaft"),
     pure("SimExplore", "SimNet/Explore", uses: "SimRaft", inlines: false),
     pure("SimKit", "SimNet/Kit", uses: "SimRaft ParleyNode"),
     pure("SimClients", "SimNet/Clients", uses: "SimKit"),

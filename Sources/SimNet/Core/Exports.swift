@@ -1,1 +1,1 @@
-@_exported import ParleyLog
+@_exported import ParleyKernel

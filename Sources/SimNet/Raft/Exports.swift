@@ -1,1 +1,2 @@
+@_exported import ParleyRaft
 @_exported import SimCore
