@@ -72,6 +72,7 @@ let modules: [Target] = [
     pure("ParleyHost", "Protocols/Host", uses: "ParleyKernel"),
     pure("ParleyRaft", "Protocols/Raft", uses: "ParleyKernel"),
     pure("ParleyLog", "Protocols/Log", uses: "ParleyRaft"),
+    pure("ParleyReplication", "Protocols/Replication", uses: "ParleyHost ParleyLog"),
     pure("ParleyWeb", "Protocols/Web", uses: "ParleyKernel"),
     pure("ParleyXMLRPC", "Protocols/XMLRPC", uses: "ParleyKernel"),
     pure("ParleyServiceKit", "Protocols/ServiceKit", uses: "ParleyKernel"),
@@ -111,7 +112,7 @@ let modules: [Target] = [
     program("parley-sim", uses: "SimCodecs Console CReport"),
     program("parley-bench", uses: "SimNet LiveNet Console"),
 
-    tests("Simulation", uses: "SimCodecs CReport", exclude: ["Scenarios", "Steps"]),
+    tests("Simulation", uses: "SimCodecs CReport ParleyReplication", exclude: ["Scenarios", "Steps"]),
     tests("Terminal", uses: "TerminalClient"),
     tests("Integration", uses: "parley-bench", exclude: ["peers"]),
 
@@ -140,6 +141,7 @@ let modules: [Target] = [
 let package = Package(
     name: "parley",
     products: ["Protocols", "SimNet", "ParleyClient"].map { .library(name: $0, targets: [$0]) }
+        + [.library(name: "ParleyReplication", targets: ["ParleyReplication"])]
         + ["parley", "parley-node", "parley-sim", "parley-bench"].map {
             .executable(name: $0, targets: [$0])
         },

@@ -1,0 +1,2 @@
+@_exported import ParleyHost
+@_exported import ParleyLog
