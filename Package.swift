@@ -101,6 +101,7 @@ let modules: [Target] = [
 
     live("LiveCodecs", "LiveNet/Codecs", uses: "ParleyWeb CJSON COpenSSL CZlib"),
     live("LiveCore", "LiveNet/Core", uses: "LiveCodecs ParleyLog CUV"),
+    live("ParleyLiveHost", "LiveNet/Host", uses: "LiveCore ParleyHost"),
     live("EdgeCodecs", "LiveNet/Edge", uses: "LiveCodecs Protocols CExpat"),
     live("LiveNet", "LiveNet/Server", uses: "LiveCore EdgeCodecs CRedis CCurl CPage"),
     live("SimCodecs", "LiveNet/SimCodecs", uses: "SimNet EdgeCodecs"),
@@ -114,7 +115,7 @@ let modules: [Target] = [
 
     tests("Simulation", uses: "SimCodecs CReport ParleyReplication", exclude: ["Scenarios", "Steps"]),
     tests("Terminal", uses: "TerminalClient"),
-    tests("Integration", uses: "parley-bench", exclude: ["peers"]),
+    tests("Integration", uses: "parley-bench ParleyLiveHost", exclude: ["peers"]),
 
     system("CUV", apt: "libuv1-dev", pkgConfig: "libuv"),
     system("COpenSSL", apt: "libssl-dev", pkgConfig: "openssl"),
@@ -140,7 +141,7 @@ let modules: [Target] = [
 
 let package = Package(
     name: "parley",
-    products: ["Protocols", "SimNet", "ParleyClient"].map { .library(name: $0, targets: [$0]) }
+    products: ["Protocols", "SimNet", "ParleyClient", "ParleyLiveHost"].map { .library(name: $0, targets: [$0]) }
         + [.library(name: "ParleyReplication", targets: ["ParleyReplication"])]
         + ["parley", "parley-node", "parley-sim", "parley-bench"].map {
             .executable(name: $0, targets: [$0])

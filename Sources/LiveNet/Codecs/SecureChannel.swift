@@ -25,12 +25,15 @@ public enum SecureChannelError: Error, Equatable, Sendable, CustomStringConverti
     /// The keys have reached their usage limit; reconnect.
     case exhausted
 
-    public var description: String {
+    public var description: String { description(keyName: "CLUSTER_KEY") }
+
+    /// The description for a program whose users know the key by another name.
+    package func description(keyName: String) -> String {
         switch self {
         case .notParley: "the other side does not speak Parley's peer protocol"
         case .version(let version): "the other side speaks version \(version) of the channel"
         case .sameRole: "the other side is not the opposite end of this connection"
-        case .wrongKey: "the other side has another CLUSTER_KEY (or the handshake was changed)"
+        case .wrongKey: "the other side has another \(keyName) (or the handshake was changed)"
         case .forged: "a frame does not authenticate"
         case .tooLarge(let count): "a frame of \(count) bytes is over the limit"
         case .tooShort: "a frame is too short"

@@ -11,7 +11,7 @@ package final class FileExecutor {
     private let directory: Int32
     private let lock: Int32
     private var isClosed = false
-    private var open: [(name: String, descriptor: Int32)] = []
+    private var open: [(name: String, descriptor: Int32, mode: Int32)] = []
     /// Large deleted files whose space is not freed yet, each with its remaining length.
     private var deleted: [(descriptor: Int32, length: Int)] = []
 
@@ -130,12 +130,10 @@ package final class FileExecutor {
         }
         guard isComplete else { throw failure("write", name) }
         bytesWritten += UInt64(bytes.count)
-        // This descriptor has no O_APPEND, so later appends must not use it.
-        closeFile(name)
     }
 
     private func append(_ bytes: [UInt8], to name: String) throws(StorageFailure) {
-        let file = try openFile(name, 0, "open")
+        let file = try openFile(name, 0, "open", mode: O_APPEND)
         let isComplete = bytes.withUnsafeBytes { bytes in
             transferAll(bytes.count) { write(file, bytes.baseAddress! + $0, bytes.count - $0) }
         }
@@ -227,14 +225,20 @@ package final class FileExecutor {
         return isComplete ? bytes : nil
     }
 
+    /// - Parameter mode: `O_APPEND` or 0; nil if either will do. A file that is open in the other
+    ///   mode is reopened.
     private func openFile(
-        _ name: String, _ flags: Int32, _ step: StaticString, mode: Int32 = O_APPEND
+        _ name: String, _ flags: Int32, _ step: StaticString, mode: Int32? = nil
     ) throws(StorageFailure) -> Int32 {
-        if let file = open.first(where: { $0.name == name }) { return file.descriptor }
+        if let file = open.first(where: { $0.name == name }) {
+            if mode == nil || mode == file.mode { return file.descriptor }
+            closeFile(name)
+        }
+        let mode = mode ?? O_APPEND
         let descriptor = openat(directory, name, O_WRONLY | O_CLOEXEC | mode | flags, 0o640)
         guard descriptor >= 0 else { throw failure(step, name) }
         if open.count == Self.maximumOpenFiles { Glibc.close(open.removeFirst().descriptor) }
-        open.append((name, descriptor))
+        open.append((name, descriptor, mode))
         return descriptor
     }
 

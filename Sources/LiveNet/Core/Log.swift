@@ -106,6 +106,8 @@ public final class Log: Sendable {
     private static let reservedBytes: off_t = 64 << 10
     /// The number of lines dropped because the log's reader was too slow.
     private let droppedLines = Atomic(0)
+    /// Receives the lines in place of the descriptor.
+    private let handler: (@Sendable (String) -> Void)?
 
     /// Creates a log that writes to a descriptor, standard error by default. It never closes it.
     public init(level: LogLevel = .info, format: LogFormat = .text, descriptor: Int32 = 2) {
@@ -114,6 +116,17 @@ public final class Log: Sendable {
         self.descriptor = descriptor
         path = nil
         reserve = -1
+        handler = nil
+    }
+
+    /// Creates a log that passes each line to `handler`, without its newline.
+    package init(handler: @escaping @Sendable (String) -> Void) {
+        level = .info
+        format = .text
+        descriptor = -1
+        path = nil
+        reserve = -1
+        self.handler = handler
     }
 
     /// Creates a log that appends to a file, which stays open for the life of the process.
@@ -123,6 +136,7 @@ public final class Log: Sendable {
         self.format = format
         self.path = path
         reserve = Self.reserveSpace(beside: path)
+        handler = nil
     }
 
     private static func openFile(_ path: String) throws(LogFileError) -> Int32 {
@@ -184,6 +198,10 @@ public final class Log: Sendable {
 
     /// Writes a line regardless of the configured level.
     public func write(_ level: LogLevel, _ message: String, _ fields: LogFields) {
+        if let handler {
+            let line = Self.line(level, message, fields, at: .now, format: format)
+            return handler(String(decoding: line.dropLast(), as: UTF8.self))
+        }
         var reader = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         guard poll(&reader, 1, level == .error ? 100 : 0) > 0 else {
             droppedLines.add(1, ordering: .relaxed)

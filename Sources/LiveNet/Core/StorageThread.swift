@@ -51,9 +51,12 @@ package final class StorageThread: @unchecked Sendable {
     package init(executor: FileExecutor) { self.executor = executor }
 
     /// Starts the thread; `waker` is called when there is something to report.
-    package func start(waker: Waker) {
+    ///
+    /// - Parameter freesIncrementally: Whether large deleted files are truncated step by step. That
+    ///   is safe only if every job that deletes a file also syncs the directory.
+    package func start(waker: Waker, freesIncrementally: Bool = true) {
         self.waker = waker
-        executor.freesIncrementally = true
+        executor.freesIncrementally = freesIncrementally
         thread = startThread("storage") { self.run() }
     }
 

@@ -110,7 +110,7 @@ public final class LiveNode: PeerLinkOwner {
             guard let refusal = error as? StartRefusal else { throw StartError("\(error)") }
             throw StartError(refusal, directory: settings.dataDirectory)
         }
-        links = PeerLinks(self)
+        links = PeerLinks(owner: self, loop: loop, log: log, settings: settings.links)
         federation = FederationLinks(
             loop: loop, log: log, peers: settings.federation.peers,
             onResult: { [unowned self] in step(.called($0, $1)) })
@@ -258,6 +258,14 @@ public final class LiveNode: PeerLinkOwner {
         updateDeadline()
     }
 
+    package func linkUp(_ peer: NodeID) { step(.peerUp(peer)) }
+
+    package func linkDown(_ peer: NodeID) { step(.peerDown(peer)) }
+
+    package func receive(_ message: [UInt8], from peer: NodeID) throws {
+        step(.peer(peer, try PeerMessage(decoding: message)))
+    }
+
     private func stepNow(_ event: NodeEvent) {
         counters.steps += 1
         let now = loop.now
@@ -309,7 +317,7 @@ public final class LiveNode: PeerLinkOwner {
         updateDeadline()
     }
 
-    func updateDeadline() {
+    package func updateDeadline() {
         var earliest = node.deadline ?? .distantFuture
         earliest = min(earliest, links.deadline)
         if let recorder { earliest = min(earliest, recorder.deadline) }
@@ -318,7 +326,7 @@ public final class LiveNode: PeerLinkOwner {
 
     private func perform(_ effect: NodeEffect) {
         switch effect {
-        case .send(let peer, let message): links.send(message, to: peer)
+        case .send(let peer, let message): links.send(message.encoded(), to: peer)
         case .persist(let write, let token):
             pendingWrites.append((token, loop.now))
             storage.persist(write, token)
@@ -456,6 +464,10 @@ public final class LiveNode: PeerLinkOwner {
         }
         recorder?.close(node)
     }
+}
+
+extension NodeSettings {
+    var links: PeerLinkSettings { PeerLinkSettings(node: node, key: key, members: members) }
 }
 
 /// A one-line explanation of why a node cannot start.

@@ -113,7 +113,8 @@ final class LinkPair {
         trace.append(.sent(number, sentCount))
         if isUp[number] { lastSent[number] = sentCount }
         member.links.send(
-            LinkTraceEvent.message(sentCount, bytes: length), to: NodeID(UInt32(2 - number)))
+            LinkTraceEvent.message(sentCount, bytes: length).encoded(),
+            to: NodeID(UInt32(2 - number)))
     }
 
     private func clog(_ number: Int, _ time: Interval) {
@@ -160,21 +161,20 @@ final class LinkPair {
 /// Owns links as a node does, and reports their events to the pair.
 final class LinkMember: PeerLinkOwner {
     let number: Int
-    let settings: NodeSettings
-    let log: Log
     private(set) var links: PeerLinks!
     private unowned let pair: LinkPair
-    var loop: Loop { pair.loop }
 
     init(_ pair: LinkPair, _ number: Int, _ settings: NodeSettings, _ log: Log) {
         self.pair = pair
         self.number = number
-        self.settings = settings
-        self.log = log
-        links = PeerLinks(self)
+        links = PeerLinks(owner: self, loop: pair.loop, log: log, settings: settings.links)
     }
 
-    func step(_ event: NodeEvent) { pair.record(self, event) }
+    func linkUp(_ peer: NodeID) { pair.record(self, .peerUp(peer)) }
+    func linkDown(_ peer: NodeID) { pair.record(self, .peerDown(peer)) }
+    func receive(_ message: [UInt8], from peer: NodeID) throws {
+        pair.record(self, .peer(peer, try PeerMessage(decoding: message)))
+    }
     func updateDeadline() { pair.updateDeadline() }
 }
 

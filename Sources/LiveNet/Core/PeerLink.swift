@@ -1,5 +1,5 @@
 /// One connection to a peer: an HTTP upgrade if the address requires one, the `SecureChannel`
-/// handshake, then encrypted frames of one `PeerMessage` each. An empty frame is a keep-alive.
+/// handshake, then encrypted frames of one message each. An empty frame is a keep-alive.
 final class PeerLink: StreamHandler {
     let role: SecureChannelRole
     /// The peer that this side dialed; nil for an accepted connection.
@@ -14,7 +14,6 @@ final class PeerLink: StreamHandler {
     /// A newer link has replaced this one.
     private(set) var isReplaced = false
     private unowned let links: PeerLinks
-    private unowned let server: any PeerLinkOwner
     private let stream: Stream
     private let channel: SecureChannel
     private let upgrade: Endpoint?
@@ -28,25 +27,23 @@ final class PeerLink: StreamHandler {
         "; if it is a node of the older chat system, name it in FEDERATION_PEERS, not in PEER_NODES"
     /// The link is closed if more bytes than this are unsent.
     private static let backlogLimit = 64 << 20
-    /// Large enough for a snapshot chunk, or an append with one large entry.
-    private static let maximumFrame = 8 << 20
 
     init(
-        _ links: PeerLinks, _ server: any PeerLinkOwner, _ stream: Stream,
+        _ links: PeerLinks, _ stream: Stream,
         role: SecureChannelRole, expected: NodeID? = nil, upgrade: Endpoint? = nil
     ) {
         self.links = links
-        self.server = server
         self.stream = stream
         self.role = role
         self.expected = expected
         self.upgrade = upgrade
         address = stream.peerAddress ?? "unknown"
-        openedAt = server.loop.now
+        openedAt = links.loop.now
         lastReceivedAt = openedAt
         channel = SecureChannel(
-            role: role, key: server.settings.key, node: server.settings.node,
-            random: randomBytes(32), payload: SecureChannel.tls, maximumFrame: Self.maximumFrame)
+            role: role, key: links.settings.key, node: links.settings.node,
+            random: randomBytes(32), payload: SecureChannel.tls,
+            maximumFrame: PeerLinks.maximumMessageBytes)
     }
 
     /// Starts the handshake. `leftover` holds bytes that were already read from the stream.
@@ -67,8 +64,8 @@ final class PeerLink: StreamHandler {
     }
 
     /// Encrypts and sends a message. Drops it if the handshake is not complete.
-    func send(_ message: PeerMessage) {
-        seal(message.encoded())
+    func send(_ message: [UInt8]) {
+        seal(message)
         if stream.backlog > Self.backlogLimit { fail("the peer is not reading") }
     }
 
@@ -107,7 +104,7 @@ final class PeerLink: StreamHandler {
     // MARK: Events
 
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
-        lastReceivedAt = server.loop.now
+        lastReceivedAt = links.loop.now
         guard let before = reply else {
             receive(bytes)
             return
@@ -135,10 +132,11 @@ final class PeerLink: StreamHandler {
             if !response.isEmpty { stream.write(response) }
             for event in events where closeReason == nil { try on(event) }
         } catch let error as SecureChannelError {
+            let reason = error.description(keyName: links.settings.keyName)
             // Finish this side of the handshake, so that the peer can diagnose the failure too.
-            guard !response.isEmpty else { return fail("\(error)") }
+            guard !response.isEmpty else { return fail(reason) }
             stream.write(response)
-            closeReason = closeReason ?? "\(error)"
+            closeReason = closeReason ?? reason
             stream.closeAfterFlush()
         } catch {
             fail("the other side sends messages that this version does not know (\(error))")
@@ -152,7 +150,7 @@ final class PeerLink: StreamHandler {
             links.onEstablished(self, with: node)
         case .frame(let payload):
             guard let peer, !payload.isEmpty else { return }
-            server.step(.peer(peer, try PeerMessage(decoding: payload)))
+            try links.owner.receive(payload, from: peer)
         }
     }
 

@@ -1,12 +1,29 @@
-/// What `PeerLinks` needs from its owner: `LiveNode`, or a test.
-protocol PeerLinkOwner: AnyObject {
-    var loop: Loop { get }
-    var log: Log { get }
-    var settings: NodeSettings { get }
-    /// Called when a link goes up or down, or receives a message.
-    func step(_ event: NodeEvent)
+/// Receives the events of `PeerLinks`. For each peer, `linkUp` and `linkDown` alternate.
+package protocol PeerLinkOwner: AnyObject {
+    func linkUp(_ peer: NodeID)
+    func linkDown(_ peer: NodeID)
+    /// Throws if the message cannot be decoded, which closes the link.
+    func receive(_ message: [UInt8], from peer: NodeID) throws
     /// Called when `PeerLinks.deadline` may have changed.
     func updateDeadline()
+}
+
+/// The identity of one node, and where it finds its peers.
+package struct PeerLinkSettings {
+    let node: NodeID
+    let key: EncryptionKey
+    /// May include the node itself.
+    let members: [PeerAddress]
+    /// What log lines call the key.
+    package var keyName = "CLUSTER_KEY"
+    /// If true, a node that is not in `members` is refused even if it has the key.
+    package var isMembershipFixed = false
+
+    package init(node: NodeID, key: EncryptionKey, members: [PeerAddress]) {
+        self.node = node
+        self.key = key
+        self.members = members
+    }
 }
 
 /// The links to the peers, one connection per pair of nodes. The node with the lower number dials.
@@ -14,8 +31,14 @@ protocol PeerLinkOwner: AnyObject {
 /// moved to an address that the first does not know.
 ///
 /// A broken link is redialed with jitter and an exponential backoff of up to one second.
-final class PeerLinks {
-    private unowned let server: any PeerLinkOwner
+package final class PeerLinks {
+    /// Large enough for a snapshot chunk, or an append with one large entry.
+    package static let maximumMessageBytes = 8 << 20
+
+    unowned let owner: any PeerLinkOwner
+    let loop: Loop
+    let settings: PeerLinkSettings
+    private let log: Log
     private var refusalLimiter = LogRateLimiter()
     private var established: SortedMap<NodeID, PeerLink> = [:]
     private var dialing: SortedMap<NodeID, Dial> = [:]
@@ -53,30 +76,33 @@ final class PeerLinks {
         mutating func tryNextAddress() { index = (index + 1) % addresses.count }
     }
 
-    init(_ server: any PeerLinkOwner) {
-        self.server = server
-        keepAliveAt = server.loop.now + Self.keepAliveInterval
+    package init(owner: any PeerLinkOwner, loop: Loop, log: Log, settings: PeerLinkSettings) {
+        self.owner = owner
+        self.loop = loop
+        self.log = log
+        self.settings = settings
+        keepAliveAt = loop.now + Self.keepAliveInterval
         // One iteration's messages share a TLS record, whose overhead exceeds the cost of a short
         // message.
-        server.loop.onIterationEnd { [weak self] in
+        loop.onIterationEnd { [weak self] in
             for link in self?.established.values ?? [] { link.flush() }
         }
     }
 
     /// The earliest time at which `onDeadline` has something to do.
-    var deadline: Instant {
+    package var deadline: Instant {
         dialing.values.reduce(keepAliveAt) { min($0, $1.retryAt ?? $0) }
     }
 
     /// Dials the peers with higher numbers now, and the others after the grace period.
-    func start() { updateAddresses([]) }
+    package func start() { updateAddresses([]) }
 
     /// Updates the addresses that the peers advertise. If a peer's configured address differs,
     /// dialing alternates between the two: the peer may have moved, or may not know how others
     /// reach it.
-    func updateAddresses(_ advertised: [PeerAddress]) {
-        let localNumber = server.settings.node.number
-        let all = server.settings.members + advertised
+    package func updateAddresses(_ advertised: [PeerAddress]) {
+        let localNumber = settings.node.number
+        let all = settings.members + advertised
         for number in Set(all.map(\.id.number)) where number != localNumber {
             let addresses = all.filter { $0.id.number == number }
             let key = NodeID(number)
@@ -86,12 +112,12 @@ final class PeerLinks {
             }
             dialing[key] = Dial(
                 addresses: addresses,
-                retryAt: server.loop.now + (number < localNumber ? Self.dialGracePeriod : .zero))
+                retryAt: loop.now + (number < localNumber ? Self.dialGracePeriod : .zero))
         }
-        server.updateDeadline()
+        owner.updateDeadline()
     }
 
-    func onDeadline(_ now: Instant) {
+    package func onDeadline(_ now: Instant) {
         for (peer, dial) in dialing {
             if let time = dial.retryAt, time <= now { self.dial(peer) }
         }
@@ -109,12 +135,13 @@ final class PeerLinks {
         }
     }
 
-    func send(_ message: PeerMessage, to peer: NodeID) {
-        established[peer]?.send(message)
+    /// Sends a message, which must not be empty. While the link is down, it is not even evaluated.
+    package func send(_ message: @autoclosure () -> [UInt8], to peer: NodeID) {
+        established[peer]?.send(message())
     }
 
     /// Accepts a connection that a peer opened.
-    func accept(_ stream: Stream, leftover: [UInt8]) {
+    package func accept(_ stream: Stream, leftover: [UInt8]) {
         // A peer completes the handshake within milliseconds, so the oldest connection is not from
         // a peer.
         if handshaking.count >= Self.handshakeLimit,
@@ -123,19 +150,19 @@ final class PeerLinks {
             handshaking.removeAll { $0 === oldest }
             oldest.fail("too many unauthenticated connections")
         }
-        begin(PeerLink(self, server, stream, role: .acceptor), leftover: leftover)
+        begin(PeerLink(self, stream, role: .acceptor), leftover: leftover)
     }
 
     private func dial(_ peer: NodeID) {
         guard let address = dialing[peer]?.address else { return }
         guard !established.contains(where: { $0.key.number == peer.number }) else {
             // The other side has opened a link.
-            dialing.update(peer) { $0.retryAt = server.loop.now + Self.dialGracePeriod }
+            dialing.update(peer) { $0.retryAt = loop.now + Self.dialGracePeriod }
             return
         }
         dialing.update(peer) { $0.retryAt = nil }
         Connector(
-            loop: server.loop, host: address.endpoint.host, port: address.endpoint.port,
+            loop: loop, host: address.endpoint.host, port: address.endpoint.port,
             timeoutMilliseconds: 2_000,
             // Each unresponsive name server delays a lookup by 5 s.
             lookupTimeoutMilliseconds: 12_000
@@ -145,7 +172,7 @@ final class PeerLinks {
             case .success(let stream):
                 begin(
                     PeerLink(
-                        self, server, stream, role: .initiator, expected: peer,
+                        self, stream, role: .initiator, expected: peer,
                         upgrade: address.transport == .upgrade ? address.endpoint : nil))
             case .failure(let error):
                 dialing.update(peer) { $0.tryNextAddress() }
@@ -162,9 +189,9 @@ final class PeerLinks {
     private func retry(_ peer: NodeID, _ reason: String) {
         guard let dial = dialing[peer] else { return }
         if !dial.isReported {
-            server.log.info("link down", ["peer": "\(peer)", "why": .text(reason)])
+            log.info("link down", ["peer": "\(peer)", "why": .text(reason)])
         }
-        let isPeerTheDialer = peer.number < server.settings.node.number
+        let isPeerTheDialer = peer.number < settings.node.number
         let wait =
             isPeerTheDialer
             ? Self.dialGracePeriod : .milliseconds(min(1_000, 50 << Int64(min(dial.failures, 5))))
@@ -172,9 +199,9 @@ final class PeerLinks {
         dialing.update(peer) {
             $0.failures += 1
             $0.isReported = true
-            $0.retryAt = server.loop.now + jittered
+            $0.retryAt = loop.now + jittered
         }
-        server.updateDeadline()
+        owner.updateDeadline()
     }
 
     // MARK: Link events
@@ -182,8 +209,9 @@ final class PeerLinks {
     /// The handshake is complete: the other end has the key and identifies itself as `peer`.
     func onEstablished(_ link: PeerLink, with peer: NodeID) {
         handshaking.removeAll { $0 === link }
-        guard peer.number != server.settings.node.number,
-            link.expected?.number ?? peer.number == peer.number
+        guard peer.number != settings.node.number,
+            link.expected?.number ?? peer.number == peer.number,
+            !settings.isMembershipFixed || settings.members.contains(where: { $0.id == peer })
         else {
             link.fail("\(peer) is not the member that was expected")
             return
@@ -191,10 +219,10 @@ final class PeerLinks {
         if let old = established[peer] {
             // Both nodes have dialed. The link opened by the node with the lower number wins.
             let isFromHigherNode =
-                (link.role == .initiator) == (peer.number < server.settings.node.number)
+                (link.role == .initiator) == (peer.number < settings.node.number)
             guard !isFromHigherNode else { return link.replace() }
             established[peer] = nil
-            server.step(.peerDown(peer))
+            owner.linkDown(peer)
             old.replace()
         }
         established[peer] = link
@@ -202,9 +230,9 @@ final class PeerLinks {
             $0.failures = 0
             $0.isReported = false
         }
-        server.log.info(
+        log.info(
             "link up", ["peer": "\(peer)", "tls": .text(link.usesTLS ? "yes" : "no")])
-        server.step(.peerUp(peer))
+        owner.linkUp(peer)
     }
 
     /// The link's stream has closed.
@@ -212,15 +240,15 @@ final class PeerLinks {
         handshaking.removeAll { $0 === link }
         if let peer = link.peer, established[peer] === link {
             established[peer] = nil
-            server.log.info("link down", ["peer": "\(peer)", "why": .text(reason)])
+            log.info("link down", ["peer": "\(peer)", "why": .text(reason)])
             dialing.update(NodeID(peer.number)) { $0.isReported = true }
-            server.step(.peerDown(peer))
+            owner.linkDown(peer)
         } else {
             // Rate-limit all unauthenticated connections together, because each comes from a new
             // port.
             let from = link.expected.map(\.description)
-            if let line = refusalLimiter.admit(from ?? "strangers", server.loop.now) {
-                server.log.warning(
+            if let line = refusalLimiter.admit(from ?? "strangers", loop.now) {
+                log.warning(
                     "link refused",
                     [
                         "peer": .text(from ?? link.address), "why": .text(reason),
@@ -233,7 +261,7 @@ final class PeerLinks {
         if let peer = link.expected ?? link.peer { retry(NodeID(peer.number), reason) }
     }
 
-    func close() {
+    package func close() {
         dialing = [:]
         for link in established.values + handshaking { link.replace() }
         established = [:]
