@@ -8,4 +8,6 @@ public enum Loss: String, CaseIterable, Sendable {
     case unsynced
     /// The process dies during a write: only part of the append reaches the disk.
     case torn
+
+    package var isPowerLoss: Bool { self == .power || self == .unsynced }
 }

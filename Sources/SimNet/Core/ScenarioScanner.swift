@@ -18,6 +18,8 @@ package struct ScenarioScanner {
     private let line: Int
     /// The number of nodes, as set by earlier lines.
     package let nodes: Int
+    /// Words that an order must not use as a value or message.
+    package var reservedWords: [String] = []
 
     package init(_ text: Substring, _ line: Int, nodes: Int) {
         var words: ArraySlice<Substring> = []

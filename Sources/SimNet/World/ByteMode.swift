@@ -67,9 +67,9 @@ extension World {
         frame.write(fixed32: UInt32(content.count))
         frame.bytes.append(contentsOf: content)
         var copies = 1
-        let path = network.path(from, to)
-        if !network.paths[path].isQuiet {
-            let bits = pathStreams[path].next()
+        let path = environment.network.path(from, to)
+        if !environment.network.paths[path].isQuiet {
+            let bits = environment.pathStreams[path].next()
             if bits & 0xFFFF < options.lossChance {
                 statistics.count(.messageLost)
                 copies = 0
@@ -78,40 +78,40 @@ extension World {
                 copies = 2
             }
         }
-        recorder?.stream(message, from, to, copies: copies, at: now)
+        recorder?.stream(message, from, to, copies: copies, at: environment.now)
         guard copies > 0 else {
             if message.isSentOncePerLink { closeAfterLoss(from, to) }
             return
         }
-        let isFlushScheduled = network.paths[path].isFlushScheduled
-        network.update(from, to) { path in
+        let isFlushScheduled = environment.network.paths[path].isFlushScheduled
+        environment.network.update(from, to) { path in
             for _ in 0..<copies { path.outgoing.append(contentsOf: frame.bytes) }
             path.isFlushScheduled = true
             path.hasOncePerLinkMessage = path.hasOncePerLinkMessage || message.isSentOncePerLink
         }
         guard !isFlushScheduled else { return }
         push(
-            .peerFlush, after: draw(link: from, to, .zero, .microseconds(100)), host: from,
-            other: to, epoch: network.between(from, to).epoch)
+            .peerFlush, after: environment.draw(link: from, to, .zero, .microseconds(100)),
+            host: from,
+            other: to, epoch: environment.network.between(from, to).epoch)
     }
 
     /// Sends the buffered bytes of a stream, in random segments.
     mutating func flushPeer(_ from: Int, _ to: Int, _ epoch: UInt32) {
-        guard network.between(from, to).epoch == epoch else { return }
+        guard environment.network.between(from, to).epoch == epoch else { return }
         var bytes: [UInt8] = []
         var hasOncePerLinkMessage = false
-        network.update(from, to) { path in
+        environment.network.update(from, to) { path in
             swap(&bytes, &path.outgoing)
             hasOncePerLinkMessage = path.hasOncePerLinkMessage
             path.hasOncePerLinkMessage = false
             path.isFlushScheduled = false
         }
-        let path = network.path(from, to)
-        recorder?.flush(from, to, isCut: network.paths[path].isCut, at: now)
-        for segment in World.split(bytes, &pathStreams[path], &statistics) {
+        let path = environment.network.path(from, to)
+        recorder?.flush(from, to, isCut: environment.network.paths[path].isCut, at: environment.now)
+        for segment in World.split(bytes, &environment.pathStreams[path], &environment.statistics) {
             guard
-                let time = network.sendBytes(
-                    from, to, at: now, from: &pathStreams[path], counts: &statistics)
+                let time = environment.sendBytes(from, to)
             else {
                 if hasOncePerLinkMessage { closeAfterLoss(from, to) }
                 return
@@ -124,14 +124,16 @@ extension World {
 
     /// Receives a segment of a peer's stream, and delivers every complete frame as a message.
     mutating func receive(_ bytes: [UInt8], from sender: Int, at host: Int) {
-        network.update(sender, host) { $0.incoming.append(contentsOf: bytes) }
-        let processEpoch = hosts[host].processEpoch
-        while verdict == nil, hosts[host].processEpoch == processEpoch {
-            let frame = network.update(sender, host) { World.nextFrame(in: &$0.incoming) }
+        environment.network.update(sender, host) { $0.incoming.append(contentsOf: bytes) }
+        let processEpoch = environment.hosts[host].processEpoch
+        while verdict == nil, environment.hosts[host].processEpoch == processEpoch {
+            let frame = environment.network.update(sender, host) {
+                World.nextFrame(in: &$0.incoming)
+            }
             guard let content = frame else { return }
             do throws(DecodeError) {
                 let message = try PeerMessage(decoding: content)
-                recorder?.frame(sender, host, at: now)
+                recorder?.frame(sender, host, at: environment.now)
                 step(host, .peer(hosts[sender].id, message))
                 forge(sender, host)
             } catch {
@@ -191,7 +193,7 @@ extension World {
 
     mutating func sendToHost(_ client: Int, _ bytes: [UInt8]) {
         clientLinks[client].webSocket?.sent += bytes.count
-        for segment in World.split(bytes, &clientLinks[client].prng, &statistics) {
+        for segment in World.split(bytes, &clientLinks[client].prng, &environment.statistics) {
             push(
                 .clientBytes, at: arrivalAtHost(client), host: clientLinks[client].host,
                 other: client, payload: segments.put(segment), epoch: clientLinks[client].epoch)
@@ -199,7 +201,7 @@ extension World {
     }
 
     private mutating func sendToClient(_ client: Int, _ bytes: [UInt8]) {
-        for segment in World.split(bytes, &clientLinks[client].prng, &statistics) {
+        for segment in World.split(bytes, &clientLinks[client].prng, &environment.statistics) {
             push(
                 .serverBytes, at: arrivalAtClient(client), other: client,
                 payload: segments.put(segment), epoch: clientLinks[client].epoch)
@@ -244,7 +246,7 @@ extension World {
         clientLinks[client].webSocket?.scheduledTick = deadline
         push(
             .edgeTick, at: max(now, deadline.nanoseconds), host: host, other: client,
-            payload: hosts[host].processEpoch, epoch: clientLinks[client].epoch)
+            payload: environment.hosts[host].processEpoch, epoch: clientLinks[client].epoch)
     }
 
     /// Handles a scheduled tick. The deadline may have moved since it was scheduled.
@@ -270,7 +272,7 @@ extension World {
         for effect in out.effects {
             guard verdict == nil, clientLinks[client].epoch == epoch else { return }
             if let host {
-                guard hosts[host].status == .up else { return }
+                guard environment.hosts[host].status == .up else { return }
                 perform(effect, client, host)
             } else if case .write(let bytes) = effect {
                 // The node closed the connection itself, so it needs none of the other effects.

@@ -94,8 +94,9 @@ extension World {
     /// Sometimes forges a message from a member to the leader that no correct member would send.
     mutating func forge(_ sender: Int, _ host: Int) {
         guard options.forgeChance > 0, phase == .chaos, verdict == nil,
-            hosts[host].status == .up, hosts[host].busyUntil <= now,
-            pathStreams[network.path(sender, host)].next() & 0xFFFF < options.forgeChance
+            environment.hosts[host].status == .up, environment.hosts[host].busyUntil <= now,
+            environment.pathStreams[environment.network.path(sender, host)].next() & 0xFFFF
+                < options.forgeChance
         else { return }
         let peer = hosts[sender].id
         // A node ignores senders that are not members, and does not report them as faulty.
@@ -105,7 +106,7 @@ extension World {
         let term = nodes[host].raft.term
         let last = nodes[host].raft.log.last
         let body: RaftMessage.Body =
-            switch pathStreams[network.path(sender, host)].below(6) {
+            switch environment.pathStreams[environment.network.path(sender, host)].below(6) {
             case 0: .heartbeat(commit: last.index, round: 1)
             case 1: .append(AppendRequest(previous: last, commit: last.index, entries: []))
             case 2:

@@ -1,19 +1,7 @@
-/// The simulated machine of one node: its process, clocks, disks and connections.
+/// What a host has besides its `HostState`: the node's identity, storage and client connections.
 package struct Host: Sendable {
-    /// Whether the node is running, and whether it can be started.
-    package enum Status: Equatable, Sendable {
-        /// The node runs; it may be paused.
-        case up
-        /// The node crashed or stopped; a restart may be scheduled.
-        case down
-        /// The node never starts again: its directory is damaged, or the cluster does not accept it.
-        case lost
-    }
-
     /// The node's ID, which changes when the data directory is replaced.
     package var id: NodeID
-    package var clock: HostClock
-    package var disk = Disk()
     /// The current boot of the machine; a power loss begins the next one.
     var machine = MachineBoot(0)
     /// The identity of the data directory.
@@ -21,34 +9,10 @@ package struct Host: Sendable {
     /// How often the node was started with this directory.
     package var boot = Boot(0)
 
-    package var status = Status.down
-    /// Counts starts and stops. Events of an earlier epoch are dropped.
-    package var processEpoch: UInt32 = 0
-    /// Events that arrived while the node was paused or busy, oldest first.
-    var inbox: [Scheduled] = []
-    /// The number of events at the start of `inbox` that were already handled.
-    var inboxHandled = 0
-    /// The node handles no event before this time.
-    var busyUntil: Int64 = 0
-    /// How long each step takes, in nanoseconds; 0 unless a fault slows the node down.
-    var stepCost: Int64 = 0
-    /// The index in the plan of the fault that set `stepCost`.
-    var slowedBy = 0
-    var isWakeScheduled = false
-    /// A crash that waits for a certain step.
-    var ambush: Ambush?
-    /// The node's next deadline.
-    package var deadline: Instant?
-    /// The deadline for which a tick is scheduled, on the host's clock.
-    var scheduledTick = Instant.distantFuture
-    /// Distinguishes the scheduled tick from outdated ones.
-    var tickEpoch: UInt32 = 0
     /// The value of `tickEpoch` when the leftover check began.
     var tickEpochAtLeftoverCheck: UInt32 = 0
     /// The leftover check found this node clean.
     var isClean = false
-    /// The last reading of the monotonic clock, which never goes back.
-    package var lastNow = Instant.zero
     /// The wall-clock time that the node received last.
     var lastWall = WallTime(milliseconds: .min)
     /// True while the effects of a step are being performed. Events that they cause wait in
@@ -67,12 +31,6 @@ package struct Host: Sendable {
     var images = ImageFiles()
     /// Log and snapshot writes that are in progress or queued.
     package var storage = HostStorage()
-    /// How many times longer than usual writes take.
-    var diskFactor: Int64 = 1
-    /// The index in the plan of the fault that set `diskFactor`.
-    var diskSlowedBy = 0
-    /// No write completes before this time.
-    var diskStalledUntil: Int64 = 0
     /// The fault that hits the next write of the log.
     var nextWriteFault: Fault?
 
@@ -88,28 +46,13 @@ package struct Host: Sendable {
     var backup: DiskBackup?
     /// The directory was emptied, and the cluster has not accepted the new one as a member yet.
     var isWiped = false
-    /// The host belongs to the majority that must serve in the liveness phase.
-    var isCore = true
     /// The node is configured with limits that are too low, such as `undersizedStateBytes`.
     var isUndersized = false
     /// The newest cluster version that the node's binary supports.
     package var version = NodeConfiguration.newestVersion
-    /// The node is not started again.
-    var staysDown = false
     /// Clients cannot reach it before this time.
     var unreachableUntil: Int64 = 0
-    /// How long the node stays down after the next crash; nil if only a planned `restart` starts it
-    /// again.
-    var downtime: Interval?
-    /// The next start crashes during recovery.
-    var stumble: Stumble?
 
-    /// Random stream for the lateness of ticks.
-    var tickStream: Prng
-    /// Random stream for the duration of writes.
-    var writeStream: Prng
-    /// Random stream for the details of faults. Planned faults reseed it from their salt.
-    var faultStream: Prng
 }
 
 /// A copy of a data directory, with the node's term and vote at that time.
@@ -125,37 +68,21 @@ struct DiskBackup: Sendable {
     }
 }
 
-/// A crash during the recovery of a directory.
-struct Stumble: Sendable {
-    var loss: Loss
-    var downtime: Interval
-}
-
-/// A crash that waits for a step of a certain kind, because crashes do the most harm around a few
-/// rare kinds of steps.
-struct Ambush: Sendable {
-    var kind: StepKind
-    /// How many such steps to skip first.
-    var remaining: Int
-    /// The effects that the node still performs before it dies.
-    var last: LastEffects
-    /// What the disk loses.
-    var loss: Loss
-
+extension StepKind {
     /// True if a step with these effects is of this kind.
     func matches(_ effects: [NodeEffect]) -> Bool {
-        guard kind != .any else { return true }
+        guard self != .any else { return true }
         for effect in effects {
             switch effect {
             case .persist(let write, _):
-                switch kind {
+                switch self {
                 case .hardState: if write.hardState != nil { return true }
                 case .entries: if !write.entries.isEmpty { return true }
                 case .snapshot: if write.startAfter != nil { return true }
                 case .any, .answer: break
                 }
-            case .saveSnapshot, .compactLog: if kind == .snapshot { return true }
-            case .reply, .deliver: if kind == .answer { return true }
+            case .saveSnapshot, .compactLog: if self == .snapshot { return true }
+            case .reply, .deliver: if self == .answer { return true }
             case .send, .close, .note, .halt, .call, .abandonCall, .imageFile: break
             }
         }

@@ -22,19 +22,20 @@ extension World {
         if leftoverCheckStart == 0 {
             leftoverCheckStart = now
             for host in hosts.indices {
-                hosts[host].tickEpochAtLeftoverCheck = hosts[host].tickEpoch
+                hosts[host].tickEpochAtLeftoverCheck = environment.hosts[host].tickEpoch
             }
         }
         let isOver = now >= leftoverCheckStart + World.leftoverCheckSpan.nanoseconds
-        for host in hosts.indices where hosts[host].isCore && !hosts[host].isClean {
+        for host in hosts.indices where environment.hosts[host].isCore && !hosts[host].isClean {
             let found = leftovers(host)
             hosts[host].isClean = found.isEmpty
             guard isOver, let first = found.first else { continue }
             return endLeaving("\(hosts[host].id) still has \(first.count) \(first.name)")
         }
         guard isOver else { return push(.checkConverged, after: .milliseconds(50)) }
-        for host in hosts.indices where hosts[host].isCore {
-            let ticks = Int(hosts[host].tickEpoch &- hosts[host].tickEpochAtLeftoverCheck)
+        for host in hosts.indices where environment.hosts[host].isCore {
+            let ticks = Int(
+                environment.hosts[host].tickEpoch &- hosts[host].tickEpochAtLeftoverCheck)
             guard ticks > World.maxTicks else { continue }
             return endLeaving("\(hosts[host].id) still ticks \(ticks) times in two seconds")
         }
@@ -63,7 +64,8 @@ extension World {
         // Each renewal of a node's session discards the outcome of the previous one. A node outside
         // the core may never receive that outcome.
         let state = nodes[host].state
-        let disturbed = hosts.filter { !$0.isCore }.compactMap { state.nodeSession(of: $0.id) }
+        let disturbed = hosts.indices.filter { !environment.hosts[$0].isCore }
+            .compactMap { state.nodeSession(of: hosts[$0].id) }
         for (id, session) in state.sessions.table
         where session.outcomes.count > 2 && !disturbed.contains(id) {
             found.append(("outcomes of a session", session.outcomes.count))
@@ -74,7 +76,9 @@ extension World {
         let hasUnfinishedUpload = hosts[host].images.files.contains {
             uploads?[$0.key.text]?.isComplete == false
         }
-        if hasUnfinishedUpload || hosts.contains(where: { !$0.isCore || !$0.images.lost.isEmpty }) {
+        if hasUnfinishedUpload || !environment.hosts.allSatisfy(\.isCore)
+            || hosts.contains(where: { !$0.images.lost.isEmpty })
+        {
             found.removeAll { $0.0 == "copies" }
         }
         let connected = hosts[host].connected.count { $0 != 0 }
@@ -89,13 +93,14 @@ extension World {
         var temporary = 0
         var snapshots = 0
         var (logBytes, snapshotBytes) = (0, options.limits.snapshotLogBytes)
-        for name in hosts[host].disk.listing {
+        for name in environment.hosts[host].disk.listing {
             switch DataFile(name: name) {
             case .temporary: temporary += 1
             case .snapshot:
                 snapshots += 1
-                snapshotBytes = max(snapshotBytes, hosts[host].disk.read(name)?.count ?? 0)
-            case .log: logBytes += hosts[host].disk.read(name)?.count ?? 0
+                snapshotBytes = max(
+                    snapshotBytes, environment.hosts[host].disk.read(name)?.count ?? 0)
+            case .log: logBytes += environment.hosts[host].disk.read(name)?.count ?? 0
             case .identity, .syncMark, .other: break
             }
         }

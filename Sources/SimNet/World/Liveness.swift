@@ -6,12 +6,12 @@ extension World {
         chooseCore()
         rules.removeAll()
         candidates = nil
-        note { "the faults stop for \($0.hosts.filter(\.isCore).map(\.id))" }
-        healPaths()
+        note { "the faults stop for \($0.coreIDs)" }
+        environment.healPaths()
         // A write that hangs on a stalled disk does not complete earlier.
-        let stalled = hosts.map(\.diskStalledUntil).max() ?? 0
-        for host in hosts.indices where !hosts[host].isCore { applyCondition(host) }
-        for host in hosts.indices where hosts[host].isCore { clearFaults(host) }
+        let stalled = environment.hosts.map(\.diskStalledUntil).max() ?? 0
+        for host in hosts.indices where !environment.hosts[host].isCore { applyCondition(host) }
+        for host in hosts.indices where environment.hosts[host].isCore { clearFaults(host) }
         for host in hosts.indices {
             for connection in hosts[host].vanishedConnections {
                 push(
@@ -19,15 +19,8 @@ extension World {
                     epoch: connection.generation)
             }
         }
-        for a in hosts.indices where hosts[a].isCore {
-            for b in hosts.indices where a != b && hosts[b].isCore {
-                network.update(a, b) {
-                    $0.isQuiet = true
-                    $0.cloggedUntil = 0
-                }
-            }
-        }
-        for host in hosts.indices where !hosts[host].isCore {
+        environment.quietCorePaths()
+        for host in hosts.indices where !environment.hosts[host].isCore {
             hosts[host].unreachableUntil = .max
             for client in clients.indices where hosts[host].connected[client] != 0 {
                 dropClient(client, host, code: 0, within: .milliseconds(50))
@@ -40,22 +33,28 @@ extension World {
         push(.checkConverged, after: .milliseconds(100))
     }
 
+    /// The nodes for which the faults stop.
+    var coreIDs: [NodeID] {
+        hosts.indices.filter { environment.hosts[$0].isCore }.map { hosts[$0].id }
+    }
+
     /// Chooses the core: the undamaged hosts that the plan names, extended to at least a majority.
     ///
     /// Until every node has the first membership on disk, the core is all undamaged hosts, because
     /// the first start needs all members.
     private mutating func chooseCore() {
         let undamaged = hosts.indices.filter {
-            !hosts[$0].isDamaged && !hosts[$0].isWiped && hosts[$0].status != .lost
+            !hosts[$0].isDamaged && !hosts[$0].isWiped && environment.hosts[$0].status != .lost
         }
         // After removals, fewer hosts may be left.
         let majority = min(hosts.count / 2 + 1, undamaged.count)
         // A log with a damaged tail is soon repaired if all other members are available.
         let repairing = hosts.indices.filter {
-            hosts[$0].isTailDamaged && hosts[$0].status == .up && nodes[$0].raft.isInRepair
+            hosts[$0].isTailDamaged && environment.hosts[$0].status == .up
+                && nodes[$0].raft.isInRepair
         }
         if !repairing.isEmpty, undamaged.count + repairing.count == hosts.count {
-            for host in hosts.indices { hosts[host].isCore = true }
+            for host in hosts.indices { environment.hosts[host].isCore = true }
             return
         }
         var core = Array(undamaged)
@@ -68,12 +67,12 @@ extension World {
         if !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) {
             core = undamaged
         }
-        for host in hosts.indices { hosts[host].isCore = core.contains(host) }
+        for host in hosts.indices { environment.hosts[host].isCore = core.contains(host) }
     }
 
     /// True if no majority is left, because members were removed while others were damaged.
     var hasLostQuorum: Bool {
-        let core = hosts.indices.filter { hosts[$0].isCore }
+        let core = hosts.indices.filter { environment.hosts[$0].isCore }
         return core.isEmpty
             || !core.allSatisfy { isMajority(core, of: nodes[$0].raft.quorum.voters) }
     }
@@ -89,11 +88,15 @@ extension World {
         switch condition {
         case .down:
             crash(host, .nothing)
-            hosts[host].staysDown = true
+            environment.hosts[host].staysDown = true
         case .cutOff, .heardOnly, .hearsOnly:
             for peer in hosts.indices where peer != host {
-                if condition != .heardOnly { network.update(host, peer) { $0.isCut = true } }
-                if condition != .hearsOnly { network.update(peer, host) { $0.isCut = true } }
+                if condition != .heardOnly {
+                    environment.network.update(host, peer) { $0.isCut = true }
+                }
+                if condition != .hearsOnly {
+                    environment.network.update(peer, host) { $0.isCut = true }
+                }
             }
         case .connected: break
         }
@@ -101,12 +104,9 @@ extension World {
 
     private mutating func clearFaults(_ host: Int) {
         hosts[host].unreachableUntil = 0
-        hosts[host].ambush = nil
-        hosts[host].stepCost = 0
-        hosts[host].diskFactor = 1
-        hosts[host].diskStalledUntil = min(hosts[host].diskStalledUntil, now)
+        environment.clearFaults(host)
         hosts[host].nextWriteFault = nil
-        let waitsForOthers = nodes[host].raft.isInRepair && !hosts.allSatisfy(\.isCore)
+        let waitsForOthers = nodes[host].raft.isInRepair && !environment.hosts.allSatisfy(\.isCore)
         let isOld = hosts[host].version < NodeConfiguration.newestVersion
         if hosts[host].isUndersized || waitsForOthers || isOld {
             // The operator restarts the node with higher limits, with `--accept-loss`, or with the
@@ -114,11 +114,7 @@ extension World {
             hosts[host].isUndersized = false
             crash(host, .nothing)
         }
-        if hosts[host].busyUntil > now {
-            hosts[host].busyUntil = now
-            push(.wake, host: host)
-        }
-        if hosts[host].status == .down { push(.restart, host: host) }
+        environment.resume(host)
     }
 
     /// Ends the run when the core has served and converged, or when its time is over.
@@ -139,12 +135,12 @@ extension World {
     /// The nodes of the core, if they have served all clients, applied the same entries and have no
     /// pending commands; otherwise nil.
     package var convergedCore: [Int]? {
-        let core = hosts.indices.filter { hosts[$0].isCore }
+        let core = hosts.indices.filter { environment.hosts[$0].isCore }
         let isServed = clients.indices.allSatisfy {
             !takesPart($0) || clients[$0].isSatisfied || isAheadOfCluster($0)
         }
         let isConverged = core.allSatisfy {
-            hosts[$0].status == .up && nodes[$0].pendingCount == 0
+            environment.hosts[$0].status == .up && nodes[$0].pendingCount == 0
                 && nodes[$0].state.applied == nodes[core[0]].state.applied
                 && nodes[$0].raft.commitIndex == nodes[core[0]].raft.commitIndex
         }
@@ -179,8 +175,8 @@ extension World {
 
     /// True for a client whose service needs an upgrade of members that never return.
     private func isAheadOfCluster(_ client: Int) -> Bool {
-        guard !hosts.allSatisfy(\.isCore),
-            let host = hosts.indices.first(where: { hosts[$0].isCore })
+        guard !environment.hosts.allSatisfy(\.isCore),
+            let host = hosts.indices.first(where: { environment.hosts[$0].isCore })
         else { return false }
         let since =
             switch clients[client] {
@@ -227,13 +223,13 @@ extension World {
             let raft = nodes[host].raft
             let leader = raft.leader.map(\.description) ?? "nobody"
             lines.append(
-                "\(hosts[host].id)\(hosts[host].isCore ? "" : " (not core)") is"
-                    + " \(hosts[host].status) and \(raft.role) in term \(raft.term.rawValue) under"
+                "\(hosts[host].id)\(environment.hosts[host].isCore ? "" : " (not core)") is"
+                    + " \(environment.hosts[host].status) and \(raft.role) in term \(raft.term.rawValue) under"
                     + " \(leader), log to \(raft.log.lastIndex.rawValue), durable to"
                     + " \(raft.durableIndex.rawValue), commit \(raft.commitIndex.rawValue), applied"
                     + " \(nodes[host].state.applied.index.rawValue)")
         }
-        let core = hosts.indices.filter { hosts[$0].isCore }
+        let core = hosts.indices.filter { environment.hosts[$0].isCore }
         lines += missingImages(core) + overdueRemovals(core)
         let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }
         for client in waiting {

@@ -21,7 +21,7 @@ extension World {
                 moments.leaderChanges += 1
             }
             let hasOtherLeader = hosts.indices.contains {
-                $0 != host && hosts[$0].status == .up && nodes[$0].raft.role == .leader
+                $0 != host && environment.hosts[$0].status == .up && nodes[$0].raft.role == .leader
             }
             if hasOtherLeader { moments.concurrentLeaders += 1 }
         }

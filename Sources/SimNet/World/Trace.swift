@@ -1,11 +1,7 @@
 /// Formats the events of a world. Lines are built only while tracing is enabled.
 package enum Trace {
     /// Virtual time in seconds, with microsecond precision.
-    package static func time(_ now: Int64) -> String {
-        let digits = String(now / 1_000 % 1_000_000)
-        let zeros = String(repeating: "0", count: 6 - digits.utf8.count)
-        return "\(now / 1_000_000_000).\(zeros)\(digits)"
-    }
+    package static func time(_ now: Int64) -> String { Environment.timeText(now) }
 
     static func text(_ event: NodeEvent) -> String {
         switch event {

@@ -22,7 +22,7 @@ extension World {
     /// Draws a token that allows everything that the client does, with a random lifetime and
     /// scopes.
     mutating func drawAccess(_ client: Int, _ host: Int) -> Access {
-        let now = hosts[host].clock.wall(at: now).milliseconds
+        let now = environment.hosts[host].clock.wall(at: now).milliseconds
         var lifetime: Int64 = 3_600_000
         if phase == .chaos, clientLinks[client].prng.chance(1, in: 3) {
             let remaining = clientLinks[client].prng.int(in: 1_000..<40_000)
@@ -45,7 +45,7 @@ extension World {
         guard case .chat(.newMessage) = message, let access = clientLinks[client].access else {
             return
         }
-        let wall = hosts[host].clock.wall(at: now).milliseconds
+        let wall = environment.hosts[host].clock.wall(at: now).milliseconds
         let read = hosts[host].lastWall.milliseconds
         let late = min(wall, read) - access.expires.milliseconds
         let maxLateness = Access.leeway + .seconds(10) + options.pause
@@ -65,15 +65,16 @@ extension World {
             // The other steps continue a transfer that was already authorized.
             guard case .append = step else { return }
         }
-        guard options.load.tokens, hosts[host].status == .up,
+        guard options.load.tokens, environment.hosts[host].status == .up,
             clientLinks[client].prng.chance(1, in: 16)
         else { return }
-        let wall = hosts[host].clock.wall(at: now)
+        let wall = environment.hosts[host].clock.wall(at: now)
         let kind = clientLinks[client].prng.int(in: 0..<UnauthorizedCaller.allCases.count)
         let caller = UnauthorizedCaller.allCases[kind]
         let images = nodes[host].state.images
         guard let access = caller.access(for: request, images, at: wall) else { return }
-        let reading = max(hosts[host].clock.monotonic(at: now), hosts[host].lastNow)
+        let reading = max(
+            environment.hosts[host].clock.monotonic(at: now), environment.hosts[host].lastNow)
         let id = ConnectionID(slot: 1 << 20, generation: 1)
         var copy = nodes[host]
         // Nodes that continue from a recording keep their own access setting.

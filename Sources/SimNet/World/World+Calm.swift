@@ -11,7 +11,7 @@ extension World {
     /// The faults stop for the core. Messages and writes that they delayed may still be in flight.
     mutating func beginRecovery(stalledUntil: Int64) {
         checkers.calm.disturbancesEnded(by: Instant(nanoseconds: now))
-        let latest = max(stalledUntil, network.paths.map(\.earliestArrival).max() ?? 0)
+        let latest = max(stalledUntil, environment.network.paths.map(\.earliestArrival).max() ?? 0)
         let late = Interval(nanoseconds: max(0, latest - now))
         disturb(lasting: options.echoChance > 0 ? max(late, Network.maxEchoDelay) : late)
     }
@@ -21,7 +21,8 @@ extension World {
     /// Always false if there are other clusters or running nodes outside the core, because they can
     /// act like a fault.
     private var canBeCalm: Bool {
-        guard remoteClusters == nil, hosts.count(where: { $0.status == .up }) > hosts.count / 2
+        guard remoteClusters == nil,
+            environment.hosts.count(where: { $0.status == .up }) > hosts.count / 2
         else {
             return false
         }
@@ -33,7 +34,7 @@ extension World {
         guard nodes.allSatisfy({ !$0.raft.isInRepair }) else { return false }
         return phase == .chaos
             ? !options.hasMessageFaults
-            : hosts.allSatisfy { $0.isCore || $0.staysDown || $0.status == .lost }
+            : environment.hosts.allSatisfy { $0.isCore || $0.staysDown || $0.status == .lost }
     }
 }
 

@@ -85,7 +85,8 @@ extension World {
             hosts[host].vanishedConnections.removeAll { $0 == connection }
             deliver(host, .disconnected(connection))
         case .edgeTick
-        where event.payload == hosts[host].processEpoch && clientLinks[client].epoch == event.epoch:
+        where event.payload == environment.hosts[host].processEpoch
+            && clientLinks[client].epoch == event.epoch:
             tickEdge(client, host)
         case .backlog where isConnected && clientLinks[client].epoch == event.epoch:
             clientLinks[client].isBacklogScheduled = false
@@ -97,7 +98,7 @@ extension World {
     /// Delivers an event to a node, preceded by the current wall-clock time.
     mutating func deliver(_ host: Int, _ event: NodeEvent) {
         sendWallClock(host)
-        if hosts[host].status == .up { step(host, event) }
+        if environment.hosts[host].status == .up { step(host, event) }
     }
 
     /// Sends one message to a client, if its connection is still open.

@@ -57,8 +57,8 @@ extension World {
     private mutating func beginImageOperation(_ host: Int) {
         guard !hosts[host].images.operations.isEmpty else { return }
         let isSlow = host == 0 && phase == .chaos
-        let delay = diskDelay(host) * (isSlow ? options.imageDiskFactor : 1)
-        push(.imageFile, at: now + delay, host: host, epoch: hosts[host].processEpoch)
+        let delay = environment.diskDelay(host) * (isSlow ? options.imageDiskFactor : 1)
+        push(.imageFile, at: now + delay, host: host, epoch: environment.hosts[host].processEpoch)
     }
 
     /// Completes the operation in progress.
@@ -74,7 +74,7 @@ extension World {
     /// The node crashed. The operation in progress took effect partly or not at all.
     mutating func loseImageOperations(_ host: Int) {
         if case .write(let id, let offset, let bytes)? = hosts[host].images.operations.first?.step {
-            let count = hosts[host].faultStream.int(in: 0..<bytes.count + 1)
+            let count = environment.hosts[host].faultStream.int(in: 0..<bytes.count + 1)
             let part = Array(bytes.prefix(count))
             _ = hosts[host].images.perform(.write(id: id, offset: offset, part), at: now)
         }
@@ -91,7 +91,7 @@ extension World {
             return
         }
         let holders = hosts.filter { $0.hasHad(image) }
-        let members = hosts.indices.filter { hosts[$0].status == .up }
+        let members = hosts.indices.filter { environment.hosts[$0].status == .up }
             .map { nodes[$0].members.count }.filter { $0 > 0 }
         guard holders.count <= (members.min() ?? hosts.count) / 2 else { return }
         fail(

@@ -15,7 +15,7 @@ extension World {
     }
 
     private mutating func beginLogWrite(_ host: Int) {
-        let delay = diskDelay(host)
+        let delay = environment.diskDelay(host)
         hosts[host].storage.isLogBusy = true
         hosts[host].storage.isBatchOpen = true
         // The low bits of the delay serve as another random number.
@@ -24,7 +24,7 @@ extension World {
         case 1: hosts[host].storage.iterationEnd = now
         default: hosts[host].storage.iterationEnd = now + min(delay / 4, World.maxIteration)
         }
-        push(.logWritten, at: now + delay, host: host, epoch: hosts[host].processEpoch)
+        push(.logWritten, at: now + delay, host: host, epoch: environment.hosts[host].processEpoch)
     }
 
     /// The longest event loop iteration in which writes accumulate, in nanoseconds.
@@ -39,20 +39,9 @@ extension World {
         hosts[host].storage.closeBatch()
     }
 
-    /// How long a write with its sync takes now.
-    mutating func diskDelay(_ host: Int) -> Int64 {
-        let delay = hosts[host].writeStream.interval(
-            from: options.diskLatency, to: options.diskLatency + options.diskJitter)
-        return max(delay.nanoseconds * hosts[host].diskFactor, hosts[host].diskStalledUntil - now)
-    }
-
     /// The log write in progress completes or fails.
     mutating func onLogWritten(_ host: Int, _ event: Scheduled) {
-        guard event.epoch == hosts[host].processEpoch, hosts[host].status == .up else { return }
-        if hosts[host].diskStalledUntil > now {
-            push(.logWritten, at: hosts[host].diskStalledUntil, host: host, epoch: event.epoch)
-            return
-        }
+        guard environment.isWriteDue(event) else { return }
         closeBatch(host)
         if let fault = hosts[host].nextWriteFault {
             hosts[host].nextWriteFault = nil
@@ -63,7 +52,7 @@ extension World {
         if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
         let token = UInt32(truncatingIfNeeded: hosts[host].storage.logToken)
         arrive(.persisted, host, payload: token)
-        guard hosts[host].status == .up, !hosts[host].storage.isLogBusy else { return }
+        guard environment.hosts[host].status == .up, !hosts[host].storage.isLogBusy else { return }
         if !hosts[host].storage.queued.isEmpty { beginLogWrite(host) }
     }
 
@@ -96,10 +85,10 @@ extension World {
             }),
             case .append(let name, let bytes) = operations[position]
         else { return }
-        var prng = hosts[host].faultStream
-        let isCorrupted = hosts[host].disk.misdirect(
+        var prng = environment.hosts[host].faultStream
+        let isCorrupted = environment.hosts[host].disk.misdirect(
             bytes, onto: target.name, below: target.limit, from: &prng)
-        hosts[host].faultStream = prng
+        environment.hosts[host].faultStream = prng
         guard isCorrupted else { return }
         hosts[host].isDamaged = true
         statistics.count(.writeMisdirected)
@@ -139,9 +128,11 @@ extension World {
         if case .removal = job, !hosts[host].storage.logOperations.isEmpty { return }
         hosts[host].storage.isBackgroundBusy = true
         hosts[host].storage.backgroundOperations = operations(of: job, host)
-        var delay = diskDelay(host)
+        var delay = environment.diskDelay(host)
         if case .save(let snapshot, _) = job { delay += Int64(snapshot.size) * 2 }
-        push(.snapshotWritten, at: now + delay, host: host, epoch: hosts[host].processEpoch)
+        push(
+            .snapshotWritten, at: now + delay, host: host,
+            epoch: environment.hosts[host].processEpoch)
     }
 
     private func operations(of job: BackgroundJob, _ host: Int) -> [FileOperation] {
@@ -153,15 +144,13 @@ extension World {
     }
 
     mutating func onSnapshotWritten(_ host: Int, _ event: Scheduled) {
-        guard event.epoch == hosts[host].processEpoch, hosts[host].status == .up else { return }
-        if hosts[host].diskStalledUntil > now {
-            push(.snapshotWritten, at: hosts[host].diskStalledUntil, host: host, epoch: event.epoch)
-            return
-        }
+        guard environment.isWriteDue(event) else { return }
         if let token = finishBackgroundJob(host) {
             arrive(.snapshotSaved, host, payload: UInt32(truncatingIfNeeded: token))
         }
-        guard hosts[host].status == .up, !hosts[host].storage.isBackgroundBusy else { return }
+        guard environment.hosts[host].status == .up, !hosts[host].storage.isBackgroundBusy else {
+            return
+        }
         beginBackgroundJob(host)
     }
 
@@ -170,7 +159,7 @@ extension World {
         let operations = hosts[host].storage.backgroundOperations
         hosts[host].storage.backgroundOperations = []
         hosts[host].storage.isBackgroundBusy = false
-        for operation in operations { hosts[host].disk.perform(operation) }
+        for operation in operations { environment.hosts[host].disk.perform(operation) }
         switch hosts[host].storage.backgroundJobs.removeFirst() {
         case .removal: return nil
         case .save(let snapshot, let token):
@@ -192,9 +181,9 @@ extension World {
         }
         hosts[host].storage.isClosed = true
         guard let seal = hosts[host].storage.writer?.seal(), !seal.isEmpty else { return }
-        for operation in seal { hosts[host].disk.perform(operation) }
+        for operation in seal { environment.hosts[host].disk.perform(operation) }
         for operation in hosts[host].storage.writer?.syncOperations ?? [] {
-            hosts[host].disk.perform(operation)
+            environment.hosts[host].disk.perform(operation)
         }
         if let end = hosts[host].storage.writer?.end {
             hosts[host].storage.writer?.synced(through: end)
@@ -214,44 +203,17 @@ extension World {
     private mutating func finishLog(_ host: Int) {
         let operations = hosts[host].storage.logOperations
         hosts[host].storage.logOperations = []
-        for operation in operations { hosts[host].disk.perform(operation) }
+        for operation in operations { environment.hosts[host].disk.perform(operation) }
         if let end = hosts[host].storage.logEnd { hosts[host].storage.writer?.synced(through: end) }
     }
 
     // MARK: Damage
 
-    /// Performs some of the file operations that were in progress when the process died.
-    mutating func applyPartialWrites(_ host: Int, _ loss: Loss) {
+    /// The file operations of the log and of the background job that a crash interrupts.
+    mutating func writesInProgress(_ host: Int, _ loss: Loss) -> [[FileOperation]] {
         // Only a write in progress can be torn.
         closeBatch(host, ifIterationEndsBefore: loss == .torn ? .max : now)
-        var prng = hosts[host].faultStream
-        let lanes = [hosts[host].storage.logOperations, hosts[host].storage.backgroundOperations]
-        for operations in lanes where !operations.isEmpty {
-            switch loss {
-            case .nothing, .power:
-                let count = prng.int(in: 0..<operations.count + 1)
-                for operation in operations.prefix(count) { hosts[host].disk.perform(operation) }
-                if count < operations.count {
-                    hosts[host].disk.performPartially(operations[count], from: &prng)
-                }
-            case .torn: tear(host, operations)
-            case .unsynced: break
-            }
-        }
-        hosts[host].faultStream = prng
-    }
-
-    /// Performs the operations before the first append, and half of that append.
-    private mutating func tear(_ host: Int, _ operations: [FileOperation]) {
-        for operation in operations {
-            guard case .append(let name, let bytes) = operation else {
-                hosts[host].disk.perform(operation)
-                continue
-            }
-            statistics.count(.writeTorn)
-            hosts[host].disk.perform(.append(name, Array(bytes.prefix(bytes.count / 2))))
-            return
-        }
+        return [hosts[host].storage.logOperations, hosts[host].storage.backgroundOperations]
     }
 
     /// Flips a bit in the last synced part of the log, while the node is down.
@@ -261,16 +223,16 @@ extension World {
     mutating func rotTail(_ host: Int, _ writer: LogWriter) {
         guard mayDamage(host) else { return }
         let (synced, guarded) = (writer.durable, writer.guarded)
-        var prng = hosts[host].faultStream
+        var prng = environment.hosts[host].faultStream
         let isCorrupted =
             hosts[host].storage.isClosed
-            ? hosts[host].disk.rot(
+            ? environment.hosts[host].disk.rot(
                 DataFile.logName(guarded.segment), below: guarded.offset, from: &prng)
-            : hosts[host].disk.rot(
+            : environment.hosts[host].disk.rot(
                 DataFile.logName(synced.segment),
                 start: max(guarded.segment == synced.segment ? guarded.offset : 0, 1),
                 below: synced.offset, from: &prng)
-        hosts[host].faultStream = prng
+        environment.hosts[host].faultStream = prng
         guard isCorrupted else { return }
         hosts[host].hasPendingTailRot = false
         hosts[host].isDamaged = true
@@ -283,8 +245,8 @@ extension World {
     mutating func mayDamage(_ host: Int) -> Bool {
         updateRecoveredHosts()
         guard phase == .chaos, !hosts[host].isDamaged, !hosts[host].isWiped else { return false }
-        let damaged = hosts.count {
-            $0.isDamaged || $0.isWiped || $0.status == .lost || !$0.images.lost.isEmpty
+        let damaged = zip(hosts, environment.hosts).count { host, state in
+            host.isDamaged || host.isWiped || state.status == .lost || !host.images.lost.isEmpty
         }
         guard damaged + 1 <= (hosts.count - 1) / 2 else { return false }
         return isBootstrapped
@@ -295,7 +257,7 @@ extension World {
     /// fetched all images.
     private mutating func updateRecoveredHosts() {
         for host in hosts.indices where !hosts[host].images.lost.isEmpty && !hosts[host].isWiped {
-            let others = hosts.indices.filter { $0 != host && hosts[$0].status == .up }
+            let others = hosts.indices.filter { $0 != host && environment.hosts[$0].status == .up }
             func applied(_ host: Int) -> LogIndex { nodes[host].state.applied.index }
             let latest = others.max { applied($0) < applied($1) }
             guard let latest, nodes[latest].members.contains(hosts[host].id),
@@ -310,7 +272,7 @@ extension World {
         let undamaged = voters.count { voter in
             let other = Int(voter.number) - 1
             return other != host && hosts[other].id == voter && !hosts[other].isDamaged
-                && !hosts[other].isWiped && hosts[other].status != .lost
+                && !hosts[other].isWiped && environment.hosts[other].status != .lost
         }
         return undamaged > voters.count / 2
     }
@@ -325,7 +287,7 @@ extension World {
         guard let writer = hosts[host].storage.writer else { return nil }
         var files: [(String, Int)] = []
         var newestSnapshot: (name: String, index: LogIndex)?
-        for name in hosts[host].disk.listing {
+        for name in environment.hosts[host].disk.listing {
             switch DataFile(name: name) {
             case .log(let segment):
                 if segment < writer.guarded.segment {
@@ -341,10 +303,12 @@ extension World {
         }
         if !logOnly, let newestSnapshot {
             // The newest snapshot is one file among many segments, but as important as all of them.
-            if hosts[host].faultStream.chance(1, in: 3) { return (newestSnapshot.name, .max) }
+            if environment.hosts[host].faultStream.chance(1, in: 3) {
+                return (newestSnapshot.name, .max)
+            }
             files.append((newestSnapshot.name, .max))
         }
         guard !files.isEmpty else { return nil }
-        return files[hosts[host].faultStream.int(in: 0..<files.count)]
+        return files[environment.hosts[host].faultStream.int(in: 0..<files.count)]
     }
 }

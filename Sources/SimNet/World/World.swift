@@ -2,7 +2,7 @@
 ///
 /// ## Overview
 /// A world is a value, so a copy is a branch with the same past. It takes one event at a time from
-/// the schedule and hands it to a node or a client, whose effects become new events. The plan says
+/// its `Environment` and hands it to a node or a client, whose effects become new events. The plan says
 /// which faults are injected when. Every other choice, such as the delay or loss of a message, is
 /// drawn from the random stream of one host, link, disk or client. So a run can be repeated
 /// exactly, and a change to one part leaves the others alone.
@@ -27,28 +27,15 @@ public struct World: Sendable {
     /// The seed of all random choices.
     public let seed: UInt64
     public let options: Options
-    /// The faults, each with its time.
-    public package(set) var plan: Plan
-    /// Virtual nanoseconds since the start.
-    public internal(set) var now: Int64 = 0
-    package var phase = Phase.chaos
-    /// How the run ended; nil before it has.
-    public internal(set) var verdict: Verdict?
-    /// Counts of steps, faults and marks.
-    public internal(set) var statistics = Statistics()
+    /// The hosts, links, disks and clocks, with the plan and the queue of events.
+    package var environment: Environment
+    /// Distinguishes `leaving` from `settling`, which are the same to the environment.
+    private var isLeaving = false
     /// The rolling fingerprint of all events and effects.
     public internal(set) var digest = Digest()
     /// The nodes, in order of ID. The node of a host that is down keeps its last state.
     public package(set) var nodes: [Node]
 
-    /// The seed of the random streams; differs from `seed` after a branch.
-    var streamSeed: UInt64
-    /// The number of planned faults that have been injected.
-    package var injectedFaults = 0
-    /// Distinguishes the faults of this plan from those of the plan before a branch.
-    package var planEpoch: UInt32 = 0
-    /// Counts how often all cuts were ended at once.
-    var cutEpoch: UInt32 = 0
     /// The plan's message rules that are in effect.
     var rules: [ActiveRule] = []
     /// The hosts whose vote requests arrive; nil for all.
@@ -58,15 +45,9 @@ public struct World: Sendable {
     var isForging = false
     /// Counts rare moments at which a run can be branched.
     package var moments = Moments()
-    /// The random stream of each direction, by `network.path`.
-    var pathStreams: [Prng]
-    /// The random stream of each pair of hosts, by `network.link`.
-    var linkStreams: [Prng]
     /// The random stream for late batches of `ConversationMessage`s.
     var lateBatchStream: Prng
-    package var schedule = Schedule()
     package var hosts: [Host]
-    var network: Network
     package var clients: [SimClient]
     package var clientLinks: [ClientLink]
     package var checkers: Checkers
@@ -94,7 +75,6 @@ public struct World: Sendable {
     package var connectionNames: ConnectionIDMap
     /// Replaces the nodes when a test drives disks and links; nil in a normal run.
     var probe: Probe?
-    var stallDetector = StallDetector()
     /// Calls to and from other clusters; nil in a world of one cluster.
     package var remoteClusters: RemoteClusters?
     /// Events that come from other clusters.
@@ -104,6 +84,48 @@ public struct World: Sendable {
     var leftoverCheckStart: Int64 = 0
     /// The number of leftover checks that passed.
     var leftoverChecks = 0
+
+    /// The faults, each with its time.
+    public package(set) var plan: Plan {
+        get { environment.plan }
+        set { environment.plan = newValue }
+    }
+
+    /// Virtual nanoseconds since the start.
+    public internal(set) var now: Int64 {
+        get { environment.now }
+        set { environment.now = newValue }
+    }
+
+    /// How the run ended; nil before it has.
+    public internal(set) var verdict: Verdict? {
+        get { environment.verdict }
+        set { environment.verdict = newValue }
+    }
+
+    /// Counts of steps, faults and marks.
+    public internal(set) var statistics: Statistics {
+        get { environment.statistics }
+        _modify { yield &environment.statistics }
+    }
+
+    package var phase: Phase {
+        get {
+            switch environment.phase {
+            case .chaos: .chaos
+            case .settling: isLeaving ? .leaving : .settling
+            case .finished: .finished
+            }
+        }
+        set {
+            isLeaving = newValue == .leaving
+            switch newValue {
+            case .chaos: environment.phase = .chaos
+            case .settling, .leaving: environment.phase = .settling
+            case .finished: environment.phase = .finished
+            }
+        }
+    }
 
     /// Creates the world of a seed, with drawn options.
     public init(
@@ -129,12 +151,10 @@ public struct World: Sendable {
     ) {
         var options = options
         if codecs?.http == nil { options.load.speaksHTTP = false }
-        precondition((1...15).contains(options.nodes), "a cluster has 1 to 15 nodes")
         self.seed = seed
         self.options = options
-        self.plan = plan
+        environment = Environment(seed: seed, options: options.faultOptions, plan: plan)
         self.codecs = codecs
-        streamSeed = seed
         lateBatchStream = Stream.fault(.lateBatch).prng(seed)
         self.remoteClusters = remoteClusters
         clients = Workload.draw(options, plan, seed: seed) + guests
@@ -148,45 +168,20 @@ public struct World: Sendable {
                 isMuted: isDrawn && options.load.only?.contains(number) == false,
                 prng: Stream.clientLink(number).prng(seed))
         }
-        network = Network(options)
         checkers = Checkers(drift: options.clockDrift, muted: options.ablation.checkers)
         checkers.calm = CalmChecker(options.calm)
         checkers.chat.limits = options.state
         let clientCount = clients.count
         connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))
         if remoteClusters == nil { checkers.enableModelChecker(options.state, connectionNames) }
-        hosts = (0..<options.nodes).map { World.host($0, options, clientCount, seed) }
+        hosts = environment.hosts.enumerated().map { number, host in
+            Host(
+                id: NodeID(UInt32(number + 1)), incarnation: Incarnation(host.identity),
+                connected: Array(repeating: 0, count: clientCount))
+        }
         let members = hosts.map(\.id)
         nodes = hosts.map { World.placeholderNode($0, members) }
-        // A pair has the same number in clusters of any size, so that removing a node does not
-        // change the other streams.
-        let pairs = (0..<options.nodes * options.nodes).map {
-            $0 / options.nodes * 16 + $0 % options.nodes
-        }
-        pathStreams = pairs.map { Stream.path($0).prng(seed) }
-        linkStreams = pairs.map { Stream.link($0).prng(seed) }
         begin()
-    }
-
-    private static func host(
-        _ number: Int, _ options: Options, _ clients: Int, _ seed: UInt64
-    ) -> Host {
-        var prng = Stream.host(number).prng(seed)
-        var drift: Int64 = 0
-        if options.clockDrift > 0 {
-            let maxDrift = Int(options.clockDrift)
-            drift = Int64(prng.int(in: -maxDrift..<maxDrift + 1))
-        }
-        let clock = HostClock(
-            drift: drift, offset: Int64(prng.below(1 << 50)),
-            wallOffset: 1_750_000_000_000_000_000 + Int64(prng.below(10_000_000_000)))
-        return Host(
-            id: NodeID(UInt32(number + 1)), clock: clock,
-            incarnation: Incarnation(prng.next()),
-            connected: Array(repeating: 0, count: clients),
-            downtime: .seconds(1), tickStream: Stream.ticks(number).prng(seed),
-            writeStream: Stream.disk(number).prng(seed),
-            faultStream: Stream.faultDetails(number).prng(seed))
     }
 
     /// The placeholder for a node that was never started.
@@ -216,12 +211,10 @@ public struct World: Sendable {
         }
         for host in hosts.indices {
             if options.upgrades { hosts[host].version = firstVersion }
-            if hosts[host].clock.drift != 0 { statistics.count(.clockDrift) }
-            let delay = hosts[host].tickStream.interval(from: .zero, to: .milliseconds(300))
-            push(.restart, after: delay, host: host)
+            environment.scheduleStart(host)
         }
         for client in clients.indices { scheduleClientWake(client, clients[client].deadline) }
-        scheduleNextFault()
+        environment.scheduleNextFault()
         let chaos = options.duration - options.settling
         push(.liveness, after: max(chaos, .zero))
     }
@@ -249,14 +242,8 @@ public struct World: Sendable {
 
     /// Processes one event; false when the run is over.
     public mutating func advance() -> Bool {
-        guard verdict == nil, let event = schedule.pop() else { return false }
-        now = event.time
-        if stallDetector.isStalled(at: now) { failAsEndless(at: event) }
-        if event.kind.isForHost {
-            arrive(event)
-        } else {
-            handleWorldEvent(event)
-        }
+        guard let event = environment.nextEvent() else { return false }
+        process(event)
         if recorder != nil { recordEvent(event) }
         return verdict == nil
     }
@@ -280,58 +267,15 @@ public struct World: Sendable {
         return seen
     }
 
-    private mutating func handleWorldEvent(_ event: Scheduled) {
-        let host = Int(event.host)
-        switch event.kind {
-        case .wake: wake(host)
-        case .linkConnect: connectLink(host, Int(event.other))
-        case .peerFlush: flushPeer(host, Int(event.other), event.epoch)
-        case .logWritten: onLogWritten(host, event)
-        case .snapshotWritten: onSnapshotWritten(host, event)
-        case .wallSecond: onWallSecond(host, event)
-        case .clientOpened, .clientMessage, .serverBytes, .clientClosed, .clientWake, .clientDrain:
-            onClientEvent(event)
-        case .nemesis: onPlannedFault(event)
-        case .restart: start(host)
-        case .heal: heal(event)
-        case .ambush: onAmbush(host, event)
-        case .liveness: beginSettling()
-        case .checkConverged: checkConverged()
-        case .tick, .peerUp, .peerDown, .peerMessage, .peerBytes, .persisted, .snapshotSaved,
-            .clientConnect, .clientRequest, .clientBytes, .clientGone, .backlog, .edgeTick,
-            .wallClock, .drain, .transfer, .remoteCall, .imageFile, .messageBatch:
-            preconditionFailure("\(event.kind) is for a host")
-        }
-    }
-
     /// Switches to other random streams: another future of the same past.
     mutating func reseed(_ future: UInt64) {
-        streamSeed = seed ^ future &* 0x9FB2_1C65_1E98_DF25
+        environment.reseed(future)
+        let streamSeed = environment.streamSeed
         lateBatchStream = Stream.fault(.lateBatch).prng(streamSeed)
-        for host in hosts.indices {
-            hosts[host].tickStream = Stream.ticks(host).prng(streamSeed)
-            hosts[host].writeStream = Stream.disk(host).prng(streamSeed)
-            hosts[host].faultStream = Stream.faultDetails(host).prng(streamSeed)
-        }
-        for path in pathStreams.indices {
-            let pair = path / hosts.count * 16 + path % hosts.count
-            pathStreams[path] = Stream.path(pair).prng(streamSeed)
-            linkStreams[path] = Stream.link(pair).prng(streamSeed)
-        }
         for client in clients.indices {
             clientLinks[client].prng = Stream.clientLink(client).prng(streamSeed)
             clients[client].reseed(Stream.client(client).prng(streamSeed))
         }
-    }
-
-    /// Ends a run whose time hardly advances.
-    private mutating func failAsEndless(at event: Scheduled) {
-        phase = .finished
-        verdict = .violated(
-            Violation(
-                "endless",
-                "\(StallDetector.windowSize) events in less than \(StallDetector.minDuration.milliseconds) ms of virtual time; "
-                    + "the last one is \(event.kind) at host \(event.host)"))
     }
 
     // MARK: Helpers
@@ -352,17 +296,7 @@ public struct World: Sendable {
         _ kind: ScheduledKind, at time: Int64, host: Int = 0, other: Int = 0,
         payload: UInt32 = 0, epoch: UInt32 = 0
     ) {
-        schedule.push(
-            Scheduled(
-                time: time, kind: kind, host: UInt8(truncatingIfNeeded: host),
-                other: UInt16(truncatingIfNeeded: other), payload: payload, epoch: epoch))
-    }
-
-    /// Draws an interval between the two from the stream of a pair of hosts.
-    package mutating func draw(link a: Int, _ b: Int, _ lower: Interval, _ upper: Interval)
-        -> Interval
-    {
-        linkStreams[network.link(a, b)].interval(from: lower, to: upper)
+        environment.push(kind, at: time, host: host, other: other, payload: payload, epoch: epoch)
     }
 
     /// Draws an interval between the two from the stream of a client's connection.
@@ -383,7 +317,7 @@ public struct World: Sendable {
     mutating func note(_ line: (World) -> String) {
         guard trace != nil || recorder != nil else { return }
         let text = line(self)
-        trace?.append("\(Trace.time(now)) \(text)")
-        recorder?.record(-1, .note, text, at: now)
+        trace?.append("\(Trace.time(environment.now)) \(text)")
+        recorder?.record(-1, .note, text, at: environment.now)
     }
 }

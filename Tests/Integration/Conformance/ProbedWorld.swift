@@ -13,13 +13,14 @@ extension World {
         options.duration = .seconds(10_000_000)
         var world = World(seed: seed, options: options, plan: Plan())
         world.probe = Probe()
-        world.schedule = Schedule()
+        world.environment.schedule = Schedule()
         return world
     }
 
     /// Advances to `time`, but stops right after an event that gives the probe an input.
     mutating func wait(until time: Int64) {
-        while verdict == nil, probe?.inputs.isEmpty != false, let next = schedule.nextTime,
+        while verdict == nil, probe?.inputs.isEmpty != false,
+            let next = environment.schedule.nextTime,
             next <= time
         {
             _ = advance()

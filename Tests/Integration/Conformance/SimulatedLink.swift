@@ -81,13 +81,13 @@ struct SimulatedLink: TraceFollower {
             _ = world.takeInputs()
         case .clog(let end, let time):
             let until = world.now + Interval.milliseconds(Int64(time)).nanoseconds
-            world.network.update(end, 1 - end) { $0.cloggedUntil = until }
+            world.environment.network.update(end, 1 - end) { $0.cloggedUntil = until }
         case .settle: break
         }
     }
 
     private mutating func send(_ end: Int, _ length: Int) {
-        guard world.hosts[end].status == .up else { return }
+        guard world.environment.hosts[end].status == .up else { return }
         sentCount += 1
         trace.append(.sent(end, sentCount))
         let message = LinkTraceEvent.message(sentCount, bytes: length)
@@ -119,8 +119,8 @@ struct SimulatedLink: TraceFollower {
 
     private mutating func settle() throws(Violation) {
         let end = world.now + 20_000_000_000
-        while world.hosts.indices.allSatisfy({ world.hosts[$0].status == .up }),
-            isUp != [true, true] || !world.network.between(0, 1).isUp
+        while world.hosts.indices.allSatisfy({ world.environment.hosts[$0].status == .up }),
+            isUp != [true, true] || !world.environment.network.between(0, 1).isUp
         {
             guard world.now < end else {
                 throw Violation(LinkContract.name, "the link is never opened")

@@ -2,6 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
+@testable import SimCore
 @testable import SimWorld
 
 /// Checks that apply while there are no faults, and the detection of runs whose time stalls.

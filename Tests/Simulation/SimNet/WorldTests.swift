@@ -122,7 +122,7 @@ import Testing
 /// Message delivery on simulated links.
 @Suite struct NetworkTests {
     private func arrivals(_ options: Options, count: Int) -> (times: [Int64], lost: Int) {
-        var network = Network(options)
+        var network = Network(options.faultOptions)
         var prng = Prng(seed: 9)
         var counts = Statistics()
         network.open(0, 1, learnsA: 0, learnsB: 0)
@@ -161,7 +161,7 @@ import Testing
 
     @Test("a cut blocks one direction and does not affect the other")
     func cut() {
-        var network = Network(Options())
+        var network = Network(FaultOptions())
         var prng = Prng(seed: 9)
         var counts = Statistics()
         network.open(0, 1, learnsA: 0, learnsB: 0)
@@ -179,7 +179,7 @@ import Testing
 
     @Test("a reopened link has a new epoch")
     func epochs() {
-        var network = Network(Options())
+        var network = Network(FaultOptions())
         network.open(0, 1, learnsA: 0, learnsB: 0)
         let first = network.between(0, 1).epoch
         network.close(1, 0)

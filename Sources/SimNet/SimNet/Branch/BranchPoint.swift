@@ -46,12 +46,12 @@ public enum BranchPoint: Equatable, Sendable {
         case .leaderChange: world.moments.leaderChanges
         case .twoLeaders: world.moments.concurrentLeaders
         case .suffixLeft: world.moments.suffixesLeft
-        case .snapshotInFlight: world.statistics.marks[Int(Mark.snapshotSent.rawValue)]
+        case .snapshotInFlight: world.environment.statistics.marks[Int(Mark.snapshotSent.rawValue)]
         case .snapshotOverSuffix: world.moments.snapshotsOverSuffix
         case .crashBeforeSync: world.moments.crashesBeforeSync
         case .crashOverSnapshot: world.moments.crashesOverSnapshot
-        case .mark(let mark): world.statistics.marks[Int(mark.rawValue)]
-        case .time(let time): world.now >= time.nanoseconds ? 1 : 0
+        case .mark(let mark): world.environment.statistics.marks[Int(mark.rawValue)]
+        case .time(let time): world.environment.now >= time.nanoseconds ? 1 : 0
         }
     }
 }

@@ -74,16 +74,16 @@ public struct Brancher: Sendable {
         _ world: inout World, level: Int, path: UInt64, _ about: ((Scenario, Outcome) -> Void)?,
         into outcome: inout Outcome
     ) {
-        var countedEvents = world.statistics.events
+        var countedEvents = world.environment.statistics.events
         var used: UInt64 = 0
         while level < points.count, used < perRun {
             // The first moment may come at any time of the run.
             let timeLimit = level > 0 ? within : nil
-            let end = timeLimit.map { world.now + $0.nanoseconds } ?? .max
+            let end = timeLimit.map { world.environment.now + $0.nanoseconds } ?? .max
             let isReached = advance(&world, to: points[level], until: end)
-            outcome.events += world.statistics.events - countedEvents
-            countedEvents = world.statistics.events
-            if !isReached, world.now >= end, world.verdict == nil { return }
+            outcome.events += world.environment.statistics.events - countedEvents
+            countedEvents = world.environment.statistics.events
+            if !isReached, world.environment.now >= end, world.environment.verdict == nil { return }
             guard isReached else { break }
             used += 1
             outcome.moments[level] += 1
@@ -101,7 +101,7 @@ public struct Brancher: Sendable {
             about?(world.scenario, outcome)
         }
         let result = world.run()
-        outcome.events += world.statistics.events - countedEvents
+        outcome.events += world.environment.statistics.events - countedEvents
         outcome.digest.combine(result.digest)
         if result.verdict != .held { outcome.failure = (world.scenario, result) }
     }
@@ -111,7 +111,9 @@ public struct Brancher: Sendable {
     ) -> Bool {
         let count = point.count(in: world)
         while world.advance() {
-            guard world.phase == .chaos, world.now < end else { return false }
+            guard world.environment.phase == .chaos, world.environment.now < end else {
+                return false
+            }
             if point.count(in: world) > count { return true }
         }
         return false
@@ -123,15 +125,15 @@ extension World {
     public mutating func branch(into future: UInt64) {
         // Pick a time without other events, so that the order of events is unambiguous.
         var at = Interval(nanoseconds: (now / 1_000 + 1) * 1_000)
-        while schedule.isDue(at: at.nanoseconds) { at = at + .microseconds(1) }
+        while environment.schedule.isDue(at: at.nanoseconds) { at = at + .microseconds(1) }
         let fresh = Plan.future(
             future, of: options, seed: seed, after: at, at: moments.host)
-        plan.faults.removeSubrange(injectedFaults...)
+        plan.faults.removeSubrange(environment.injectedFaults...)
         plan.faults.append(PlannedFault(at: at, .reseed(future)))
         plan.faults += fresh.faults
         plan.finalPhase = fresh.finalPhase
-        planEpoch &+= 1
-        scheduleNextFault()
+        environment.planEpoch &+= 1
+        environment.scheduleNextFault()
     }
 
     /// The scenario that repeats this run from its beginning.
@@ -160,7 +162,8 @@ extension Plan {
         drawn.cut = other.cut
         drawn.diskStall = other.diskStall
         var plan = Plan.draw(drawn, seed: futureSeed, after: at + .microseconds(1))
-        plan.faults = drawSoon(drawn, seed: futureSeed, after: at, at: host) + plan.faults
+        plan.faults =
+            drawSoon(drawn.faultOptions, seed: futureSeed, after: at, at: host) + plan.faults
         plan.faults = plan.faults.enumerated().sorted {
             ($0.element.at, $0.offset) < ($1.element.at, $1.offset)
         }.map(\.element)

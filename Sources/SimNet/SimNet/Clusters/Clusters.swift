@@ -117,7 +117,9 @@ public struct Clusters: Sendable {
         var index: Int?
         var time = min(calls.nextTime ?? .max, nextCheck)
         for number in worlds.indices {
-            guard let next = worlds[number].schedule.nextTime, next < time else { continue }
+            guard let next = worlds[number].environment.schedule.nextTime, next < time else {
+                continue
+            }
             time = next
             index = number
         }
@@ -135,7 +137,7 @@ public struct Clusters: Sendable {
     }
 
     private mutating func end(_ index: Int) {
-        switch worlds[index].verdict {
+        switch worlds[index].environment.verdict {
         case .violated(let violation):
             fail(Violation(violation.checker, "cluster \(names[index]): \(violation.message)"))
         case .stuck(let why): verdict = .stuck("cluster \(names[index]): \(why)")
@@ -196,7 +198,7 @@ public struct Clusters: Sendable {
     private mutating func handleCallEvent() {
         switch calls.next(at: now, worlds) {
         case .deliverCall(let envelope, let caller, let host):
-            let processEpoch = worlds[envelope.to].hosts[host].processEpoch
+            let processEpoch = worlds[envelope.to].environment.hosts[host].processEpoch
             let request = ClientRequest.chat(.call(envelope.call, envelope.context))
             worlds[envelope.to].post(
                 .connected(caller), to: host, processEpoch: processEpoch, at: now)
@@ -230,7 +232,7 @@ public struct Clusters: Sendable {
         }
         for (index, core) in cores.enumerated() {
             worlds[index].finish(core ?? [])
-            if worlds[index].verdict != .held { end(index) }
+            if worlds[index].environment.verdict != .held { end(index) }
         }
         do throws(Violation) { try checkers.finished() } catch { fail(error) }
         if verdict == nil { verdict = .held }

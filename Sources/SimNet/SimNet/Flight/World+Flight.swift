@@ -28,7 +28,7 @@ extension World {
         // The new clients do not know the older messages, so they use other rooms.
         options.load.rooms = "future"
         var world = World(seed: seed, options: options, codecs: codecs)
-        world.schedule = Schedule()
+        world.environment.schedule = Schedule()
         world.connectionNames.clientCount = 0
         world.lastInheritedGeneration = recordedNodes.map(\.newestGeneration).max() ?? 0
         for host in recordedNodes.indices { world.adopt(recordedNodes[host], live[host], host) }
@@ -47,17 +47,17 @@ extension World {
         let wall = recorded.wall.map {
             $0.time.milliseconds * 1_000_000 + (recorded.now - $0.at).nanoseconds
         }
-        hosts[host].clock = HostClock(
-            drift: hosts[host].clock.drift, offset: recorded.now.nanoseconds,
-            wallOffset: wall ?? hosts[host].clock.wallOffset)
+        environment.hosts[host].clock = HostClock(
+            drift: environment.hosts[host].clock.drift, offset: recorded.now.nanoseconds,
+            wallOffset: wall ?? environment.hosts[host].clock.wallOffset)
         hosts[host].incarnation = configuration.incarnation
         hosts[host].boot = configuration.boot
         hosts[host].version = configuration.versions.upperBound
-        hosts[host].status = .up
-        hosts[host].processEpoch = 1
-        hosts[host].lastNow = recorded.now
+        environment.hosts[host].status = .up
+        environment.hosts[host].processEpoch = 1
+        environment.hosts[host].lastNow = recorded.now
         let directory = recorded.directory(segmentBytes: options.segmentBytes)
-        hosts[host].disk = directory.disk
+        environment.hosts[host].disk = directory.disk
         hosts[host].storage.writer = directory.writer
         nodes[host] = node
         for (write, token) in recorded.writes { persist(write, token, host) }
@@ -77,7 +77,7 @@ extension World {
 
     private mutating func stepWithoutSending(_ host: Int, _ event: NodeEvent) {
         var out = Outbox<NodeEffect>()
-        nodes[host].step(event, at: hosts[host].lastNow, into: &out)
+        nodes[host].step(event, at: environment.hosts[host].lastNow, into: &out)
         for effect in out.effects {
             switch effect {
             case .persist(let write, let token): persist(write, token, host)
@@ -91,12 +91,12 @@ extension World {
 
     private mutating func resume() {
         for host in hosts.indices {
-            hosts[host].deadline = nodes[host].deadline
-            push(.wallSecond, host: host, epoch: hosts[host].processEpoch)
-            scheduleTick(host)
+            environment.hosts[host].deadline = nodes[host].deadline
+            push(.wallSecond, host: host, epoch: environment.hosts[host].processEpoch)
+            environment.scheduleTick(host)
             for peer in hosts.indices where peer > host {
-                scheduleConnect(
-                    host, peer, after: draw(link: host, peer, .zero, .milliseconds(50)))
+                environment.scheduleConnect(
+                    host, peer, after: environment.draw(link: host, peer, .zero, .milliseconds(50)))
             }
         }
         for client in clients.indices {
@@ -104,7 +104,7 @@ extension World {
             clientLinks[client].scheduledWake = .distantFuture
             scheduleClientWake(client, clients[client].deadline)
         }
-        scheduleNextFault()
+        environment.scheduleNextFault()
         push(.liveness, after: max(options.duration - options.settling, .zero))
     }
 }

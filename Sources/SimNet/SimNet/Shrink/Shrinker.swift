@@ -48,9 +48,9 @@ public struct Shrinker {
     let tryAll: Tries
     let report: (Progress) -> Void
     let keepsTrap: Bool
-    var pass = ""
+    package var pass = ""
     /// The virtual time at which the best scenario shows the property.
-    var failsAt: Interval
+    package var failsAt: Interval
 
     /// A result of at most this many lines is not shrunk with more seeds.
     static let shortEnough = 10
@@ -136,7 +136,7 @@ public struct Shrinker {
     // MARK: Trying
 
     /// Runs a candidate with a few seeds, and keeps it if it still has the property.
-    mutating func tryCandidate(_ candidate: Scenario) -> Bool {
+    package mutating func tryCandidate(_ candidate: Scenario) -> Bool {
         guard candidate != best, runs < limit else { return false }
         let candidates = (0..<min(tries, limit - runs)).map { attempt in
             var candidate = candidate

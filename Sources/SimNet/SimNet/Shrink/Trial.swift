@@ -51,11 +51,11 @@ public struct Trial: Equatable, Sendable {
         var world = scenario.world(codecs: codecs)
         var decided: Interval?
         func allMarksHit(_ world: World) -> Bool {
-            marks.allSatisfy { world.statistics.marks[Int($0.rawValue)] > 0 }
+            marks.allSatisfy { world.environment.statistics.marks[Int($0.rawValue)] > 0 }
         }
         if !marks.isEmpty {
             while !allMarksHit(world), world.advance() {}
-            if allMarksHit(world) { decided = Interval(nanoseconds: world.now) }
+            if allMarksHit(world) { decided = Interval(nanoseconds: world.environment.now) }
         }
         let result = world.run()
         let isAsExpected =

@@ -194,8 +194,8 @@ package struct ClusterCalls: Sendable {
         let count = worlds[envelope.to].hosts.count
         let first = streams[pair].int(in: 0..<count)
         let reached = (0..<count).map { (first + $0) % count }.first {
-            let target = worlds[envelope.to].hosts[$0]
-            return target.status == .up && target.unreachableUntil <= now
+            worlds[envelope.to].environment.hosts[$0].status == .up
+                && worlds[envelope.to].hosts[$0].unreachableUntil <= now
         }
         guard let host = reached, !isCut(from, envelope.to, .refused) else {
             // The other copy may still arrive.

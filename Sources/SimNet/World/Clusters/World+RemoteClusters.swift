@@ -26,7 +26,7 @@ extension World {
     /// A node calls another cluster, answers one, or closes its connection.
     mutating func sendToCluster(_ effect: NodeEffect, _ host: Int) {
         precondition(remoteClusters != nil, "a world of one cluster")
-        remoteClusters?.effects.append((host, hosts[host].processEpoch, effect))
+        remoteClusters?.effects.append((host, environment.hosts[host].processEpoch, effect))
     }
 
     /// Schedules a call or an answer from another cluster. It is dropped if the host's process
@@ -42,6 +42,6 @@ extension World {
     /// A call or an answer from another cluster arrives at a host.
     mutating func receiveFromCluster(_ event: Scheduled, _ host: Int) {
         let nodeEvent = remoteEvents.take(event.payload)
-        if event.epoch == hosts[host].processEpoch { deliver(host, nodeEvent) }
+        if event.epoch == environment.hosts[host].processEpoch { deliver(host, nodeEvent) }
     }
 }

@@ -30,7 +30,7 @@ extension World {
         if !isImage, clientLinks[client].prng.chance(1, in: 4) {
             bytes += clientLinks[client].http?.pipelineProxied(codecs) ?? []
         }
-        for segment in World.split(bytes, &clientLinks[client].prng, &statistics) {
+        for segment in World.split(bytes, &clientLinks[client].prng, &environment.statistics) {
             push(
                 .clientBytes, at: arrivalAtHost(client), host: clientLinks[client].host,
                 other: client, payload: segments.put(segment), epoch: clientLinks[client].epoch)
@@ -111,7 +111,7 @@ extension World {
             if isCurrent { clientLinks[client].isBacklogScheduled = false }
             let unread = isCurrent ? clientLinks[client].waitingBytes : 0
             stepHTTP(connection, host, .unread(bytes: unread))
-        case .edgeTick where event.payload == hosts[host].processEpoch:
+        case .edgeTick where event.payload == environment.hosts[host].processEpoch:
             hosts[host].http[connection]?.scheduledTick = .distantFuture
             if let due = end.conversation.status.deadline, due.nanoseconds <= now {
                 stepHTTP(connection, host, .edge(.tick))
@@ -167,14 +167,14 @@ extension World {
         hosts[host].http[connection]?.scheduledTick = due
         push(
             .edgeTick, at: max(now, due.nanoseconds), host: host, other: Int(connection.slot),
-            payload: hosts[host].processEpoch, epoch: connection.generation)
+            payload: environment.hosts[host].processEpoch, epoch: connection.generation)
     }
 
     private mutating func perform(
         _ effect: ConversationEffect, _ connection: ConnectionID, _ host: Int
     ) {
         let client = Int(connection.slot)
-        guard hosts[host].status == .up else { return }
+        guard environment.hosts[host].status == .up else { return }
         switch effect {
         case .connected: post(.toNode(.connected(connection)), host)
         case .access(let access): post(.toNode(.access(connection, access, lasts: false)), host)
@@ -206,7 +206,7 @@ extension World {
                 .clientGone, after: draw(client: client, .microseconds(100), .milliseconds(5)),
                 host: host, other: client, epoch: connection.generation)
         }
-        for segment in World.split(bytes, &clientLinks[client].prng, &statistics) {
+        for segment in World.split(bytes, &clientLinks[client].prng, &environment.statistics) {
             push(
                 .serverBytes, at: arrivalAtClient(client), other: client,
                 payload: segments.put(segment), epoch: connection.generation)

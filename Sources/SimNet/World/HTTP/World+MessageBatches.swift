@@ -23,15 +23,15 @@ extension World {
 
     private mutating func scheduleBatch(_ host: Int) {
         let delay = lateBatchStream.interval(from: .microseconds(10), to: .milliseconds(5))
-        push(.messageBatch, after: delay, host: host, epoch: hosts[host].processEpoch)
+        push(.messageBatch, after: delay, host: host, epoch: environment.hosts[host].processEpoch)
     }
 
     /// Delivers the late batch. Messages that it causes go into the next batch, which preserves
     /// their order.
     mutating func onMessageBatch(_ host: Int) {
-        let processEpoch = hosts[host].processEpoch
+        let processEpoch = environment.hosts[host].processEpoch
         for message in exchange(&hosts[host].lateBatch, with: []) ?? []
-        where hosts[host].processEpoch == processEpoch && verdict == nil {
+        where environment.hosts[host].processEpoch == processEpoch && verdict == nil {
             dispatch(message, host)
         }
         if hosts[host].lateBatch?.isEmpty == false {

@@ -50,7 +50,7 @@ extension Recorder {
     private mutating func inspect(at world: borrowing World, node host: Int) {
         let now = world.now
         var current = LastObservedState.NodeState(host)
-        switch world.hosts[host].status {
+        switch world.environment.hosts[host].status {
         case .up: current.span.status = 0
         case .down: current.span.status = 1
         case .lost: current.span.status = 2
@@ -91,7 +91,7 @@ extension Recorder {
 
     private mutating func inspectBars(_ world: borrowing World, _ host: Int, isUp: Bool) {
         let now = world.now
-        let machine = world.hosts[host]
+        let machine = world.environment.hosts[host]
         let busy = machine.busyUntil
         let isOpen =
             lastObserved.open[host * Bar.Kind.allCases.count + Int(Bar.Kind.pause.rawValue)] >= 0
@@ -109,7 +109,7 @@ extension Recorder {
             "disk stalls"
         }
         let isOutsideCore = world.phase != .chaos && !machine.isCore
-        let until = machine.unreachableUntil
+        let until = world.hosts[host].unreachableUntil
         updateBar(.unreachable, host, until > now && !isOutsideCore, until: until, now) {
             "clients cannot reach it"
         }
@@ -141,13 +141,13 @@ extension Recorder {
         var changed = false
         for a in 0..<nodes {
             for b in 0..<nodes where a != b {
-                let path = world.network.path(a, b)
-                let isCut = world.network.paths[path].isCut
+                let path = world.environment.network.path(a, b)
+                let isCut = world.environment.network.paths[path].isCut
                 if isCut != lastObserved.cut[path] {
                     lastObserved.cut[path] = isCut
                     changed = true
                 }
-                let clogged = world.network.paths[path].cloggedUntil
+                let clogged = world.environment.network.paths[path].cloggedUntil
                 if clogged != lastObserved.clogged[path] { clog(a, b, path, clogged, now) }
             }
         }

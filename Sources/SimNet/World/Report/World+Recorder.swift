@@ -19,13 +19,14 @@ extension World {
     mutating func recordPost(_ message: PeerMessage, _ from: Int, _ to: Int, slot: UInt32) {
         recorder?.post(
             message, from, to, slot: slot,
-            duplicates: statistics.faults[Int(Fault.messageDuplicated.rawValue)], at: now)
+            duplicates: environment.statistics.faults[Int(Fault.messageDuplicated.rawValue)],
+            at: environment.now)
     }
 
     /// A message to a peer is lost.
     mutating func recordLoss(_ message: PeerMessage, _ from: Int, _ to: Int) {
-        let isCut = network.paths[network.path(from, to)].isCut
-        recorder?.lose(message, from, to, isCut ? .cut : .lost, at: now)
+        let isCut = environment.network.paths[environment.network.path(from, to)].isCut
+        recorder?.lose(message, from, to, isCut ? .cut : .lost, at: environment.now)
     }
 
     /// A node handled an event; its effects are about to be performed.

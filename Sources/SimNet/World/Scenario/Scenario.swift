@@ -68,6 +68,18 @@ public struct Scenario: Equatable, Sendable {
     }
 }
 
+extension Scenario: PlannedRun {
+    package var duration: Interval {
+        get { options.duration }
+        set { options.duration = newValue }
+    }
+
+    package var settling: Interval {
+        get { options.settling }
+        set { options.settling = newValue }
+    }
+}
+
 extension Options {
     /// The options as a scenario states them: those that only serve to draw a plan are reset.
     package var asWritten: Options {

@@ -49,9 +49,7 @@ struct ScenarioParser {
                 conditions.last { $0.host == host }?.condition ?? .down
             }
         }
-        scenario.plan.faults = scenario.plan.faults.enumerated().sorted {
-            ($0.element.at, $0.offset) < ($1.element.at, $1.offset)
-        }.map(\.element)
+        scenario.plan.sortByTime()
         try scenario.check()
         return scenario
     }
@@ -116,28 +114,13 @@ struct ScenarioParser {
     // MARK: Planned faults
 
     private mutating func plannedFault(_ time: Substring) throws(ScenarioError) {
-        let digits = time.hasSuffix("s") ? time.dropLast() : time
-        guard let at = Interval.scaled(digits, 1_000_000_000) else {
-            throw scanner.syntaxError("'\(time)' is not a time: write seconds such as 12.300")
-        }
-        var salt: UInt32 = 0
-        if let last = scanner.popLast(where: { $0.hasPrefix("#") }) {
-            guard let number = UInt32(last.dropFirst()) else {
-                throw scanner.syntaxError("\(last): a salt is '#' and a whole number")
-            }
-            salt = number
-        }
-        let action = try scanner.action()
-        for host in action.hosts where host >= scenario.options.nodes {
-            throw scanner.syntaxError(
-                "node\(host + 1) does not exist: there are \(scenario.options.nodes) nodes; set 'nodes' first"
-            )
-        }
-        if case .order(let client, let order) = action, mixesWorkloads(client, order) {
+        scanner.reservedWords = Answers.words
+        let planned = try scanner.plannedFault(at: time)
+        if case .order(let client, let order) = planned.action, mixesWorkloads(client, order) {
             throw scanner.syntaxError(
                 "client\(client) can use chat or registers, not both: use two clients")
         }
-        scenario.plan.faults.append(PlannedFault(at: Interval(nanoseconds: at), action, salt: salt))
+        scenario.plan.faults.append(planned)
     }
 }
 

@@ -9,7 +9,7 @@ public struct ScenarioRun: Sendable {
     public private(set) var world: World
 
     private struct NodeState: Equatable, Sendable {
-        var status = Host.Status.down
+        var status = HostState.Status.down
         var role = Role.follower
         var term = Term.zero
     }
@@ -70,7 +70,9 @@ public struct ScenarioRun: Sendable {
         for (expectation, isMet) in expectations where isMet == false {
             lines.append("expected \(expectation.text)\(instead(of: expectation))")
         }
-        for (number, planned) in world.plan.faults.prefix(world.injectedFaults).enumerated() {
+        for (number, planned) in world.plan.faults.prefix(world.environment.injectedFaults)
+            .enumerated()
+        {
             guard case .rule = planned.action,
                 number >= world.ruleMatches.count || world.ruleMatches[number] == 0
             else { continue }
@@ -103,7 +105,7 @@ public struct ScenarioRun: Sendable {
 
     private mutating func inspect() {
         checkTimedExpectations()
-        while reportedFaults < world.injectedFaults {
+        while reportedFaults < world.environment.injectedFaults {
             let planned = world.plan.faults[reportedFaults]
             record("\(planned.action)", at: planned.at)
             reportedFaults += 1
@@ -112,7 +114,7 @@ public struct ScenarioRun: Sendable {
         if world.phase != phase {
             phase = world.phase
             if phase == .settling {
-                let core = world.hosts.filter(\.isCore).map { "\($0.id)" }
+                let core = world.coreIDs.map { "\($0)" }
                 record("the faults stop for \(core.joined(separator: " "))")
             }
         }
@@ -136,7 +138,7 @@ public struct ScenarioRun: Sendable {
     }
 
     private mutating func inspect(at host: Int) {
-        let status = world.hosts[host].status
+        let status = world.environment.hosts[host].status
         let name = FaultAction.name(host)
         if status != nodeStates[host].status {
             nodeStates[host] = NodeState(status: status)
@@ -217,13 +219,8 @@ public struct ScenarioRun: Sendable {
     }
 
     private func leads(_ host: Int) -> Bool {
-        world.hosts[host].status == .up && world.nodes[host].raft.role == .leader
+        world.environment.hosts[host].status == .up && world.nodes[host].raft.role == .leader
     }
-}
-
-extension Scenario {
-    /// When the faults stop.
-    package var chaosDuration: Interval { max(options.duration - options.settling, .zero) }
 }
 
 extension Verdict {

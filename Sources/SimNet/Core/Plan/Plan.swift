@@ -9,15 +9,24 @@ public struct Plan: Equatable, Sendable {
     /// Which nodes must serve at the end.
     public var finalPhase = FinalPhase()
 
+    package init() {}
+
+    /// Sorts the faults by time; simultaneous ones keep their order.
+    package mutating func sortByTime() {
+        faults = faults.enumerated().sorted {
+            ($0.element.at, $0.offset) < ($1.element.at, $1.offset)
+        }.map(\.element)
+    }
+
     /// The number of scripted clients that the orders need. They have the lowest numbers.
-    var requiredClients: Int {
+    package var requiredClients: Int {
         faults.reduce(0) { count, planned in
             if case .order(let client, _) = planned.action { max(count, client + 1) } else { count }
         }
     }
 
     /// The rooms in a client's orders, each once. A client without rooms uses a service.
-    func rooms(of client: Int) -> [String] {
+    package func rooms(of client: Int) -> [String] {
         var rooms: [String] = []
         for planned in faults {
             guard case .order(client, let order) = planned.action, let room = order.room,
@@ -52,7 +61,9 @@ public struct FinalPhase: Equatable, Sendable {
 
     package init() {}
 
-    func condition(of host: Int) -> Condition { host < conditions.count ? conditions[host] : .down }
+    package func condition(of host: Int) -> Condition {
+        host < conditions.count ? conditions[host] : .down
+    }
 }
 
 /// One fault or order, with all its parameters.
@@ -182,16 +193,16 @@ public struct MessageRule: Equatable, Sendable {
         case duplicate(Interval)
     }
 
-    var effect: Effect
+    package var effect: Effect
     public var kind: MessageKind
     /// The sending host; nil for any.
-    var from: Int?
+    package var from: Int?
     /// The receiving host; nil for any.
-    var to: Int?
+    package var to: Int?
     /// How many matching messages to skip first.
-    var skip = 0
+    package var skip = 0
     /// How many messages it applies to; nil for all.
     public var count: Int?
     /// How long it applies; nil until the faults stop.
-    var lasting: Interval?
+    package var lasting: Interval?
 }

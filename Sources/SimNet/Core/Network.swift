@@ -1,64 +1,67 @@
 /// The links between the hosts: which are open, how long messages take, and which paths are cut.
 ///
-/// It knows nothing about nodes. The world asks it when a message arrives, if at all.
-struct Network: Sendable {
+/// It knows nothing about nodes. The environment asks it when a message arrives, if at all.
+@usableFromInline
+package struct Network: Sendable {
     /// One direction between two hosts.
-    struct Path: Sendable {
+    @usableFromInline
+    package struct Path: Sendable {
         /// How many faults cut it; nothing gets through while there are any.
-        var cuts = 0
-        var isCut: Bool {
+        package var cuts = 0
+        package var isCut: Bool {
             get { cuts > 0 }
             set { cuts = newValue ? max(cuts, 1) : 0 }
         }
         /// Messages sent before this time arrive only after it.
-        var cloggedUntil: Int64 = 0
+        package var cloggedUntil: Int64 = 0
         /// No message arrives before this time, so that messages keep their order.
-        var earliestArrival: Int64 = 0
+        package var earliestArrival: Int64 = 0
         /// When the current link was opened. Not even a reordered message arrives earlier.
-        var openedAt: Int64 = 0
+        package var openedAt: Int64 = 0
         /// Random faults are off.
-        var isQuiet = false
+        package var isQuiet = false
         /// In byte mode, bytes that wait for the next flush.
-        var outgoing: [UInt8] = []
+        package var outgoing: [UInt8] = []
         /// In byte mode, received bytes that do not form a complete frame yet.
-        var incoming: [UInt8] = []
+        package var incoming: [UInt8] = []
         /// An event that sends `outgoing` is scheduled.
-        var isFlushScheduled = false
-        /// `outgoing` contains a message that is sent only once per link (`isSentOncePerLink`).
-        var hasOncePerLinkMessage = false
+        package var isFlushScheduled = false
+        /// `outgoing` contains a message that is sent only once per link.
+        package var hasOncePerLinkMessage = false
         /// The epoch of the link that the sending host considers open; 0 if none.
-        var knownEpoch: UInt32 = 0
+        package var knownEpoch: UInt32 = 0
         /// The epoch of a closed link whose last messages may still arrive; 0 if none.
-        var lingeringEpoch: UInt32 = 0
+        package var lingeringEpoch: UInt32 = 0
     }
 
     /// Both directions between two hosts.
-    struct Link: Sendable {
-        var isUp = false
+    @usableFromInline
+    package struct Link: Sendable {
+        package var isUp = false
         /// Counts openings and closings. Messages of an earlier epoch are lost.
-        var epoch: UInt32 = 0
+        package var epoch: UInt32 = 0
         /// An attempt to open it is scheduled.
-        var isConnectScheduled = false
+        package var isConnectScheduled = false
     }
 
     /// The longest delay of an echo, which is a duplicate that arrives long after the original.
-    static let maxEchoDelay = Interval.seconds(10)
+    package static let maxEchoDelay = Interval.seconds(10)
 
-    enum Outcome {
+    package enum Outcome {
         case lost
         case arrives(Int64)
         case arrivesTwice(Int64, Int64)
     }
 
-    private(set) var paths: [Path]
-    var links: [Link]
-    let count: Int
-    private let options: Options
+    @usableFromInline package var paths: [Path]
+    @usableFromInline package var links: [Link]
+    @usableFromInline package let count: Int
+    private let options: FaultOptions
     private let base: Int64
     private let spread: UInt64
 
     /// Creates a network of closed links between `options.nodes` hosts.
-    init(_ options: Options) {
+    init(_ options: FaultOptions) {
         count = options.nodes
         self.options = options
         base = max(1, options.latency.nanoseconds)
@@ -68,17 +71,18 @@ struct Network: Sendable {
     }
 
     /// The index of a direction in `paths`.
-    @inline(__always)
-    func path(_ from: Int, _ to: Int) -> Int { from * count + to }
+    @inlinable
+    package func path(_ from: Int, _ to: Int) -> Int { from * count + to }
 
     /// The index of a pair in `links`, the same both ways.
-    @inline(__always)
-    func link(_ a: Int, _ b: Int) -> Int { min(a, b) * count + max(a, b) }
+    @inlinable
+    package func link(_ a: Int, _ b: Int) -> Int { min(a, b) * count + max(a, b) }
 
-    @inline(__always)
-    func between(_ a: Int, _ b: Int) -> Link { links[link(a, b)] }
+    @inlinable
+    package func between(_ a: Int, _ b: Int) -> Link { links[link(a, b)] }
 
-    mutating func update<Result>(
+    @inlinable
+    package mutating func update<Result>(
         _ from: Int, _ to: Int, _ body: (inout Path) -> Result
     ) -> Result {
         body(&paths[path(from, to)])

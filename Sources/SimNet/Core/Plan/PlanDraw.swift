@@ -5,7 +5,8 @@ extension Plan {
     ///
     /// Faults before `after` are omitted. They are still drawn, so that the later ones do not
     /// depend on `after`.
-    package static func draw(_ options: Options, seed: UInt64, after: Interval = .zero) -> Plan {
+    package static func draw(_ options: FaultOptions, seed: UInt64, after: Interval = .zero) -> Plan
+    {
         var plan = Plan()
         for fault in Fault.allCases where options[fault] > .zero {
             var prng = Stream.fault(fault).prng(seed)
@@ -16,10 +17,8 @@ extension Plan {
         {
             plan.faults += stumbles(options, seed)
         }
-        // A stable sort by time: simultaneous faults keep the order of their kinds.
-        plan.faults = plan.faults.enumerated().sorted {
-            ($0.element.at, $0.offset) < ($1.element.at, $1.offset)
-        }.map(\.element).filter { $0.at >= after }
+        plan.sortByTime()
+        plan.faults.removeAll { $0.at < after }
         plan.finalPhase = .draw(options, seed)
         return plan
     }
@@ -27,7 +26,7 @@ extension Plan {
     /// Draws up to three faults soon after a time, of the kinds that the options enable. Half of
     /// them target `host`. The delay is log-uniform from 50 microseconds to 6 seconds.
     package static func drawSoon(
-        _ options: Options, seed: UInt64, after at: Interval, at host: Int
+        _ options: FaultOptions, seed: UInt64, after at: Interval, at host: Int
     ) -> [PlannedFault] {
         let kinds = Fault.allCases.filter { options[$0] > .zero }
         var prng = Stream.afterBranch.prng(seed)
@@ -52,7 +51,7 @@ extension Plan {
 
     /// Draws all planned faults of one kind.
     private static func faults(
-        _ fault: Fault, _ options: Options, _ prng: inout Prng
+        _ fault: Fault, _ options: FaultOptions, _ prng: inout Prng
     ) -> [PlannedFault] {
         let mean = options[fault]
         let chaos = max(options.duration - options.settling, .zero)
@@ -77,7 +76,7 @@ extension Plan {
     /// Sometimes resets the links just before an unnoticed cut ends, as when the ends time out.
     /// Requests have then arrived, but their answers are lost.
     private static func lateResets(
-        of action: FaultAction, at time: Interval, _ options: Options, _ prng: inout Prng
+        of action: FaultAction, at time: Interval, _ options: FaultOptions, _ prng: inout Prng
     ) -> [PlannedFault] {
         let end: Interval
         switch action {
@@ -101,7 +100,7 @@ extension Plan {
     }
 
     /// Draws crashes during recovery: for each host, one chance in eight every 15 seconds.
-    private static func stumbles(_ options: Options, _ seed: UInt64) -> [PlannedFault] {
+    private static func stumbles(_ options: FaultOptions, _ seed: UInt64) -> [PlannedFault] {
         var prng = Stream.stumbles.prng(seed)
         var faults: [PlannedFault] = []
         for host in 0..<options.nodes {
@@ -136,7 +135,7 @@ extension Fault {
     }
 }
 
-extension Options {
+extension FaultOptions {
     /// Draws one action of this kind, at the host `focus` or a random one; nil if the cluster is
     /// too small for it.
     fileprivate func drawAction(_ fault: Fault, _ prng: inout Prng, at focus: Int? = nil)
@@ -147,7 +146,7 @@ extension Options {
         switch fault {
         case .partition, .oneWayPartition, .partialPartition, .linkClogged, .linkReset:
             return drawNetworkAction(fault, host, &prng)
-        case .clientReset: return .resetClient(prng.int(in: 0..<Workload.maxClients))
+        case .clientReset: return .resetClient(prng.int(in: 0..<clients))
         case .clientUnreachable:
             return .unreachable(host, lasting: prng.roundedInterval(.milliseconds(100), cut))
         case .crash, .crashMidStep, .crashOfAll, .pause, .slowNode, .drain:
@@ -224,9 +223,9 @@ extension Options {
 
 extension FinalPhase {
     /// Draws a majority as the core, and the conditions of the other hosts.
-    fileprivate static func draw(_ options: Options, _ seed: UInt64) -> FinalPhase {
+    fileprivate static func draw(_ options: FaultOptions, _ seed: UInt64) -> FinalPhase {
         var finalPhase = FinalPhase()
-        guard options.mix != .calm else { return finalPhase }
+        guard options.drawsCore else { return finalPhase }
         var prng = Stream.finalPhase.prng(seed)
         var core = Array(0..<options.nodes)
         let size = prng.int(in: options.nodes / 2 + 1..<options.nodes + 1)
@@ -247,7 +246,7 @@ extension Prng {
         return .milliseconds(drawn.milliseconds)
     }
 
-    fileprivate mutating func downtime(_ options: Options) -> Interval {
+    fileprivate mutating func downtime(_ options: FaultOptions) -> Interval {
         roundedInterval(.milliseconds(10), options.downtime)
     }
 }

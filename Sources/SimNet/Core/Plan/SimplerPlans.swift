@@ -1,7 +1,7 @@
 // Smaller plans and simpler faults.
 extension Plan {
     /// The plan for a smaller cluster, without faults on the removed hosts.
-    func limited(to nodes: Int) -> Plan {
+    package func limited(to nodes: Int) -> Plan {
         var plan = self
         plan.faults = faults.compactMap { planned in
             var planned = planned

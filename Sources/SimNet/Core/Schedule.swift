@@ -1,7 +1,8 @@
 /// The kind of a scheduled event.
 ///
 /// Events of a host, from `tick` to `transfer`, wait in its inbox while it is paused or busy, and
-/// are lost when it is down.
+/// are lost when it is down. `Driver.process` handles the kinds that concern the environment; the
+/// meaning of the others is up to the driver.
 package enum ScheduledKind: UInt8, Sendable {
     // Events of a host
     case tick, peerUp, peerDown, peerMessage, peerBytes, persisted, snapshotSaved
@@ -13,25 +14,25 @@ package enum ScheduledKind: UInt8, Sendable {
     case nemesis, restart, heal, ambush, liveness, checkConverged
 
     /// True for events that only a running host can handle.
-    var isForHost: Bool { rawValue <= ScheduledKind.transfer.rawValue }
+    package var isForHost: Bool { rawValue <= ScheduledKind.transfer.rawValue }
 }
 
 /// A future event: 24 bytes, ordered by time and then by the order of scheduling.
-struct Scheduled: Sendable {
+package struct Scheduled: Sendable {
     /// Virtual nanoseconds since the run's start.
-    var time: Int64
+    package var time: Int64
     /// Breaks ties: the event that was scheduled first goes first.
     var sequence: UInt32 = 0
-    var kind: ScheduledKind
+    package var kind: ScheduledKind
     /// The host that it concerns.
-    var host: UInt8 = 0
+    package var host: UInt8 = 0
     /// The other host, or the client.
-    var other: UInt16 = 0
+    package var other: UInt16 = 0
     /// A slot of a pool, or a small number; depends on the kind.
-    var payload: UInt32 = 0
+    package var payload: UInt32 = 0
     /// The epoch of the host, link or connection that it belongs to. Events of an earlier epoch are
     /// dropped.
-    var epoch: UInt32 = 0
+    package var epoch: UInt32 = 0
 
     @inline(__always)
     func precedes(_ other: Scheduled) -> Bool {

@@ -1,6 +1,28 @@
-// Parses the action of a planned fault.
+// Parses planned faults.
 extension ScenarioScanner {
-    mutating func action() throws(ScenarioError) -> FaultAction {
+    /// Parses the rest of a fault's line, whose first word is `time`.
+    package mutating func plannedFault(at time: Substring) throws(ScenarioError) -> PlannedFault {
+        let digits = time.hasSuffix("s") ? time.dropLast() : time
+        guard let at = Interval.scaled(digits, 1_000_000_000) else {
+            throw syntaxError("'\(time)' is not a time: write seconds such as 12.300")
+        }
+        var salt: UInt32 = 0
+        if let last = popLast(where: { $0.hasPrefix("#") }) {
+            guard let number = UInt32(last.dropFirst()) else {
+                throw syntaxError("\(last): a salt is '#' and a whole number")
+            }
+            salt = number
+        }
+        let action = try action()
+        for host in action.hosts where host >= nodes {
+            throw syntaxError(
+                "node\(host + 1) does not exist: there are \(nodes) nodes; set 'nodes' first"
+            )
+        }
+        return PlannedFault(at: Interval(nanoseconds: at), action, salt: salt)
+    }
+
+    private mutating func action() throws(ScenarioError) -> FaultAction {
         let name = try word("an action")
         if name.hasPrefix("client"), let client = Int(name.dropFirst(6)), (0...99).contains(client)
         {
@@ -75,7 +97,7 @@ extension ScenarioScanner {
     /// expectations.
     private mutating func userWord() throws(ScenarioError) -> String {
         let word = String(try word("a word"))
-        guard !Answers.words.contains(word) else {
+        guard !reservedWords.contains(word) else {
             throw syntaxError("'\(word)' is reserved for expectations: use another word")
         }
         return word
@@ -199,29 +221,6 @@ extension ScenarioScanner {
         default:
             try expect("disk", "fill disk node1")
             return .fillDisk(try host(), downtime: try lasting())
-        }
-    }
-}
-
-extension FaultAction {
-    /// The hosts that this action names.
-    package var hosts: [Int] {
-        switch self {
-        case .partition(let side, _, _): side
-        case .oneWay(let host, _, _, _), .unreachable(let host, _), .restart(let host),
-            .ambush(let host, _, _, _, _, _), .stumble(let host, _, _), .pause(let host, _),
-            .slowNode(let host, _, _), .drain(let host, _), .slowDisk(let host, _, _),
-            .stallDisk(let host, _), .failSync(let host, _), .fillDisk(let host, _),
-            .misdirect(let host), .rot(let host, _), .jump(let host, _), .wipe(let host, _):
-            [host]
-        case .cut(let a, let b, _, _, _), .clog(let a, let b, _), .resetLink(let a, let b, _):
-            [a, b]
-        case .rule(let rule): [rule.from, rule.to].compactMap { $0 }
-        case .candidates(let only, _): only ?? []
-        case .crash(let hosts, _, _), .backUp(let hosts), .restore(let hosts, _): hosts
-        case .order(_, .go(let host)): [host]
-        case .transfer(let target): target.map { [$0] } ?? []
-        case .heal, .resetClient, .order, .reseed: []
         }
     }
 }

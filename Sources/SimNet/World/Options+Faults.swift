@@ -1,0 +1,39 @@
+extension Options {
+    /// The options that concern the environment and the plan.
+    package var faultOptions: FaultOptions {
+        var faults = FaultOptions()
+        faults.nodes = nodes
+        faults.duration = duration
+        faults.settling = settling
+        faults.livenessBound = livenessBound
+        faults.ablation = ablation
+        faults.latency = latency
+        faults.jitter = jitter
+        faults.lateness = lateness
+        faults.lossChance = lossChance
+        faults.duplicateChance = duplicateChance
+        faults.reorderChance = reorderChance
+        faults.lateChance = lateChance
+        faults.echoChance = echoChance
+        faults.diskLatency = diskLatency
+        faults.diskJitter = diskJitter
+        faults.diskStall = diskStall
+        faults.clockDrift = clockDrift
+        faults.tickLateness = tickLateness
+        faults.pause = pause
+        faults.downtime = downtime
+        faults.cut = cut
+        faults.meanIntervals = meanIntervals
+        faults.clients = Workload.maxClients
+        faults.drawsCore = mix != .calm
+        faults.carriesBytes = bytes
+        return faults
+    }
+}
+
+extension Plan {
+    /// Draws the faults of a seed's run, without those before `after`.
+    package static func draw(_ options: Options, seed: UInt64, after: Interval = .zero) -> Plan {
+        draw(options.faultOptions, seed: seed, after: after)
+    }
+}
