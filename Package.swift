@@ -117,6 +117,10 @@ let modules: [Target] = [
     tests("Terminal", uses: "TerminalClient"),
     tests("Integration", uses: "parley-bench ParleyLiveHost", exclude: ["peers"]),
 
+    // examples/replicated-counter is a package of its own too.
+    .target(name: "ReplicatedCounter", dependencies: ["ParleyReplication"], path: "examples/replicated-counter/Sources/ReplicatedCounter"),
+    .executableTarget(name: "counter-host", dependencies: targets("ReplicatedCounter ParleyReplication ParleyLiveHost"), path: "examples/replicated-counter/Sources/counter-host"),
+
     system("CUV", apt: "libuv1-dev", pkgConfig: "libuv"),
     system("COpenSSL", apt: "libssl-dev", pkgConfig: "openssl"),
     system("CExpat", apt: "libexpat1-dev", pkgConfig: "expat"),
