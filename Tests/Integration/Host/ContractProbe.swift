@@ -21,7 +21,6 @@ struct ContractProbe: HostMachine {
     private(set) var deadline: Instant?
     private(set) var violations: [String] = []
     private(set) var ticks = 0
-    private(set) var linkDowns = 0
     private(set) var linked: Set<NodeID> = []
     private(set) var heardFrom: Set<NodeID> = []
     /// The part of the journal that the host has called durable.
@@ -68,7 +67,6 @@ struct ContractProbe: HostMachine {
             require(linked.insert(peer).inserted, "link events alternate")
         case .linkDown(let peer):
             require(linked.remove(peer) != nil, "link events alternate")
-            linkDowns += 1
         case .message(let peer, let message):
             require(linked.contains(peer), "messages arrive only while the link is up")
             require(

@@ -1,0 +1,87 @@
+import Glibc
+import Testing
+
+/// An example program that reads requests from a named pipe, and answers each with one line.
+private final class HostProcess {
+    let process: ChildProcess
+    private let files = TemporaryDirectory()
+    private let input: Int32
+
+    init(_ name: String, id: Int, in group: HostGroup) throws {
+        let pipe = files.path + "/input"
+        guard mkfifo(pipe, 0o600) == 0 else { throw LiveFailure("\(pipe) cannot be created") }
+        input = open(pipe, O_RDWR | O_CLOEXEC)
+        process = try ChildProcess(
+            "/bin/sh",
+            ["-c", #"exec "$0" <"$1/input" >"$1/answers""#, try program(name), files.path],
+            environment: [
+                "HOST_ID": "\(id)", "HOST_ADDRESSES": group.addresses.joined(separator: ","),
+                "HOST_DIRECTORY": group.directory(id), "HOST_KEY": HostGroup.key,
+            ], output: files.path + "/log")
+    }
+
+    deinit { close(input) }
+
+    func ask(_ request: Int) throws -> String {
+        let count = answers.count
+        let line = Array("\(request)\n".utf8)
+        _ = Glibc.write(input, line, line.count)
+        try eventually("an answer to \(request); the log: \(text("log"))", within: 60) {
+            answers.count > count
+        }
+        return answers[count]
+    }
+
+    /// Repeats an idempotent request while it times out.
+    func askUntilAnswered(_ request: Int) throws -> String {
+        var answer = ""
+        try eventually("\(request) succeeds: \(answer); the log: \(text("log"))", within: 60) {
+            answer = try ask(request)
+            return !answer.hasPrefix("error")
+        }
+        return answer
+    }
+
+    /// Complete lines only.
+    private var answers: [String] {
+        text("answers").split(separator: "\n", omittingEmptySubsequences: false).dropLast()
+            .map(String.init)
+    }
+
+    private func text(_ name: String) -> String {
+        String(decoding: contents(of: "\(files.path)/\(name)"), as: UTF8.self)
+    }
+}
+
+extension Live {
+    @Suite("an example as three processes")
+    struct HostProcessTests {
+        @Test("the replicated counter survives kill -9 of each host, and then of all")
+        func counter() throws {
+            let group = HostGroup(hosts: 3)
+            func start(_ index: Int) throws -> HostProcess {
+                try HostProcess("counter-host", id: index + 1, in: group)
+            }
+            // Adding 0 reads the counter.
+            var hosts = try (0..<3).map(start)
+            var sum = 0
+            #expect(try hosts[0].askUntilAnswered(0) == "0")
+            for index in hosts.indices {
+                sum += 1
+                #expect(try hosts[index].ask(1) == "\(sum)")
+                hosts[index].process.kill()
+                #expect(hosts[index].process.end == .killed(SIGKILL))
+                // The majority has the dead host's last addition, and continues without it.
+                let survivor = hosts[(index + 1) % 3]
+                #expect(try survivor.askUntilAnswered(0) == "\(sum)")
+                sum += 10
+                #expect(try survivor.ask(10) == "\(sum)")
+                hosts[index] = try start(index)
+                #expect(try hosts[index].askUntilAnswered(0) == "\(sum)")
+            }
+            for host in hosts { host.process.kill() }
+            hosts = try (0..<3).map(start)
+            for host in hosts { #expect(try host.askUntilAnswered(0) == "33") }
+        }
+    }
+}
