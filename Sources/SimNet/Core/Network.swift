@@ -109,6 +109,7 @@ package struct Network: Sendable {
 
     /// True if a host still receives what the other end sent in this epoch of their link: it knows
     /// of the link, and the link is open or its last messages are in the host's kernel.
+    @inline(__always)
     func canReceive(_ host: Int, _ other: Int, _ epoch: UInt32) -> Bool {
         guard paths[path(host, other)].knownEpoch == epoch else { return false }
         return between(host, other).epoch == epoch
@@ -116,6 +117,7 @@ package struct Network: Sendable {
     }
 
     /// True if a host can send to another one: their link is open, and the host knows it.
+    @inline(__always)
     func canSend(_ host: Int, _ other: Int) -> Bool {
         let link = between(host, other)
         return link.isUp && paths[path(host, other)].knownEpoch == link.epoch

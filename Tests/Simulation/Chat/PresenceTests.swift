@@ -303,7 +303,9 @@ struct PresenceEndTests {
         var world = World(seed: 1, mix: .hour, duration: .seconds(30))
         #expect(world.run().verdict == .held)
         #expect(world.clients.count == 200)
-        let core = world.hosts.indices.filter { world.hosts[$0].isCore }.map { world.nodes[$0] }
+        let core = world.hosts.indices.filter { world.environment.hosts[$0].isCore }.map {
+            world.nodes[$0]
+        }
         var checker = PresenceChecker(drift: 0)
         try checker.finished(world.clients.flatMap(\.memberships), core)
         #expect(checker.exercised == 10 * core.count)
