@@ -90,6 +90,7 @@ let modules: [Target] = [
     pure("Protocols", "Protocols/Protocols", uses: "ParleyEdge"),
 
     pure("SimCore", "SimNet/Core", uses: "ParleyKernel"),
+    pure("SimHost", "SimNet/Host", uses: "SimCore ParleyHost"),
     pure("SimRaft", "SimNet/Raft", uses: "SimCore ParleyRaft"),
     pure("SimExplore", "SimNet/Explore", uses: "SimRaft", inlines: false),
     pure("SimKit", "SimNet/Kit", uses: "SimRaft ParleyNode"),
@@ -104,6 +105,7 @@ let modules: [Target] = [
     live("ParleyLiveHost", "LiveNet/Host", uses: "LiveCore ParleyHost"),
     live("EdgeCodecs", "LiveNet/Edge", uses: "LiveCodecs Protocols CExpat"),
     live("LiveNet", "LiveNet/Server", uses: "LiveCore EdgeCodecs CRedis CCurl CPage"),
+    live("ParleySimulation", "LiveNet/Simulation", uses: "SimHost CReport"),
     live("SimCodecs", "LiveNet/SimCodecs", uses: "SimNet EdgeCodecs"),
 
     live("Console", "bins/Console", uses: "ParleyKernel CBuild"),
@@ -113,9 +115,14 @@ let modules: [Target] = [
     program("parley-sim", uses: "SimCodecs Console CReport"),
     program("parley-bench", uses: "SimNet LiveNet Console"),
 
-    tests("Simulation", uses: "SimCodecs CReport ParleyReplication", exclude: ["Scenarios", "Steps"]),
+    tests("Simulation", uses: "SimCodecs CReport SimHost ParleyReplication", exclude: ["Scenarios", "Steps"]),
     tests("Terminal", uses: "TerminalClient"),
-    tests("Integration", uses: "parley-bench ParleyLiveHost", exclude: ["peers"]),
+    tests("Integration", uses: "parley-bench ParleySimulation ParleyLiveHost", exclude: ["peers"]),
+
+    // An example is a package of its own, and also part of this one, so that `swift test` runs it.
+    .target(name: "TwoPhaseCommit", dependencies: targets("ParleyHost"), path: "examples/two-phase-commit/Sources"),
+    .executableTarget(name: "commit-host", dependencies: targets("TwoPhaseCommit ParleyLiveHost"), path: "examples/two-phase-commit/host/Sources"),
+    .testTarget(name: "TwoPhaseCommitTests", dependencies: targets("TwoPhaseCommit ParleySimulation"), path: "examples/two-phase-commit/Tests"),
 
     // examples/replicated-counter is a package of its own too.
     .target(name: "ReplicatedCounter", dependencies: ["ParleyReplication"], path: "examples/replicated-counter/Sources/ReplicatedCounter"),
@@ -147,6 +154,7 @@ let package = Package(
     name: "parley",
     products: ["Protocols", "SimNet", "ParleyClient", "ParleyLiveHost"].map { .library(name: $0, targets: [$0]) }
         + [.library(name: "ParleyReplication", targets: ["ParleyReplication"])]
+        + ["ParleyHost", "ParleySimulation"].map { .library(name: $0, targets: [$0]) }
         + ["parley", "parley-node", "parley-sim", "parley-bench"].map {
             .executable(name: $0, targets: [$0])
         },

@@ -1,0 +1,73 @@
+import SimCore
+
+/// What the runs of a simulation covered, when none of them failed.
+public struct SimulationResult: Equatable, Sendable, CustomStringConvertible {
+    /// How many seeds were run.
+    public internal(set) var seeds = 0
+    /// The steps of all machines.
+    public internal(set) var steps = 0
+    /// How many requests the clients sent.
+    public internal(set) var requests = 0
+    /// How many of them were answered in time.
+    public internal(set) var responses = 0
+    /// How often each kind of fault took effect, by a name such as "crash" or "messageLost".
+    public internal(set) var faults = SortedMap<String, Int>()
+    /// Checks that passed only because they were never exercised.
+    public internal(set) var warnings: [String] = []
+
+    public var description: String {
+        "\(seeds) seeds passed: \(steps) steps, \(faults.values.reduce(0, +)) faults, "
+            + "\(responses) of \(requests) requests answered"
+            + warnings.map { "\nwarning: \($0)" }.joined()
+    }
+}
+
+/// A run in which a property failed, shrunk to the fewest faults that were found to break it.
+public struct SimulationFailure: Error, CustomStringConvertible {
+    public let seed: UInt64
+    /// The name of the invariant or goal, or of a built-in check such as "determinism" or
+    /// "linearizability".
+    public let property: String
+    /// When and how it failed.
+    public let message: String
+    /// The shrunk faults. Together with `background`, `duration` and `seed`, they repeat the run.
+    public let script: [ScriptedFault]
+    public let background: FaultKinds
+    public let duration: Interval
+    /// One line for each step and fault of the shrunk run, up to the failure.
+    public let trace: [String]
+    /// The HTML report of the shrunk run; nil if none was written.
+    public package(set) var reportPath: String?
+
+    private let source: [String]
+    private let drawnFaults: Int
+    private let report: ReportData?
+
+    init(
+        _ violation: Violation, _ scenario: HostScenario, drawnFaults: Int, trace: [String],
+        report: ReportData?
+    ) {
+        (seed, property, message) = (scenario.seed, violation.checker, violation.message)
+        (script, background) = (scenario.script ?? [], scenario.background)
+        (duration, source) = (scenario.faultDuration, scenario.source)
+        self.drawnFaults = drawnFaults
+        self.trace = trace
+        self.report = report
+    }
+
+    /// Renders the HTML report from the page's template.
+    package func reportPage(template: [UInt8]) -> [UInt8]? {
+        var report = report
+        return report?.page(template: template)
+    }
+
+    public var description: String {
+        var lines = ["Seed \(seed) violates \"\(property)\".", message]
+        lines += ["", "Scenario, with \(script.count) of \(drawnFaults) faults left:"]
+        lines += source.map { "    " + $0 }
+        lines += ["", "End of the trace:"] + trace.suffix(25).map { "    " + $0 }
+        lines += ["", "Replay: SIM_SEED=\(seed) swift test"]
+        if let reportPath { lines.append("Report: \(reportPath)") }
+        return lines.joined(separator: "\n")
+    }
+}

@@ -1,0 +1,72 @@
+import Foundation
+import ParleySimulation
+import Testing
+
+private struct Idle: HostMachine {
+    typealias Message = Never
+
+    init(_ start: HostStart) {}
+
+    mutating func step(
+        _ event: HostEvent<Never, Never>, at now: Instant,
+        into out: inout Outbox<HostEffect<Never, Never>>
+    ) {}
+}
+
+/// The parts of a simulation that use the environment and files.
+@Suite struct SimulationRunTests {
+    private let failing = Simulation<Idle>(hosts: 2).faults(.crashes)
+        .always("all are up") { $0.allSatisfy(\.isUp) }
+        .label { _ in "</script>idle" }
+
+    @Test("SIM_SEED selects the seed, and its report is written into SIM_REPORTS")
+    func replayAndReport() throws {
+        let directory = NSTemporaryDirectory() + "/reports-\(UUID())"
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let variables = ["SIM_SEED": "77", "SIM_REPORTS": directory]
+        let failure = try #require(throws: SimulationFailure.self) {
+            try failing.run(seeds: 0..<10) { variables[$0] }
+        }
+        #expect(failure.seed == 77)
+        let path = try #require(failure.reportPath)
+        #expect(path.hasPrefix(directory) && failure.description.hasSuffix("Report: \(path)"))
+
+        let page = try String(contentsOfFile: path, encoding: .utf8)
+        let line = try #require(page.split(separator: "\n").first { $0.hasPrefix("{\"seed\"") })
+        #expect(!line.contains("<"))
+        let data = try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any]
+        #expect(data?["verdict"] as? [String] == ["violated", "all are up", failure.message])
+        #expect((data?["strings"] as? [String])?.contains("</script>idle") == true)
+    }
+
+    @Test("a failure is thrown even if its report cannot be written")
+    func unwritableReport() throws {
+        let variables = ["SIM_REPORTS": "/dev/null/reports"]
+        let failure = try #require(throws: SimulationFailure.self) {
+            try failing.run(seeds: 0..<10) { variables[$0] }
+        }
+        #expect(failure.reportPath == nil)
+    }
+
+    @Test("a SIM_SEED that is not a number is an error")
+    func invalidSeed() {
+        let error = #expect(throws: (any Error).self) {
+            try Simulation<Idle>(hosts: 1).run(seeds: 0..<1) { $0 == "SIM_SEED" ? "x" : nil }
+        }
+        #expect(error.map { "\($0)" } == "SIM_SEED must be a whole number, but is \"x\"")
+    }
+
+    @Test("the Swift code that the guide takes from a file is in that file")
+    func guideShowsTheExample() throws {
+        let root = URL(filePath: #filePath).appending(path: "../../../..").standardized
+        func read(_ path: String) throws -> String {
+            try String(contentsOf: root.appending(path: path), encoding: .utf8)
+        }
+        let blocks = try read("docs/SimulateYourOwnMachine.md")
+            .matches(of: /(?s)<!-- from: (\S+) -->\n```swift\n(.*?)```/)
+        #expect(blocks.count >= 5)
+        for block in blocks {
+            #expect(try read(String(block.1)).contains(block.2), "\(block.1) differs")
+        }
+    }
+}
