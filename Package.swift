@@ -127,6 +127,7 @@ let modules: [Target] = [
     // examples/replicated-counter is a package of its own too.
     .target(name: "ReplicatedCounter", dependencies: ["ParleyReplication"], path: "examples/replicated-counter/Sources/ReplicatedCounter"),
     .executableTarget(name: "counter-host", dependencies: targets("ReplicatedCounter ParleyReplication ParleyLiveHost"), path: "examples/replicated-counter/Sources/counter-host"),
+    .testTarget(name: "ReplicatedCounterTests", dependencies: targets("ReplicatedCounter ParleyReplication ParleySimulation"), path: "examples/replicated-counter/Tests/ReplicatedCounterTests"),
 
     system("CUV", apt: "libuv1-dev", pkgConfig: "libuv"),
     system("COpenSSL", apt: "libssl-dev", pkgConfig: "openssl"),

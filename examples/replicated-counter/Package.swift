@@ -1,0 +1,22 @@
+// swift-tools-version: 6.2
+import PackageDescription
+
+func parley(_ name: String) -> Target.Dependency { .product(name: name, package: "parley") }
+
+let package = Package(
+    name: "replicated-counter",
+    dependencies: [.package(name: "parley", path: "../..")],
+    targets: [
+        .target(name: "ReplicatedCounter", dependencies: [parley("ParleyReplication")]),
+        .executableTarget(
+            name: "counter-host",
+            dependencies: [
+                "ReplicatedCounter", parley("ParleyReplication"), parley("ParleyLiveHost"),
+            ]),
+        .testTarget(
+            name: "ReplicatedCounterTests",
+            dependencies: [
+                "ReplicatedCounter", parley("ParleyReplication"), parley("ParleySimulation"),
+            ]),
+    ]
+)
