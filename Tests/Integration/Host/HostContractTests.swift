@@ -1,9 +1,28 @@
 import ParleyLiveHost
+import SimHost
 import Testing
 
 /// Runs `ContractProbe` on each kind of host, and judges it by the same rules.
 @Suite("the contract of HostMachine")
 struct HostContractTests {
+    @Test("the simulated host keeps the contract under all faults")
+    func simulated() throws {
+        let result = try Simulation<ContractProbe>(hosts: 3)
+            .clients(2, timeout: .seconds(1)) { UInt8($0.int(in: 0..<256)) }
+            .linearizable(initial: 0) { _, byte in byte }
+            .always("the hosts keep the contract") { hosts in
+                hosts.allSatisfy { ContractProbe.violations(in: $0.history).isEmpty }
+            }
+            .always(
+                "synced bytes survive a restart",
+                when: { $0.contains { $0.history.dropLast().contains { $0.durableJournal != [] } } }
+            ) { $0.contains { $0.machine.start.files["journal"]?.isEmpty == false } }
+            .eventually("the hosts settle") { $0.allSatisfy(\.machine.isSettled) }
+            .check(seeds: 0..<20)
+        // There is a warning if no host restarted after a write, or no request was answered.
+        #expect(result.warnings == [])
+    }
+
     @Test("the live host keeps the contract while each host restarts")
     func live() async throws {
         let group = HostGroup(hosts: 3)
