@@ -41,9 +41,9 @@ extension LiveHost {
 private func poll(_ what: @autoclosure () -> String, _ condition: () async throws -> Bool)
     async throws
 {
-    let limit = Limit(seconds: 60)
+    let deadline = Deadline(seconds: 60)
     while !(try await condition()) {
-        guard !limit.hasPassed else { throw LiveFailure("timed out: \(what())") }
+        guard !deadline.hasPassed else { throw LiveFailure("timed out: \(what())") }
         try await Task.sleep(for: .milliseconds(10))
     }
 }
