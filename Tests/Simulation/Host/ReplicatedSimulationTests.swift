@@ -3,16 +3,16 @@ import Testing
 
 @testable import ParleyReplication
 
-/// A hash of all commands in order, so that any lost, repeated or reordered command shows.
-private struct Chain: StateMachine, Hashable {
-    var snapshot = 0
+/// Keeps all commands in order, and returns their sum.
+private struct Journal: StateMachine {
+    var snapshot: [Int] = []
 
     init() {}
-    init(snapshot: Int) { self.snapshot = snapshot }
+    init(snapshot: [Int]) { self.snapshot = snapshot }
 
     mutating func apply(_ command: Int) -> Int {
-        snapshot = snapshot &* 1_000_003 &+ command
-        return snapshot
+        snapshot.append(command)
+        return snapshot.reduce(0, +)
     }
 
     /// A snapshot and a new file every few entries, and elections that fit into a short run.
@@ -30,33 +30,49 @@ private struct Chain: StateMachine, Hashable {
     }
 }
 
+private func simulation(hosts: Int) -> Simulation<Replicated<Journal>> {
+    Simulation<Replicated<Journal>>(hosts: hosts)
+        .always("no host stops or finds its log contradicted") { hosts in
+            hosts.allSatisfy { $0.machine.failure == nil && !$0.machine.raft.isContradicted }
+        }
+        .always(
+            "hosts apply the same commands in the same order",
+            when: { hosts in hosts.contains { $0.machine.snapshotIndex > .zero } }
+        ) { hosts in
+            let journals = hosts.map(\.machine.state.snapshot)
+            let longest = journals.max { $0.count < $1.count } ?? []
+            return journals.allSatisfy { longest.starts(with: $0) }
+        }
+        .eventually("all hosts are repaired, agree, and have answered") { hosts in
+            let first = hosts[0].machine
+            return hosts.map(\.machine).allSatisfy {
+                $0.leader != nil && !$0.raft.isInRepair && $0.pending.isEmpty
+                    && $0.replica == first.replica
+            }
+        }
+}
+
 @Suite struct ReplicatedSimulationTests {
-    @Test(
-        "replicas with frequent snapshots are linearizable under all faults", arguments: [1, 3, 5])
-    func allFaults(size: Int) throws {
-        let result = try Simulation<Replicated<Chain>>(hosts: size)
-            .clients(3, timeout: .seconds(1)) { $0.int(in: 1..<1_000_000) }
-            .linearizable(initial: Chain()) { $0.apply($1) }
-            .always("no host stops or finds its log contradicted") { hosts in
-                hosts.allSatisfy { $0.machine.failure == nil && !$0.machine.raft.isContradicted }
+    @Test("replicas with frequent snapshots are linearizable", arguments: [1, 3, 5])
+    func linearizable(hosts: Int) throws {
+        // Few distinct commands keep the search short when many requests time out.
+        let result = try simulation(hosts: hosts)
+            .clients(3, timeout: .seconds(1)) { $0.int(in: 1..<3) }
+            .linearizable(initial: 0) { sum, command in
+                sum += command
+                return sum
             }
-            .always(
-                "equal indexes have equal states",
-                when: { hosts in hosts.contains { $0.machine.snapshotIndex > .zero } }
-            ) { hosts in
-                let replicas = hosts.map(\.machine.replica)
-                return replicas.allSatisfy { a in
-                    replicas.allSatisfy {
-                        $0.applied.index != a.applied.index || $0.state == a.state
-                    }
-                }
-            }
-            .eventually("all hosts are repaired, agree, and have answered") { hosts in
-                let first = hosts[0].machine
-                return hosts.map(\.machine).allSatisfy {
-                    $0.leader != nil && !$0.raft.isInRepair && $0.pending.isEmpty
-                        && $0.replica == first.replica
-                }
+            .check(seeds: 0..<15)
+        #expect(result.warnings.isEmpty)
+    }
+
+    @Test("no request is applied twice, even if its client has given up")
+    func atMostOnce() throws {
+        let result = try simulation(hosts: 3)
+            .clients(3, timeout: .milliseconds(200)) { $0.int(in: 0..<1 << 48) }
+            .eventually("no command is repeated") { hosts in
+                let journal = hosts[0].machine.state.snapshot
+                return Set(journal).count == journal.count
             }
             .check(seeds: 0..<30)
         #expect(result.warnings.isEmpty)

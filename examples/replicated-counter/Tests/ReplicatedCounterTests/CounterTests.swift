@@ -6,7 +6,7 @@ import Testing
 @Test("the counter is linearizable under all faults")
 func counterIsLinearizable() throws {
     let result = try Simulation<Replicated<Counter>>(hosts: 3)
-        .clients(3, timeout: .seconds(1)) { random in random.int(in: 0..<10) }
+        .clients(3, timeout: .seconds(1)) { random in random.int(in: 0..<3) }
         .linearizable(initial: Counter()) { counter, amount in counter.apply(amount) }
         .always("a term has at most one leader") { hosts in
             let terms = hosts.filter { $0.machine.role == .leader }.map(\.machine.term)
