@@ -107,8 +107,8 @@ import Testing
         for (host, node) in world.nodes.enumerated() {
             let last = try #require(recorder.spans.last { $0.host == host })
             #expect(last.status == 0)
-            #expect(last.role == node.raft.role)
-            #expect(last.term == node.raft.term.rawValue)
+            #expect(last.band == node.raft.role.rawValue)
+            #expect(last.color == node.raft.term.rawValue)
             let committed = recorder.progress.last { $0.host == host && !$0.isApply }
             #expect(committed?.index == node.raft.commitIndex.rawValue)
         }

@@ -1,27 +1,7 @@
 /// The client history of a run: each operation, with when and how it completed.
 struct Operations: Sendable {
-    /// How an operation ended.
-    enum Outcome: UInt8, CaseIterable, Sendable {
-        /// No answer when the run was over.
-        case pending
-        case done
-        /// Answered, without any effect.
-        case refused
-        /// It may have taken effect, or may still do so.
-        case unknown
-    }
-
-    struct Operation: Equatable, Sendable {
-        var client: Int
-        var invoked: Int64
-        /// -1 as long as there is no answer.
-        var returned: Int64 = -1
-        var outcome = Outcome.pending
-        var text: String
-        var result = ""
-        /// The node that the client was connected to.
-        var host: Int
-    }
+    typealias Operation = Timeline.Operation
+    typealias Outcome = Operation.Outcome
 
     /// Identifies an operation that waits for its answer.
     private struct Key: Hashable, Sendable {

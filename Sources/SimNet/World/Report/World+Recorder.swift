@@ -33,12 +33,14 @@ extension World {
     mutating func recordStep(_ host: Int, _ event: NodeEvent, _ effects: [NodeEffect]) {
         guard var recording = recorder.take() else { return }
         defer { recorder = recording }
-        recording.steps += 1
+        recording.timeline.steps += 1
         switch event {
         case .request(let connection, let request):
             recording.requestReceived(connection, request, at: now)
-        case .persisted(let token): recording.written(host, token, isSnapshot: false, at: now)
-        case .snapshotSaved(let token): recording.written(host, token, isSnapshot: true, at: now)
+        case .persisted(let token):
+            recording.timeline.written(host, token: token.sequence, isSnapshot: false, at: now)
+        case .snapshotSaved(let token):
+            recording.timeline.written(host, token: token.sequence, isSnapshot: true, at: now)
         case .peerUp(let peer): recording.record(host, .link, "link to \(peer) is up", at: now)
         case .peerDown(let peer): recording.record(host, .link, "link to \(peer) is down", at: now)
         case .drain: recording.record(host, .told, "is drained", at: now)
@@ -52,10 +54,12 @@ extension World {
         for effect in effects {
             switch effect {
             case .persist(let write, let token):
-                recording.write(host, token, isSnapshot: false, Trace.text(write), at: now)
+                recording.timeline.write(
+                    host, token: token.sequence, isSnapshot: false, Trace.text(write), at: now)
             case .saveSnapshot(let snapshot, let token):
                 let text = "snapshot at \(snapshot.point.index.rawValue), \(snapshot.size) bytes"
-                recording.write(host, token, isSnapshot: true, text, at: now)
+                recording.timeline.write(
+                    host, token: token.sequence, isSnapshot: true, text, at: now)
             case .reply(let connection, let message):
                 recordReply(host, connection, message, isFanOut: false, &recording)
             case .deliver(let connections, let message):
@@ -112,41 +116,4 @@ extension World {
             }
         }
     }
-}
-
-extension Recorder {
-    /// Records a moment at a node, or at the world if `host` is -1.
-    mutating func record(
-        _ host: Int, _ kind: Moment.Kind, _ text: String, times: UInt64 = 1, at now: Int64
-    ) {
-        moments.append(
-            Moment(time: now, host: host, kind: kind, value: times, text: intern(text)))
-    }
-
-    /// A write is submitted to the disk.
-    mutating func write(
-        _ host: Int, _ token: PersistToken, isSnapshot: Bool, _ text: String, at now: Int64
-    ) {
-        pendingWrites[host].append(writes.count)
-        writes.append(
-            Write(
-                host: host, start: now, isSnapshot: isSnapshot, token: token.sequence,
-                text: intern(text)))
-    }
-
-    /// A node learned that this snapshot, or its log writes up to this one, are durable.
-    mutating func written(_ host: Int, _ token: PersistToken, isSnapshot: Bool, at now: Int64) {
-        pendingWrites[host].removeAll { position in
-            guard writes[position].isSnapshot == isSnapshot,
-                isSnapshot
-                    ? writes[position].token == token.sequence
-                    : writes[position].token <= token.sequence
-            else { return false }
-            writes[position].end = now
-            return true
-        }
-    }
-
-    /// A process crashed, so its pending writes never complete.
-    mutating func crashed(_ host: Int) { pendingWrites[host].removeAll() }
 }
