@@ -56,6 +56,12 @@ private struct Idle: HostMachine {
         #expect(error.map { "\($0)" } == "SIM_SEED must be a whole number, but is \"x\"")
     }
 
+    @Test("a host's ID is encoded as its number")
+    func codableID() throws {
+        #expect(try JSONEncoder().encode([NodeID(3)]) == Data("[3]".utf8))
+        #expect(try JSONDecoder().decode([NodeID].self, from: Data("[3]".utf8)) == [NodeID(3)])
+    }
+
     @Test("the Swift code that the guide takes from a file is in that file")
     func guideShowsTheExample() throws {
         let root = URL(filePath: #filePath).appending(path: "../../../..").standardized
@@ -66,7 +72,10 @@ private struct Idle: HostMachine {
             .matches(of: /(?s)<!-- from: (\S+) -->\n```swift\n(.*?)```/)
         #expect(blocks.count >= 5)
         for block in blocks {
-            #expect(try read(String(block.1)).contains(block.2), "\(block.1) differs")
+            let source = try read(String(block.1)).replacing(
+                /name: "parley", path: "[.\/]+"/,
+                with: #"url: "file:///path/to/parley", branch: "main""#)
+            #expect(source.contains(block.2), "\(block.1) differs")
         }
     }
 }
