@@ -119,15 +119,13 @@ let modules: [Target] = [
     tests("Terminal", uses: "TerminalClient"),
     tests("Integration", uses: "parley-bench ParleySimulation ParleyLiveHost", exclude: ["peers"]),
 
-    // An example is a package of its own, and also part of this one, so that `swift test` runs it.
+    // Each example is a package of its own, and also part of this one, so that `swift test` runs it.
     .target(name: "TwoPhaseCommit", dependencies: targets("ParleyHost"), path: "examples/two-phase-commit/Sources"),
     .executableTarget(name: "commit-host", dependencies: targets("TwoPhaseCommit ParleyLiveHost"), path: "examples/two-phase-commit/host/Sources"),
     .testTarget(name: "TwoPhaseCommitTests", dependencies: targets("TwoPhaseCommit ParleySimulation"), path: "examples/two-phase-commit/Tests"),
-
-    // examples/replicated-counter is a package of its own too.
-    .target(name: "ReplicatedCounter", dependencies: ["ParleyReplication"], path: "examples/replicated-counter/Sources/ReplicatedCounter"),
+    .target(name: "ReplicatedCounter", dependencies: targets("ParleyReplication"), path: "examples/replicated-counter/Sources/ReplicatedCounter"),
     .executableTarget(name: "counter-host", dependencies: targets("ReplicatedCounter ParleyReplication ParleyLiveHost"), path: "examples/replicated-counter/Sources/counter-host"),
-    .testTarget(name: "ReplicatedCounterTests", dependencies: targets("ReplicatedCounter ParleyReplication ParleySimulation"), path: "examples/replicated-counter/Tests/ReplicatedCounterTests"),
+    .testTarget(name: "ReplicatedCounterTests", dependencies: targets("ReplicatedCounter ParleyReplication ParleySimulation"), path: "examples/replicated-counter/Tests"),
 
     system("CUV", apt: "libuv1-dev", pkgConfig: "libuv"),
     system("COpenSSL", apt: "libssl-dev", pkgConfig: "openssl"),
@@ -151,14 +149,16 @@ let modules: [Target] = [
     .target(name: "ParleyClient", dependencies: ["CParleyClient"], path: "clients/swift/Sources/ParleyClient"),
 ]
 
+let libraries = [
+    "Protocols", "SimNet", "ParleyClient",
+    "ParleyHost", "ParleySimulation", "ParleyLiveHost", "ParleyReplication",
+]
+let programs = ["parley", "parley-node", "parley-sim", "parley-bench"]
+
 let package = Package(
     name: "parley",
-    products: ["Protocols", "SimNet", "ParleyClient", "ParleyLiveHost"].map { .library(name: $0, targets: [$0]) }
-        + [.library(name: "ParleyReplication", targets: ["ParleyReplication"])]
-        + ["ParleyHost", "ParleySimulation"].map { .library(name: $0, targets: [$0]) }
-        + ["parley", "parley-node", "parley-sim", "parley-bench"].map {
-            .executable(name: $0, targets: [$0])
-        },
+    products: libraries.map { .library(name: $0, targets: [$0]) }
+        + programs.map { .executable(name: $0, targets: [$0]) },
     targets: modules,
     cxxLanguageStandard: .cxx17
 )

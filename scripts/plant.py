@@ -19,7 +19,7 @@ from collections.abc import Iterable
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 COPIED = ["Sources", "Plugins"]
 # Package.swift names these too, but the simulator is not built from them.
-LINKED = ["Tests", "clients", "scripts"]
+LINKED = ["Tests", "clients", "examples", "scripts"]
 FIELDS = {"number", "title", "expect", "note", "mix", "explore", "branch"}
 
 

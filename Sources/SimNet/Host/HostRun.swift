@@ -200,15 +200,15 @@ struct HostRun<M: HostMachine>: Driver {
             host, event, effects, label: simulation.makeLabel?(hosts[host].machine),
             at: environment.now)
         let number = environment.statistics.events
-        func place() -> String {
+        func location() -> String {
             "step \(number), in which \(NodeID(index: host)) handles \(RunLog.text(event))"
         }
         if let difference = twins?.step(host, event, at: now, effects, hosts[host].machine) {
             return fail(
                 BuiltInProperty.determinism,
-                "Two copies of the machine first differ at \(place()): \(difference)")
+                "Two copies of the machine first differ at \(location()): \(difference)")
         }
-        checkInvariants { "after \(place())" }
+        checkInvariants { "after \(location())" }
 
         var surviving: SurvivingEffects?
         if let kind = environment.hosts[host].ambush?.kind, isStep(kind, effects) {
@@ -313,12 +313,12 @@ struct HostRun<M: HostMachine>: Driver {
 
     // MARK: Properties
 
-    private mutating func checkInvariants(_ place: () -> String) {
+    private mutating func checkInvariants(_ location: () -> String) {
         for (index, invariant) in simulation.invariants.enumerated() {
             guard invariant.premise?(hosts) ?? true else { continue }
             exercised[index] += 1
             if !invariant.condition(hosts) {
-                return fail(invariant.name, "The invariant does not hold \(place()).")
+                return fail(invariant.name, "The invariant does not hold \(location()).")
             }
         }
     }
@@ -409,7 +409,9 @@ struct FileLengths {
 
     private mutating func add(_ name: String, length: Int) -> String? {
         let hasSeparator = name.utf8.contains { $0 == UInt8(ascii: "/") || $0 == 0 }
-        guard !hasSeparator, !["", ".", ".."].contains(name) else { return "invalid file name" }
+        guard !hasSeparator, !["", ".", "..", "lock"].contains(name) else {
+            return "the name is reserved, or has a slash"
+        }
         lengths[name] = length
         return nil
     }

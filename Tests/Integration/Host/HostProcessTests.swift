@@ -22,21 +22,21 @@ private final class HostProcess {
 
     deinit { close(input) }
 
-    func ask(_ request: Int) throws -> String {
+    func request(_ number: Int) throws -> String {
         let count = answers.count
-        let line = Array("\(request)\n".utf8)
+        let line = Array("\(number)\n".utf8)
         _ = Glibc.write(input, line, line.count)
-        try eventually("an answer to \(request); the log: \(text("log"))", within: 60) {
+        try eventually("an answer to \(number); the log: \(text("log"))", within: 60) {
             answers.count > count
         }
         return answers[count]
     }
 
     /// Repeats an idempotent request while it times out.
-    func askUntilAnswered(_ request: Int) throws -> String {
+    func requestUntilAnswered(_ number: Int) throws -> String {
         var answer = ""
-        try eventually("\(request) succeeds: \(answer); the log: \(text("log"))", within: 60) {
-            answer = try ask(request)
+        try eventually("\(number) succeeds: \(answer); the log: \(text("log"))", within: 60) {
+            answer = try request(number)
             return !answer.hasPrefix("error")
         }
         return answer
@@ -65,23 +65,47 @@ extension Live {
             // Adding 0 reads the counter.
             var hosts = try (0..<3).map(start)
             var sum = 0
-            #expect(try hosts[0].askUntilAnswered(0) == "0")
+            #expect(try hosts[0].requestUntilAnswered(0) == "0")
             for index in hosts.indices {
                 sum += 1
-                #expect(try hosts[index].ask(1) == "\(sum)")
+                #expect(try hosts[index].request(1) == "\(sum)")
                 hosts[index].process.kill()
                 #expect(hosts[index].process.end == .killed(SIGKILL))
                 // The majority has the dead host's last addition, and continues without it.
                 let survivor = hosts[(index + 1) % 3]
-                #expect(try survivor.askUntilAnswered(0) == "\(sum)")
+                #expect(try survivor.requestUntilAnswered(0) == "\(sum)")
                 sum += 10
-                #expect(try survivor.ask(10) == "\(sum)")
+                #expect(try survivor.request(10) == "\(sum)")
                 hosts[index] = try start(index)
-                #expect(try hosts[index].askUntilAnswered(0) == "\(sum)")
+                #expect(try hosts[index].requestUntilAnswered(0) == "\(sum)")
             }
             for host in hosts { host.process.kill() }
             hosts = try (0..<3).map(start)
-            for host in hosts { #expect(try host.askUntilAnswered(0) == "33") }
+            for host in hosts { #expect(try host.requestUntilAnswered(0) == "33") }
+        }
+
+        @Test("two-phase commit keeps its decisions when all hosts are killed")
+        func twoPhaseCommit() throws {
+            let group = HostGroup(hosts: 3)
+            func start(_ id: Int) throws -> HostProcess {
+                try HostProcess("commit-host", id: id, in: group)
+            }
+            var hosts = try (1...3).map(start)
+            // Transactions abort until all links are up.
+            var committed = 0
+            try eventually("a transaction commits", within: 60) {
+                committed += 1
+                return try hosts[0].request(committed) == "committed"
+            }
+            hosts[2].process.kill()
+            let aborted = committed + 1
+            #expect(try hosts[0].requestUntilAnswered(aborted) == "aborted")
+            for host in hosts.prefix(2) { host.process.kill() }
+            hosts = try (1...3).map(start)
+            for host in hosts {
+                #expect(try host.requestUntilAnswered(committed) == "committed")
+                #expect(try host.requestUntilAnswered(aborted) == "aborted")
+            }
         }
     }
 }
