@@ -19,16 +19,16 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
         - name: If-None-Match
           in: header
           required: false
-          description: "the ETag that is known: 304 if it still is"
+          description: "the client's ETag: 304 if it is still current"
           schema: {type: string}
       responses:
         "200": {description: "its value", headers: {ETag: {schema: {type: string}}, Age: {schema: {type: integer, format: int64, minimum: 0}}}, content: {application/json: {schema: {type: object, required: [key, value, version], properties: {key: {type: string}, value: {type: string}, version: {type: integer, format: int64}}}, example: {"key": "color", "value": "red", "version": 1}}}}
-        "304": {description: "it is still the one of If-None-Match"}
+        "304": {description: "the value still matches If-None-Match"}
         "404": {description: "it was never written", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -135,7 +135,7 @@ paths:
         - name: token
           in: query
           required: false
-          description: "came when it was taken"
+          description: "the token returned when the lock was acquired"
           schema: {type: string}
         - name: ttl
           in: query
@@ -153,7 +153,7 @@ paths:
           description: "any text: a repetition is not done again"
           schema: {type: string}
       responses:
-        "200": {description: "you have it for longer", content: {application/json: {schema: {type: object, required: [status, lock_name, lock_type, owner, token, fence, expires_in, leader], properties: {status: {type: string}, lock_name: {type: string}, lock_type: {type: string}, owner: {type: [string, "null"]}, token: {type: string}, fence: {type: integer, format: int64}, expires_in: {type: number}, leader: {type: [string, "null"]}}}, example: {"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}}}}
+        "200": {description: "the lock is renewed", content: {application/json: {schema: {type: object, required: [status, lock_name, lock_type, owner, token, fence, expires_in, leader], properties: {status: {type: string}, lock_name: {type: string}, lock_type: {type: string}, owner: {type: [string, "null"]}, token: {type: string}, fence: {type: integer, format: int64}, expires_in: {type: number}, leader: {type: [string, "null"]}}}, example: {"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}}}}
         "404": {description: "nobody has the lock", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "it is not held with this token any more", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -175,7 +175,7 @@ paths:
         - name: token
           in: query
           required: false
-          description: "came when it was taken"
+          description: "the token returned when the lock was acquired"
           schema: {type: string}
         - name: Lock-Token
           in: header
@@ -210,7 +210,7 @@ paths:
         - name: index
           in: query
           required: false
-          description: "answer when the index is another one"
+          description: "respond when the index differs from this one"
           schema: {type: integer, format: int64, minimum: 0}
         - name: wait
           in: query
@@ -220,7 +220,7 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
@@ -244,7 +244,7 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
@@ -347,7 +347,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     head:
       operationId: queue.probe
-      summary: "See that the queue can be asked; takes nothing"
+      summary: "Check that the queue is available, without taking a message"
       parameters:
         - name: name
           in: path
@@ -355,7 +355,7 @@ paths:
           description: "1 to 255 bytes; a slash is written %2F"
           schema: {type: string}
       responses:
-        "200": {description: "it can"}
+        "200": {description: "the queue is available"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -537,7 +537,7 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
@@ -566,7 +566,7 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
@@ -662,7 +662,7 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
@@ -686,16 +686,16 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
         - name: If-None-Match
           in: header
           required: false
-          description: "the ETag that is known: 304 if it still is"
+          description: "the client's ETag: 304 if it is still current"
           schema: {type: string}
       responses:
         "200": {description: "the value", headers: {ETag: {schema: {type: string}}, Age: {schema: {type: integer, format: int64, minimum: 0}}}, content: {application/json: {schema: {type: object, required: [key, data, source, version], properties: {key: {type: string}, data: {}, source: {type: string}, version: {type: integer, format: int64}}}, example: {"key": "page", "data": null, "source": "cache (LRU)", "version": 17}}}}
-        "304": {description: "it is still the one of If-None-Match"}
+        "304": {description: "the value still matches If-None-Match"}
         "404": {description: "there is no value", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -816,7 +816,7 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
@@ -840,7 +840,7 @@ paths:
           schema: {type: string}
       responses:
         "200": {description: "all is done", content: {application/json: {schema: {type: object, required: [status, answers], properties: {status: {type: string}, answers: {type: array, items: {type: object}}}}, example: {"status": "all done", "answers": [{}]}}}}
-        "409": {description: "nothing is done: an operation could not be", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "nothing was done: an operation failed", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "422": {description: "the Idempotency-Key came with another request", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -852,7 +852,7 @@ paths:
   /images:
     post:
       operationId: image.begin
-      summary: "Begin an upload, as tus 1.0 has it; the first bytes may come with it"
+      summary: "Begin a tus 1.0 upload; the first bytes may come with it"
       requestBody: {required: false, content: {application/offset+octet-stream: {schema: {type: string, format: binary}}}}
       parameters:
         - name: Upload-Length
@@ -883,7 +883,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     get:
       operationId: image.list
-      summary: "All images that are whole, or all unfinished uploads"
+      summary: "All complete images, or all unfinished uploads"
       parameters:
         - name: after
           in: query
@@ -898,7 +898,7 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
@@ -920,9 +920,9 @@ paths:
           description: "1 to 255 bytes; a slash is written %2F"
           schema: {type: string}
       responses:
-        "200": {description: "so far", headers: {Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Length: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Metadata: {schema: {type: string}}, Upload-Expires: {schema: {type: string}}}}
+        "200": {description: "the upload's progress", headers: {Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Length: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Metadata: {schema: {type: string}}, Upload-Expires: {schema: {type: string}}}}
         "404": {description: "there is no such upload or image"}
-        "423": {description: "nobody can tell now; ask again"}
+        "423": {description: "the state is temporarily unknown; try again"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -971,13 +971,13 @@ paths:
         - name: If-None-Match
           in: header
           required: false
-          description: "the ETag that is known"
+          description: "the cached ETag"
           schema: {type: string}
       responses:
         "200": {description: "all", headers: {ETag: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
         "206": {description: "a part", headers: {ETag: {schema: {type: string}}, Content-Range: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
-        "304": {description: "it is still the one of If-None-Match"}
-        "404": {description: "there is no whole image", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "304": {description: "the value still matches If-None-Match"}
+        "404": {description: "there is no complete image", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "416": {description: "the image has no such bytes"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -999,7 +999,7 @@ paths:
         - name: Upload-Offset
           in: header
           required: true
-          description: "where they belong"
+          description: "the offset of these bytes"
           schema: {type: integer, format: int64, minimum: 0}
         - name: Upload-Checksum
           in: header
@@ -1007,11 +1007,11 @@ paths:
           description: "sha256 and the checksum in Base64"
           schema: {type: string}
       responses:
-        "204": {description: "they are kept", headers: {Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Expires: {schema: {type: string}}}}
+        "204": {description: "the bytes are stored", headers: {Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Expires: {schema: {type: string}}}}
         "404": {description: "there is no such upload", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the upload is elsewhere", headers: {Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}}, content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the upload is at another offset", headers: {Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}}, content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "415": {description: "the body has another type, or is compressed", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "460": {description: "the checksum is another one; nothing is kept", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "460": {description: "the checksum does not match; nothing is stored", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1022,12 +1022,12 @@ paths:
   /members:
     get:
       operationId: member.list
-      summary: "All nodes that were heard of, and what is wanted of them"
+      summary: "All known nodes and their desired membership"
       parameters:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
@@ -1056,7 +1056,7 @@ paths:
           schema: {type: string}
       responses:
         "202": {description: "it will be done; GET /cluster shows how far it is", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "accepted"}}}}
-        "404": {description: "no such node was ever heard of", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "404": {description: "the node is unknown", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "it cannot be done now", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1081,7 +1081,7 @@ paths:
           schema: {type: string}
       responses:
         "202": {description: "it will be done; GET /cluster shows how far it is", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "accepted"}}}}
-        "404": {description: "no such node was ever heard of", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "404": {description: "the node is unknown", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "it cannot be done now", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1093,7 +1093,7 @@ paths:
   /members/{node}/lead:
     post:
       operationId: member.lead
-      summary: "Have a member lead"
+      summary: "Transfer leadership to a member"
       parameters:
         - name: node
           in: path
@@ -1107,7 +1107,7 @@ paths:
           schema: {type: string}
       responses:
         "202": {description: "it will be done; GET /cluster shows how far it is", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "accepted"}}}}
-        "404": {description: "no such node was ever heard of", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "404": {description: "the node is unknown", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "it cannot be done now", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1119,12 +1119,12 @@ paths:
   /access/revoked:
     get:
       operationId: access.list
-      summary: "The callers whose tokens do not count"
+      summary: "List the revoked callers"
       parameters:
         - name: consistency
           in: query
           required: false
-          description: "stale: this node's copy will do, Age says how old"
+          description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
         "200": {description: "all of them", content: {application/json: {schema: {type: object, required: [revoked], properties: {revoked: {type: array, items: {type: object, required: [name], properties: {name: {type: string}, issued_before: {type: string, format: date-time}}}}}}, example: {"revoked": [{"name": "web/ann"}]}}}}
@@ -1166,7 +1166,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: access.allow
-      summary: "Let them count again"
+      summary: "Lift a revocation"
       parameters:
         - name: name
           in: path
@@ -1228,7 +1228,7 @@ paths:
   /ready:
     get:
       operationId: node.ready
-      summary: "Whether the node serves"
+      summary: "Whether the node is ready to serve"
       security: []
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
@@ -1240,7 +1240,7 @@ paths:
   /cluster:
     get:
       operationId: cluster.get
-      summary: "The node's part in it"
+      summary: "The node's view of the cluster"
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -1253,7 +1253,7 @@ paths:
   /cluster/create:
     post:
       operationId: cluster.create
-      summary: "Begin a new cluster with this node alone"
+      summary: "Bootstrap a new cluster with only this node"
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
         "409": {description: "there is a cluster", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
@@ -1281,7 +1281,7 @@ paths:
   /metrics:
     get:
       operationId: node.metrics
-      summary: "Figures"
+      summary: "Metrics"
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -1324,7 +1324,7 @@ paths:
 components:
   responses:
     Invalid:
-      description: "the request makes no sense: detail says why"
+      description: "the request is invalid: detail says why"
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     Unauthenticated:
       description: "the token is missing, invalid, expired or revoked"
@@ -1349,7 +1349,7 @@ components:
   schemas:
     Problem:
       type: object
-      description: RFC 9457; there may be more that helps
+      description: RFC 9457; may have additional fields
       required: [type, title, status, detail]
       properties:
         type: {type: string}

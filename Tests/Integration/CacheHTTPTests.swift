@@ -142,7 +142,7 @@ extension Live {
             #expect(late.status == 409)
             #expect(
                 late.json["detail"] as? String
-                    == "a was granted, but that lease is over by now. Ask again.")
+                    == "a was granted, but the lease has already expired. Try again.")
         }
 
         @Test("service metrics are available as JSON and in the Prometheus format")

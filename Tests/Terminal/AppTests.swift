@@ -189,7 +189,7 @@ struct RoomsScreenTests {
         #expect(run.status == " the room is deleted")
         run.step(.link(.ended(reason: "lost")))
         #expect(run.press(.text("d"), .text("y")) == [])
-        #expect(run.status.hasPrefix(" not deleted: The cluster cannot decide just now"))
+        #expect(run.status.hasPrefix(" not deleted: The cluster is temporarily unavailable"))
     }
 
     @Test("q quits; Escape goes back to the form")

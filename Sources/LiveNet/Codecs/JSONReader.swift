@@ -8,7 +8,7 @@ public enum JSONError: String, Error, Equatable, Sendable, CustomStringConvertib
     case badUTF8 = "not valid UTF-8"
     case tooDeep = "nested too deeply"
     case tooLarge = "too long"
-    case badNumber = "a number is not written as JSON has it"
+    case badNumber = "a number is not in JSON format"
     case outOfMemory = "out of memory"
 
     /// A short message for the sender of the document.

@@ -33,7 +33,7 @@ package struct JSONScanner {
         let value = try nextValue()
         skipSpace()
         guard offset == text.count else {
-            throw SyntaxError(text: "there is more behind the value: \(excerpt(at: offset))")
+            throw SyntaxError(text: "unexpected data after the value: \(excerpt(at: offset))")
         }
         return value
     }
@@ -164,7 +164,7 @@ package struct JSONScanner {
         let name = start..<offset
         skipSpace()
         guard next == UInt8(ascii: ":") else {
-            throw SyntaxError(text: "there is no colon behind \(excerpt(at: start))")
+            throw SyntaxError(text: "there is no colon after \(excerpt(at: start))")
         }
         offset += 1
         return name
@@ -183,7 +183,7 @@ package struct JSONScanner {
                 offset += 1
                 guard let escaped = next, "\"\\/bfnrtu".utf8.contains(escaped) else {
                     throw SyntaxError(
-                        text: "a backslash in a string is written twice: \(excerpt(at: start))")
+                        text: "a backslash in a string must be doubled: \(excerpt(at: start))")
                 }
             }
             offset += 1
@@ -205,7 +205,7 @@ package struct JSONScanner {
         }
         let isNumber = first >= 0x30 && first <= 0x39 || "-+.".utf8.contains(first)
         if isNumber, let reason = Self.problem(ofNumber: bytes) {
-            throw SyntaxError(text: "\(excerpt(at: start)) is no number in JSON: \(reason)")
+            throw SyntaxError(text: "\(excerpt(at: start)) is not a JSON number: \(reason)")
         }
         if isNumber {
             if Self.isHuge(bytes) { hugeNumbers.append(start..<offset) }
@@ -213,7 +213,7 @@ package struct JSONScanner {
             throw SyntaxError(text: "a string needs double quotes: \(excerpt(at: start))")
         } else if !["true", "false", "null"].contains(where: { bytes.elementsEqual($0.utf8) }) {
             throw SyntaxError(
-                text: "\(excerpt(at: start)) is no value in JSON; a text needs double quotes")
+                text: "\(excerpt(at: start)) is not a JSON value; a string needs double quotes")
         }
     }
 
@@ -239,7 +239,7 @@ package struct JSONScanner {
         }
         if rest.first == UInt8(ascii: ".") {
             rest = rest.dropFirst()
-            if digits() == 0 { return "there is no digit behind the point" }
+            if digits() == 0 { return "there is no digit after the decimal point" }
         }
         if let sign = rest.first, sign | 0x20 == UInt8(ascii: "e") {
             rest = rest.dropFirst()
@@ -248,7 +248,7 @@ package struct JSONScanner {
             }
             if digits() == 0 { return "there is no digit in the exponent" }
         }
-        return rest.isEmpty ? nil : "if it is a text, put it in double quotes"
+        return rest.isEmpty ? nil : "if it is a string, put it in double quotes"
     }
 
     /// True for an integer that does not fit in 64 bits, or any other number that overflows a

@@ -62,7 +62,9 @@ extension ChatJSON {
     ) -> Refusal? {
         if isClosed, case .service(let message, _) = request, message.batch?.key != nil {
             return Refusal {
-                failed(.forbidden, "Idempotency keys are for HTTP, where they have an owner", &$0)
+                failed(
+                    .forbidden,
+                    "Idempotency keys are only supported over HTTP, where they have an owner", &$0)
             }
         }
         if case .service(let message, _) = request,
@@ -86,7 +88,8 @@ extension ChatJSON {
         guard isCrossOrigin else { return nil }
         return Refusal {
             failed(
-                .unauthorized, "A page of another site may only chat; let a program ask for this",
+                .unauthorized,
+                "A page of another site may only chat; send this request from a program",
                 &$0)
         }
     }

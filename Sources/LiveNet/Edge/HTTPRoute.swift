@@ -96,7 +96,7 @@ public final class HTTPRoute: Sendable {
 
     /// The header field of a conditional read.
     static let readConditions: KeyValuePairs = [
-        "If-None-Match": "the ETag that is known: 304 if it still is"
+        "If-None-Match": "the client's ETag: 304 if it is still current"
     ]
 
     /// The parameters that every GET route accepts.

@@ -118,12 +118,12 @@ public enum HTTPRouter {
         guard request.method == .post else {
             return .respond(
                 .problem(
-                    .methodNotAllowed, "XML-RPC is spoken here: POST a call",
+                    .methodNotAllowed, "This port serves XML-RPC: POST a call",
                     fields: ["Allow": "GET, HEAD, POST"]))
         }
         guard isXML(request.fields["content-type"]) else {
             return .respond(
-                .problem(.unsupportedMediaType, "XML-RPC is spoken here: Content-Type: text/xml"))
+                .problem(.unsupportedMediaType, "This port serves XML-RPC: Content-Type: text/xml"))
         }
         return .call(host.calls(in: request.body))
     }
@@ -150,7 +150,7 @@ public enum HTTPRouter {
         case .respond, .refuse, .queryNode, .upload, .download, .call: return
         }
         guard isCommand else { return }
-        if isRPCPort { throw HTTPProblem(.notFound, "No such resource", "Ask the HTTP port.") }
+        if isRPCPort { throw HTTPProblem(.notFound, "No such resource", "Use the HTTP port.") }
         if isCrossOrigin { throw crossOriginProblem }
         if request.isBrowsersGet, action != .queryNode(.backup) {
             throw HTTPProblem(
@@ -179,7 +179,7 @@ public enum HTTPRouter {
         if request.mayBeRebound, isForOperators(request.method, target.segments.first) {
             throw HTTPProblem(
                 HTTPStatus(403), "Forbidden",
-                "Any site may have given the node this name: use its IP address.")
+                "This host name could be a DNS rebinding attack: use the node's IP address.")
         }
         if request.method == .get, target.segments.count == 1, target.segments[0] == "backup" {
             return .queryNode(.backup)
@@ -206,7 +206,7 @@ public enum HTTPRouter {
             throw HTTPProblem(
                 .notFound, "No such resource",
                 ServiceRoutes.hint(request.method, target)
-                    ?? "Nothing is answered here. GET /openapi.yaml describes what is.")
+                    ?? "No route matches this path. GET /openapi.yaml lists the routes.")
         }
         return .respond(options(allowed, request.method, target))
     }
@@ -221,7 +221,7 @@ public enum HTTPRouter {
         var response =
             method == .options
             ? HTTPResponse(HTTPStatus(204))
-            : HTTPProblem(.methodNotAllowed, "Method not allowed", "Answered here: \(names).")
+            : HTTPProblem(.methodNotAllowed, "Method not allowed", "Allowed methods: \(names).")
                 .response
         response.fields.append("Allow", names)
         if target.segments.first == "images" {

@@ -104,7 +104,10 @@ public enum OpenAPI {
         parameters += call.parameters.map { ($0.key, "query", $0.value) }
         if call.isQuery {
             parameters.append(
-                ("consistency", "query", "stale: this node's copy will do, Age says how old"))
+                (
+                    "consistency", "query",
+                    "stale: allow a read of this node's copy; Age gives its age"
+                ))
         }
         parameters += call.fields.map { ($0.key, "header", $0.value) }
         if call.acceptsIdempotencyKey {
@@ -160,7 +163,7 @@ public enum OpenAPI {
 
     /// The errors that any request may get.
     private static let errors: [(status: UInt16, name: String, meaning: String)] = [
-        (400, "Invalid", "the request makes no sense: detail says why"),
+        (400, "Invalid", "the request is invalid: detail says why"),
         (401, "Unauthenticated", "the token is missing, invalid, expired or revoked"),
         (403, "Forbidden", "the token does not allow it; nothing was done"),
         (503, "Unavailable", "nothing was done; ask again, here or at another node"),
@@ -185,7 +188,7 @@ public enum OpenAPI {
               schemas:
                 Problem:
                   type: object
-                  description: RFC 9457; there may be more that helps
+                  description: RFC 9457; may have additional fields
                   required: [type, title, status, detail]
                   properties:
                     type: {type: string}

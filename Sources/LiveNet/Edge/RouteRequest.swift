@@ -34,7 +34,7 @@ public struct RouteRequest {
         }
         guard let tag = http.fields["if-none-match"] else { return nil }
         guard tag == "*" else {
-            throw .invalid("If-None-Match", "Only * is understood: write if there is none.")
+            throw .invalid("If-None-Match", "Only * is supported: write only if there is no value.")
         }
         return 0
     }
@@ -76,7 +76,8 @@ public struct RouteRequest {
     func expectNoBody() throws(HTTPProblem) {
         let body = http.body.filter { $0 > 0x20 }
         guard body.isEmpty || body == Array("{}".utf8) || body == Array("null".utf8) else {
-            throw .invalid("body", "No body is read here. Say it in the query: ?name=value.")
+            throw .invalid(
+                "body", "This route takes no body. Put parameters in the query: ?name=value.")
         }
     }
 

@@ -27,7 +27,7 @@ extension ServiceRequest {
         else {
             throw .invalid(
                 "Idempotency-Key",
-                "It has 1 to 255 bytes of UTF-8, and does not go with waiting.")
+                "It has 1 to 255 bytes of UTF-8, and cannot be combined with waiting.")
         }
         guard !IdempotencySlot.isMalformed(key) else {
             throw .invalid(
@@ -47,7 +47,7 @@ extension ServiceRequest {
         case "stale": return nil
         case nil, "linearizable": break
         default:
-            throw .invalid("consistency", "It is linearizable, or stale if you say so.")
+            throw .invalid("consistency", "It must be linearizable (the default) or stale.")
         }
         guard let text = request["index"] else { return .service(query, request: nil) }
         guard let known = UInt64(text) else {

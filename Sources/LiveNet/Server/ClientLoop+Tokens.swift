@@ -14,7 +14,7 @@ extension ClientLoop {
                     || access.expires.milliseconds - loop.wallTime.milliseconds <= 3_660_000
             else {
                 throw .unauthenticated(
-                    "A token in an address must expire within an hour, for addresses end up in logs."
+                    "A token in a URL must expire within an hour, because URLs end up in logs."
                 )
             }
             return access

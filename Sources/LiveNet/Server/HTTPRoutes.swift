@@ -61,14 +61,14 @@ extension LiveNode {
             id: "node.health", path: ["health"], summary: "Whether the node is alive",
             answer: LiveNode.health),
         Route(
-            id: "node.ready", path: ["ready"], summary: "Whether the node serves",
+            id: "node.ready", path: ["ready"], summary: "Whether the node is ready to serve",
             answer: LiveNode.ready),
         Route(
-            id: "cluster.get", path: ["cluster"], summary: "The node's part in it",
+            id: "cluster.get", path: ["cluster"], summary: "The node's view of the cluster",
             answer: LiveNode.cluster),
         Route(
             id: "cluster.create", path: ["cluster", "create"], method: .post,
-            summary: "Begin a new cluster with this node alone",
+            summary: "Bootstrap a new cluster with only this node",
             answers: [HTTPResponseSpec(200, "done"), HTTPResponseSpec(409, "there is a cluster")],
             answer: LiveNode.create),
         Route(
@@ -78,7 +78,7 @@ extension LiveNode {
                 HTTPResponseSpec(202, "another member will lead"),
                 HTTPResponseSpec(409, "this node does not lead"),
             ], answer: LiveNode.transfer),
-        Route(id: "node.metrics", path: ["metrics"], summary: "Figures", answer: LiveNode.metrics),
+        Route(id: "node.metrics", path: ["metrics"], summary: "Metrics", answer: LiveNode.metrics),
         Route(
             id: "node.openapi", path: ["openapi.yaml"], summary: "This description",
             answers: [HTTPResponseSpec(200, "it", type: "application/yaml")],
@@ -94,29 +94,30 @@ extension LiveNode {
     private static let streamingRoutes = [
         OpenAPI.Call(
             "image.get", .get, "/images/{id}", "The bytes of an image",
-            fields: ["Range": "only these bytes", "If-None-Match": "the ETag that is known"],
+            fields: ["Range": "only these bytes", "If-None-Match": "the cached ETag"],
             responses: [
                 HTTPResponseSpec(200, "all", fields: ["ETag"], type: "application/octet-stream"),
                 HTTPResponseSpec(
                     206, "a part", fields: ["ETag", "Content-Range"],
                     type: "application/octet-stream"),
-                HTTPResponseSpec(304, "it is still the one of If-None-Match", type: nil),
-                HTTPResponseSpec(404, "there is no whole image"),
+                HTTPResponseSpec(304, "the value still matches If-None-Match", type: nil),
+                HTTPResponseSpec(404, "there is no complete image"),
                 HTTPResponseSpec(416, "the image has no such bytes", type: nil),
             ]),
         OpenAPI.Call(
             "image.append", .patch, "/images/{id}", "The next bytes of an upload",
             fields: [
-                "Upload-Offset": "where they belong",
+                "Upload-Offset": "the offset of these bytes",
                 "Upload-Checksum": "sha256 and the checksum in Base64",
             ], body: .bytes("application/offset+octet-stream"),
             responses: [
                 HTTPResponseSpec(
-                    204, "they are kept", fields: ["Upload-Offset", "Upload-Expires"], type: nil),
+                    204, "the bytes are stored", fields: ["Upload-Offset", "Upload-Expires"],
+                    type: nil),
                 HTTPResponseSpec(404, "there is no such upload"),
-                HTTPResponseSpec(409, "the upload is elsewhere", fields: ["Upload-Offset"]),
+                HTTPResponseSpec(409, "the upload is at another offset", fields: ["Upload-Offset"]),
                 HTTPResponseSpec(415, "the body has another type, or is compressed"),
-                HTTPResponseSpec(460, "the checksum is another one; nothing is kept"),
+                HTTPResponseSpec(460, "the checksum does not match; nothing is stored"),
             ]),
         OpenAPI.Call(
             "node.backup", .get, "/backup", "The state, for parley restore",
@@ -217,22 +218,22 @@ extension LiveNode {
                 + "\(settings.dataDirectory) before this node is started again."
         case .waitingForRepair(let missing):
             "The end of this node's log is damaged. It waits for "
-                + "\(missing.map(\.description).joined(separator: ", ")), who may have what it lost. "
+                + "\(missing.map(\.description).joined(separator: ", ")), which may have the lost entries. "
                 + "If they never come back, start this node once with --accept-loss."
         case .notAdded:
-            "\(settings.node) is no member yet. At another node: \(settings.node.joinCommand)"
+            "\(settings.node) is not a member yet. On another node, run: \(settings.node.joinCommand)"
         case .noLeader: "There is no leader: a majority of the members must reach each other."
         case .noSession:
             isStaleDirectory
-                ? "\(settings.dataDirectory) is an older copy of this node's directory, or another copy of it runs. "
-                    + "Stop this node, start it with an empty directory, and replace its old self."
+                ? "\(settings.dataDirectory) is an older copy of this node's directory, or another copy of it is running. "
+                    + "Stop this node, start it with an empty directory, and replace its old membership."
                 : "This node has no session with the leader yet."
         }
     }
 
     private func text(of obstacle: MemberObstacle) -> String {
         switch obstacle {
-        case .learner(let node): "\(node) has not got the whole log yet"
+        case .learner(let node): "\(node) has not caught up with the log yet"
         case .majority(let leaver, let missing):
             "\(leaver) can leave when \(missing.map(\.description).joined(separator: ", ")) answers"
         case .images(let leaver, let count):
@@ -300,7 +301,7 @@ extension LiveNode {
     private func create(_ request: HTTPRequest) -> HTTPResponse {
         guard node.state.founders.isEmpty, node.cluster == nil else {
             return problem(
-                .conflict, "There is a cluster", "\(settings.node) belongs to one already.")
+                .conflict, "There is a cluster", "\(settings.node) already belongs to one.")
         }
         guard !node.configuration.hasImages else {
             return problem(.conflict, "There are images", leftoverImagesMessage)

@@ -49,8 +49,11 @@ extension LiveNode {
             return text
         }
         return gauge("used", "How much of a shared resource is in use.") { ("", $0.used) }
-            + gauge("limit", "How much there is; 0 for no limit.") { ("", $0.limit) }
-            + gauge("nearly_exhausted", "1 from 85 % on, with the caller who holds the most.") {
+            + gauge("limit", "The limit of a shared resource; 0 for none.") { ("", $0.limit) }
+            + gauge(
+                "nearly_exhausted",
+                "1 at 85 % or more, labeled with the caller that holds the most."
+            ) {
                 let caller = QueueMetrics.label($0.caller ?? "unknown")
                 return $0.isNearlyExhausted ? (",caller=\"\(caller)\"", 1) : ("", 0)
             }

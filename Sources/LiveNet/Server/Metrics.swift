@@ -33,7 +33,7 @@ extension LiveNode {
             Metric("connections_total", counters.connections, "WebSocket connections opened."),
             Metric(
                 "connections_refused_total", counters.connectionsRefused,
-                "Connections closed at once, for want of descriptors."),
+                "Connections closed immediately for lack of descriptors."),
             Metric("connections", clients.count, "Open connections of clients."),
             Metric("client_requests_total", counters.requests, "Requests of clients."),
             Metric("rpc_requests_total", counters.calls, "Requests over XML-RPC."),
@@ -42,16 +42,16 @@ extension LiveNode {
                 "Requests refused for lack of a valid token."),
             Metric("deliveries_total", counters.deliveries, "Chat messages handed to clients."),
             Metric("pending_requests", node.pendingCount, "Requests without an answer yet."),
-            Metric("log_syncs_total", storage.syncs, "Times the disk was told to sync."),
+            Metric("log_syncs_total", storage.syncs, "Syncs of files and directories."),
             Metric("log_batches_total", storage.batches, "Batches of the log that are durable."),
             Metric("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),
             Metric("log_memory_bytes", node.raft.log.byteCount, "Entries held in memory."),
             Metric("state_bytes", node.state.byteCount, "An estimate of the replicated state."),
             Metric(
                 "state_limit_bytes", settings.limits.stateBytes,
-                "How large it may become; then writes are refused."),
+                "The state size at which writes are refused."),
             Metric("ready", node.isReady ? 1 : 0, "1 while the node serves."),
-            Metric("raft_term", node.raft.term.rawValue, "The term of consensus."),
+            Metric("raft_term", node.raft.term.rawValue, "The current Raft term."),
             Metric("raft_is_leader", node.raft.role == .leader ? 1 : 0, "1 on the leader."),
             Metric(
                 "raft_commit_index", node.raft.commitIndex.rawValue, "The last entry committed."),
@@ -59,17 +59,17 @@ extension LiveNode {
                 "raft_applied_index", node.state.applied.index.rawValue, "The last entry applied."),
             Metric(
                 "raft_elections_total", counters[.campaigned],
-                "Elections that this node has begun."),
+                "Elections that this node has started."),
             Metric(
                 "cache_hits_total", counters[.readAlone],
-                "Reads that were answered without asking another node."),
+                "Reads that were answered locally."),
             Metric(
                 "cache_misses_total", counters[.readAsked],
-                "Reads for which the leader had to be asked."),
+                "Reads that needed a round trip to the leader."),
             Metric(
                 "dead_letters", node.state.services.state(of: Queues.self)?.deadCount ?? 0,
                 "The dead letters of all queues."),
-            Metric("memory_bytes", Self.residentBytes, "Memory of the process."),
+            Metric("memory_bytes", Self.residentBytes, "Resident memory of the process."),
         ] + redisMetrics + legacyMetrics
     }
 
@@ -90,7 +90,7 @@ extension LiveNode {
         let copy = redis.copy
         let age = loop.now - (copy.completeAt ?? redis.startedAt)
         return [
-            Metric("redis_connected", copy.isConnected ? 1 : 0, "1 while Redis is there."),
+            Metric("redis_connected", copy.isConnected ? 1 : 0, "1 while connected to Redis."),
             Metric(
                 "redis_copy_age_seconds", age.milliseconds / 1_000,
                 "How far the copy of the queues in Redis may be behind."),
@@ -151,7 +151,7 @@ extension LiveNode {
                 "request_seconds", counters.requestLatencies,
                 "From a request over HTTP to its answer."
             ),
-            ("loop_lag_seconds", counters.lags, "How late the event loop came to what was due."),
+            ("loop_lag_seconds", counters.lags, "How late the event loop handled its deadlines."),
         ]
     }
 

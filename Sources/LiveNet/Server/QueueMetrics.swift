@@ -16,12 +16,12 @@ enum QueueMetrics {
                 text += "parley_queue_\(name){queue=\"\(label)\"} \(value(view))\n"
             }
         }
-        gauge("depth", "Messages that can be taken now.", \.ready)
-        gauge("in_flight", "Messages that workers have.", \.taken)
+        gauge("depth", "Messages ready for delivery.", \.ready)
+        gauge("in_flight", "Messages delivered but not yet acknowledged.", \.taken)
         gauge("delayed", "Messages whose delay has not ended.", \.delayed)
         gauge("dead_letters", "Messages that were delivered too often.", \.dead)
         gauge("waiting_consumers", "Workers that wait for a message.", \.waiting)
-        gauge("oldest_age_seconds", "How long the oldest message has been there.") {
+        gauge("oldest_age_seconds", "The age of the oldest message.") {
             Double($0.oldest.milliseconds) / 1_000
         }
         return text

@@ -53,7 +53,7 @@ private final class Probe: StreamHandler {
         // Do not wait for a body, which would be ignored anyway.
         guard step != .needsBytes || parser.isInBody else { return }
         var response = HTTPProblem(
-            .serviceUnavailable, "Not ready", "This node is reading its data; nothing was done."
+            .serviceUnavailable, "Not ready", "This node is loading its data; nothing was done."
         ).response
         var isHead = false
         if case .request(let request) = step {

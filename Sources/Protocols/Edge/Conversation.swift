@@ -151,7 +151,7 @@ public struct Conversation: Equatable, Sendable {
         let text =
             switch reason {
             case .serviceRestart: "join again, here or at another node, with since"
-            case .tooSlow: "too slow: what was sent was not taken in time"
+            case .tooSlow: "too slow: messages were not read in time"
             case .noAccess: "authenticate with a valid token, and join again with since"
             }
         stepEdge(.close(WebSocketCloseCode(reason.code), reason: text), codec)
@@ -324,7 +324,9 @@ public struct Conversation: Equatable, Sendable {
                 isListing = true
                 return sendRequest(next, for: nil)
             }
-            rpcRequest?.record(.refused(.unavailable, "Too many ask for the rooms"), toAll: false)
+            rpcRequest?.record(
+                .refused(.unavailable, "Too many concurrent requests for the room list"),
+                toAll: false)
         }
         guard let response = rpcRequest?.response else { return }
         rpcRequest = nil
@@ -379,7 +381,7 @@ public struct Conversation: Equatable, Sendable {
     ) {
         guard case .state(let view)? = answer.answer(of: Images.self), view.isComplete else {
             return refuse(
-                HTTPProblem(.notFound, "No such image", "There is no whole image \(id)."), codec)
+                HTTPProblem(.notFound, "No such image", "There is no complete image \(id)."), codec)
         }
         let (head, bytes) = view.head(range: range, known: ifNoneMatch)
         guard !bytes.isEmpty else { return respond(head, codec) }

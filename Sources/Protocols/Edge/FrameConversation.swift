@@ -93,12 +93,12 @@ public struct FrameConversation: Equatable, Sendable {
         case .answered(let message):
             switch message.answer(of: Images.self) {
             case .made?: send(now, &out)
-            case .exists?: finish("there is an image of this id already", now, &out)
+            case .exists?: finish("an image with this id already exists", now, &out)
             case .overQuota?: finish(HTTPProblem(.stateFull).detail, now, &out)
-            default: finish("the answer is unknown", now, &out)
+            default: finish("unexpected answer from the node", now, &out)
             }
         case .serviceFailed(_, _, .invalidRequest):
-            finish("the id has 1 to 64 letters and digits", now, &out)
+            finish("the id must have 1 to 64 letters and digits", now, &out)
         case .serviceFailed(_, _, let error), .failed(let error):
             finish(HTTPProblem(error).detail, now, &out)
         case .sessionOpened, .chat: break

@@ -120,7 +120,7 @@ struct ImageTransfer: Equatable, Sendable {
         guard !matches else { return [.sendRequest(.finish)] }
         let problem = HTTPProblem(
             Self.checksumMismatch, "Checksum mismatch",
-            "The bytes are not those of Upload-Checksum; none of them is kept.")
+            "The body does not match Upload-Checksum and was discarded.")
         return [.sendRequest(.discard), .refuse(problem, offset: nil)]
     }
 
@@ -170,7 +170,7 @@ struct ImageTransfer: Equatable, Sendable {
             isFinished = true
             return [.stored(0, isComplete: false)]
         case (.upload, .wrongOffset(let offset)):
-            let detail = "The upload goes on at byte \(offset)."
+            let detail = "The upload continues at byte \(offset)."
             return end(HTTPProblem(.conflict, "Wrong offset", detail), offset: offset)
         case (.download(let start, let end, let head), .bytes(let bytes)):
             task = .download(from: start + UInt64(bytes.count), to: end, head: nil)

@@ -85,7 +85,7 @@ public struct RPCPlan: Equatable, Sendable {
             ),
             (
                 multicall, ["array", "array"],
-                "system.multicall(calls): does each {methodName, params}; answers [result] or a fault"
+                "system.multicall(calls): runs each {methodName, params}; returns [result] or a fault for each"
             ),
         ]
 

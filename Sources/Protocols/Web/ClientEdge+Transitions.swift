@@ -260,7 +260,7 @@ extension ClientEdge.State {
             guard context.now >= session.deadline(context.limits) else { return .open(session) }
             guard session.pingSentAt == nil else {
                 out.mark(.silentClientDropped)
-                let reason = "no pong came"
+                let reason = "pong timeout"
                 out.emit(.write(WebSocketFrame.close(.internalError, reason: reason)))
                 out.emit(.closed(.abnormal))
                 return disconnect(&out)

@@ -112,7 +112,7 @@ public struct RPCBuilder: Equatable, Sendable {
             throw .misplaced("element \(RPCFault.shortened(name)) is not known")
         }
         guard isAllowed(element), isWhitespace else {
-            throw .misplaced("\(localName) must not stand there")
+            throw .misplaced("\(localName) is not allowed here")
         }
         text.removeAll(keepingCapacity: true)
         if element == .value {
@@ -136,7 +136,7 @@ public struct RPCBuilder: Equatable, Sendable {
     /// Handles the end tag of the innermost open element.
     public mutating func end() throws(RPCParseError) {
         guard let frame = stack.popLast() else {
-            throw .misplaced("an element ends that was not begun")
+            throw .misplaced("an end tag has no start tag")
         }
         switch frame.element {
         case .methodName, .name: try store(name: frame.element)
@@ -175,7 +175,7 @@ public struct RPCBuilder: Equatable, Sendable {
 
     /// Returns the document. Throws unless its root element has ended.
     public func finish() throws(RPCParseError) -> RPCDocument {
-        guard let document else { throw .misplaced("the document has no end") }
+        guard let document else { throw .misplaced("the document is incomplete") }
         return document
     }
 
@@ -272,7 +272,7 @@ public struct RPCBuilder: Equatable, Sendable {
         }
         // Some servers return no parameter at all for a method without a result.
         guard let values = frame.values, values.count <= 1 else {
-            throw .misplaced("an answer has one result")
+            throw .misplaced("a response must have exactly one result")
         }
         return .value(values.first ?? .null)
     }

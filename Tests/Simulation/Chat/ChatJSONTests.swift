@@ -267,7 +267,7 @@ struct ChatJSONTests {
         )
         #expect(
             text(.chat(.joinFailed(room: room, .unavailable)))
-                == #"{"type":"join_room_error","data":{"room_id":"\#(r)","error":"The cluster cannot decide just now; nothing was done, try again shortly","error_code":"ADMIN_NODE_UNAVAILABLE"}}"#
+                == #"{"type":"join_room_error","data":{"room_id":"\#(r)","error":"The cluster is temporarily unavailable; nothing was done, try again shortly","error_code":"ADMIN_NODE_UNAVAILABLE"}}"#
         )
         #expect(
             text(.chat(.left(room: room, user: "u")))
@@ -336,11 +336,11 @@ struct ChatJSONTests {
                 == #"{"type":"register_mismatch","data":{"key":"k","value":"","version":0}}"#)
         #expect(
             text(.registerFailed(key: "k", .sessionExpired))
-                == #"{"type":"register_error","data":{"key":"k","error":"The session is over; open a new one, and read before you repeat the request","error_code":"SESSION_EXPIRED"}}"#
+                == #"{"type":"register_error","data":{"key":"k","error":"The session has expired; open a new one, and check the state before you retry","error_code":"SESSION_EXPIRED"}}"#
         )
         #expect(
             text(.failed(.unavailable))
-                == #"{"type":"error","data":{"success":false,"message":"The cluster cannot decide just now; nothing was done, try again shortly","error_code":"UNAVAILABLE"}}"#
+                == #"{"type":"error","data":{"success":false,"message":"The cluster is temporarily unavailable; nothing was done, try again shortly","error_code":"UNAVAILABLE"}}"#
         )
     }
 

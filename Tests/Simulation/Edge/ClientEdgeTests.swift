@@ -131,7 +131,7 @@ struct ClientEdgeWebSocketTests {
         #expect(driver.step(.received(frame(.pong))) == [])
         #expect(driver.edge.deadline == driver.now + .seconds(25))
         #expect(driver.untilDeadline() == [ping])
-        let close = WebSocketFrame.close(.internalError, reason: "no pong came")
+        let close = WebSocketFrame.close(.internalError, reason: "pong timeout")
         #expect(driver.untilDeadline() == [.write(close), .closed(.abnormal), .disconnect])
         #expect(driver.marks.contains(.silentClientPinged))
         #expect(driver.marks.contains(.silentClientDropped))
@@ -265,7 +265,7 @@ struct ClientEdgeHTTPTests {
         #expect(driver.receive(health + "GET / HTTP/3.0\r\n") == [.request(healthRequest)])
         let response = HTTPResponse.problem(
             .versionNotSupported,
-            "HTTP Version Not Supported: only HTTP/1.1 and HTTP/1.0 are spoken here.", closes: true)
+            "HTTP Version Not Supported: only HTTP/1.1 and HTTP/1.0 are supported.", closes: true)
         #expect(
             driver.step(.respond(ok))
                 == [.write(ok.encoded(keepsAlive: true))] + refusal(response))

@@ -325,7 +325,7 @@ struct FrameConversationTests {
                 == [.finished(a, error: nil), .begin(b)])
         #expect(
             step(Self.reply(.exists, "b"))
-                == [.finished(b, error: "there is an image of this id already"), .close])
+                == [.finished(b, error: "an image with this id already exists"), .close])
     }
 
     @Test("a stalled frame closes the connection")

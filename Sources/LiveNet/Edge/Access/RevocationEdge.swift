@@ -12,7 +12,7 @@ public enum RevocationEdge: ServiceEdge {
 
     public static let routes = [
         HTTPRoute(
-            "access.list", .get, "/access/revoked", "The callers whose tokens do not count",
+            "access.list", .get, "/access/revoked", "List the revoked callers",
             responses: [
                 HTTPResponseSpec(200, "all of them", #"{"revoked": [{"name": "web/ann"}]}"#)
             ]
@@ -29,7 +29,7 @@ public enum RevocationEdge: ServiceEdge {
             return ServiceMessage(Revocations.self, request.key, command: try revocation(request))
         },
         HTTPRoute(
-            "access.allow", .delete, "/access/revoked/{name}", "Let them count again",
+            "access.allow", .delete, "/access/revoked/{name}", "Lift a revocation",
             responses: [
                 HTTPResponseSpec(200, "done"), HTTPResponseSpec(404, "they were not revoked"),
             ]
@@ -130,11 +130,12 @@ public enum RevocationEdge: ServiceEdge {
             }
         case .done?: .json { $0.field("status", "done") }
         case .absent?:
-            HTTPProblem(.notFound, "Not revoked", "The tokens of \(answer.key) count.").response
+            HTTPProblem(.notFound, "Not revoked", "The tokens of \(answer.key) are not revoked.")
+                .response
         case .full?:
             HTTPProblem(
                 HTTPStatus(507), "Too many revocations",
-                "Take back old ones, or revoke a whole issuer and sign with another."
+                "Remove old ones, or revoke a whole issuer and sign with another."
             ).response
         case nil: HTTPProblem(.outcomeUnknown).response
         }

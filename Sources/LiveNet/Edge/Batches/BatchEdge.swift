@@ -23,7 +23,7 @@ public enum BatchEdge: ServiceEdge {
                 #"{"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}"#),
             responses: [
                 HTTPResponseSpec(200, "all is done", #"{"status": "all done", "answers": [{}]}"#),
-                HTTPResponseSpec(409, "nothing is done: an operation could not be"),
+                HTTPResponseSpec(409, "nothing was done: an operation failed"),
                 HTTPResponseSpec(422, "the Idempotency-Key came with another request"),
             ], request: commands)
     ]

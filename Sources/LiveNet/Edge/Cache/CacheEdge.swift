@@ -16,7 +16,7 @@ public enum CacheEdge: ServiceEdge {
                     200, "the value",
                     #"{"key": "page", "data": null, "source": "cache (LRU)", "version": 17}"#,
                     fields: ["ETag", "Age"]),
-                HTTPResponseSpec(304, "it is still the one of If-None-Match", type: nil),
+                HTTPResponseSpec(304, "the value still matches If-None-Match", type: nil),
                 HTTPResponseSpec(404, "there is no value"),
             ]
         ) { .cached($0.key) },
@@ -78,7 +78,7 @@ public enum CacheEdge: ServiceEdge {
                 .badRequest, "No data", "The body must be {\"data\": ...} with any JSON value.")
         }
         guard value.count <= Cache.maxValueBytes else {
-            throw HTTPProblem(HTTPStatus(413), "Too large", "A value has 1 MiB at the most.")
+            throw HTTPProblem(HTTPStatus(413), "Too large", "A value has at most 1 MiB.")
         }
         let lifetime: Interval? =
             request["ttl"] == nil

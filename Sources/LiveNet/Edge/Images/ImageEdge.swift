@@ -20,7 +20,7 @@ public enum ImageEdge: ServiceEdge {
     public static let routes = [
         HTTPRoute(
             "image.begin", .post, "/images",
-            "Begin an upload, as tus 1.0 has it; the first bytes may come with it",
+            "Begin a tus 1.0 upload; the first bytes may come with it",
             fields: [
                 "Upload-Length": "how many bytes the image has",
                 "Upload-Metadata": "filename and its value in Base64",
@@ -37,13 +37,13 @@ public enum ImageEdge: ServiceEdge {
             "image.progress", .head, "/images/{id}", "How far an upload has come",
             responses: [
                 HTTPResponseSpec(
-                    200, "so far",
+                    200, "the upload's progress",
                     fields: [
                         "Upload-Offset", "Upload-Length", "Upload-Metadata", "Upload-Expires",
                     ],
                     type: nil),
                 HTTPResponseSpec(404, "there is no such upload or image", type: nil),
-                HTTPResponseSpec(423, "nobody can tell now; ask again", type: nil),
+                HTTPResponseSpec(423, "the state is temporarily unknown; try again", type: nil),
             ]
         ) { .images(.state, $0.key) },
         HTTPRoute(
@@ -54,7 +54,7 @@ public enum ImageEdge: ServiceEdge {
             ]
         ) { .image($0.key, .remove) },
         HTTPRoute(
-            "image.list", .get, "/images", "All images that are whole, or all unfinished uploads",
+            "image.list", .get, "/images", "All complete images, or all unfinished uploads",
             ["after": "begin with this id", "unfinished": "true for unfinished uploads"]
         ) { request throws(HTTPProblem) in
             .images(try request.flag("unfinished") ? .uploads : .list, request["after"] ?? "")
@@ -107,11 +107,12 @@ public enum ImageEdge: ServiceEdge {
         guard fields["idempotency-key"] == nil else {
             throw .invalid(
                 "Idempotency-Key",
-                "It does not go with a new upload. If the answer was lost, begin another one: an upload "
-                    + "that stands still is given up after a day.")
+                "It cannot be used with a new upload. If the response was lost, start another one: an upload "
+                    + "that makes no progress expires after a day.")
         }
         guard let text = fields["upload-length"], let length = UInt64(text) else {
-            throw .invalid("Upload-Length", "Say in Upload-Length how many bytes will come.")
+            throw .invalid(
+                "Upload-Length", "Upload-Length must give the size of the image in bytes.")
         }
         guard length <= Images.maxLength else {
             throw HTTPProblem(
@@ -246,7 +247,8 @@ extension HTTPAction {
             request.method != .options
         {
             throw HTTPProblem(
-                HTTPStatus(412), "Another version", "tus \(ImageEdge.version) is spoken here.")
+                HTTPStatus(412), "Another version",
+                "tus \(ImageEdge.version) is the only supported version.")
         }
         guard let target = try? HTTPTarget(request.target), target.segments.first == "images",
             request.method == .patch || request.method == .get
@@ -267,7 +269,8 @@ extension HTTPAction {
         guard let text = request.fields["upload-offset"], let offset = UInt64(text) else {
             throw .invalid(
                 "Upload-Offset",
-                "Say in Upload-Offset where the bytes belong; HEAD tells how far the upload is.")
+                "Upload-Offset must give the offset of these bytes; HEAD returns the current offset."
+            )
         }
         return .upload(
             id: id, offset: offset, hasChecksum: try Checksum.read(request.fields) != nil)

@@ -27,9 +27,12 @@ public enum LockEdge: ServiceEdge {
         ) { request throws(HTTPProblem) in .lock(request.key, .acquire(try options(request))) },
         HTTPRoute(
             "lock.renew", .put, "/lock/{name}", "Renew a lock",
-            ["token": "came when it was taken", "ttl": "seconds from now on; 60 if missing"],
+            [
+                "token": "the token returned when the lock was acquired",
+                "ttl": "seconds from now on; 60 if missing",
+            ],
             fields: tokenField,
-            responses: [HTTPResponseSpec(200, "you have it for longer", grantExample)]
+            responses: [HTTPResponseSpec(200, "the lock is renewed", grantExample)]
                 + noLongerHeld
         ) { request throws(HTTPProblem) in
             guard let fence = try token(request) else {
@@ -41,7 +44,7 @@ public enum LockEdge: ServiceEdge {
         },
         HTTPRoute(
             "lock.release", .delete, "/lock/{name}", "Give a lock back",
-            ["token": "came when it was taken"],
+            ["token": "the token returned when the lock was acquired"],
             fields: tokenField,
             responses: [
                 HTTPResponseSpec(
@@ -54,7 +57,7 @@ public enum LockEdge: ServiceEdge {
         HTTPRoute(
             "lock.get", .get, "/lock/{name}", "Who holds a lock",
             [
-                "index": "answer when the index is another one",
+                "index": "respond when the index differs from this one",
                 "wait": "or after so many seconds; 60 if missing",
             ]
         ) { .locks(.state, $0.key) },
@@ -161,7 +164,7 @@ public enum LockEdge: ServiceEdge {
         case .deadlock(let owners)?:
             let problem = HTTPProblem(
                 .conflict, "Deadlock",
-                "These owners would wait for each other for ever: "
+                "These owners would wait for each other forever: "
                     + owners.joined(separator: ", ") + ".")
             return problem.response { $0.field("cycle", names(owners)) }
         case .released(let owner, let next)?:
@@ -175,9 +178,9 @@ public enum LockEdge: ServiceEdge {
             return HTTPProblem(.notFound, "Not held", "Nobody holds \(name).").response
         case .stale?:
             var detail =
-                "\(name) is not held with this token: its lease is over, or it was released."
+                "\(name) is not held with this token: its lease has expired, or it was released."
             if case .acquire? = context.request.command(to: Locks.self) {
-                detail = "\(name) was granted, but that lease is over by now. Ask again."
+                detail = "\(name) was granted, but the lease has already expired. Try again."
             }
             return HTTPProblem(.conflict, "Stale token", detail).response
         case .state(let view)?:

@@ -14,7 +14,7 @@ public enum MemberEdge: ServiceEdge {
     public static let routes = [
         HTTPRoute(
             "member.list", .get, "/members",
-            "All nodes that were heard of, and what is wanted of them"
+            "All known nodes and their desired membership"
         ) {
             _ in
             ServiceMessage(Members.self, "", query: Nothing())
@@ -30,14 +30,15 @@ public enum MemberEdge: ServiceEdge {
             request throws(HTTPProblem) in .member(try node(request.key), .remove)
         },
         HTTPRoute(
-            "member.lead", .post, "/members/{node}/lead", "Have a member lead", body: .ignored,
+            "member.lead", .post, "/members/{node}/lead", "Transfer leadership to a member",
+            body: .ignored,
             responses: accepted
         ) { request throws(HTTPProblem) in .member(try node(request.key), .lead) },
     ]
     private static let accepted = [
         HTTPResponseSpec(
             202, "it will be done; GET /cluster shows how far it is", #"{"status": "accepted"}"#),
-        HTTPResponseSpec(404, "no such node was ever heard of"),
+        HTTPResponseSpec(404, "the node is unknown"),
         HTTPResponseSpec(409, "it cannot be done now"),
     ]
 
@@ -78,7 +79,7 @@ public enum MemberEdge: ServiceEdge {
         case .unknown?:
             return HTTPProblem(
                 .notFound, "No such node",
-                "\(answer.key) was never heard of, or has left for good: GET /members names all."
+                "\(answer.key) is unknown, or was permanently removed: GET /members lists all nodes."
             ).response
         case .refused?:
             return HTTPProblem(.conflict, "Another directory", "\(answer.key) is another node.")

@@ -30,8 +30,9 @@ public enum QueueEdge: ServiceEdge {
             responses: receiveResponses,
             request: receive),
         HTTPRoute(
-            "queue.probe", .head, "/queue/{name}", "See that the queue can be asked; takes nothing",
-            responses: [HTTPResponseSpec(200, "it can", type: nil)]
+            "queue.probe", .head, "/queue/{name}",
+            "Check that the queue is available, without taking a message",
+            responses: [HTTPResponseSpec(200, "the queue is available", type: nil)]
         ) { .queues(.state, $0.key) },
         HTTPRoute("queue.purge", .delete, "/queue/{name}", "Remove all messages") {
             request throws(HTTPProblem) in
@@ -135,7 +136,7 @@ public enum QueueEdge: ServiceEdge {
     private static func send(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
         try request.parseObject("a JSON object, such as {\"data\": \"hello\"}")
         guard request.http.body.count <= 1 << 20 else {
-            throw HTTPProblem(HTTPStatus(413), "Too large", "A message has 1 MiB at the most.")
+            throw HTTPProblem(HTTPStatus(413), "Too large", "A message has at most 1 MiB.")
         }
         var message = NewMessage(request.http.body)
         message.delay = try request.seconds("delay", .zero, .zero...Queues.maxDelay)
@@ -162,7 +163,7 @@ public enum QueueEdge: ServiceEdge {
         switch request["ack"] {
         case "auto": options.isFinal = true
         case nil: break
-        default: throw .invalid("ack", "ack can be auto, or is left out.")
+        default: throw .invalid("ack", "ack must be auto, or omitted.")
         }
         return .queue(request.key, .receive(options))
     }
@@ -275,7 +276,7 @@ public enum QueueEdge: ServiceEdge {
         case .stale?:
             return HTTPProblem(
                 .conflict, "Stale receipt",
-                "The message is not yours any more: its time was over, or it was acknowledged."
+                "The message is not yours any more: its visibility timeout expired, or it was acknowledged."
             ).response
         case .revived(let count)?: return done("messages sent again") { $0.field("count", count) }
         case .purged(let count)?:

@@ -17,7 +17,7 @@ public enum RegisterEdge: ServiceEdge {
                 HTTPResponseSpec(
                     200, "its value", #"{"key": "color", "value": "red", "version": 1}"#,
                     fields: ["ETag", "Age"]),
-                HTTPResponseSpec(304, "it is still the one of If-None-Match", type: nil),
+                HTTPResponseSpec(304, "the value still matches If-None-Match", type: nil),
                 HTTPResponseSpec(404, "it was never written"),
             ]
         ) { ServiceMessage(Registers.self, $0.key, query: Nothing()) },

@@ -45,19 +45,19 @@ extension RequestError {
         case .notMember:
             "You are not a member of this room on this connection; join it first"
         case .unavailable:
-            "The cluster cannot decide just now; nothing was done, try again shortly"
+            "The cluster is temporarily unavailable; nothing was done, try again shortly"
         case .outcomeUnknown:
             "The outcome is not known; repeat the request with the same client_message_id"
         case .overloaded:
-            "The node has too many unfinished requests; nothing was done, try again later"
+            "The node has too many pending requests; nothing was done, try again later"
         case .stateFull:
             "The cluster's storage limit, or the caller's share of it, is reached; nothing was done, ask the operator"
         case .sessionExpired:
-            "The session is over; open a new one, and read before you repeat the request"
+            "The session has expired; open a new one, and check the state before you retry"
         case .alreadyAcknowledged:
-            "The request's number or client_message_id was used for another one; use a new one"
+            "The request's number or client_message_id was already used for another request; use a new one"
         case .rateLimited:
-            "You ask more often than RATE_LIMIT allows; nothing was done, try again in a second"
+            "The request rate exceeds RATE_LIMIT; nothing was done, try again in a second"
         case .roomLimit:
             "ROOM_LIMIT, or your share of it, is reached; nothing was done, ask the operator"
         case .roomFull:
@@ -65,13 +65,13 @@ extension RequestError {
         case .unauthorized:
             "Only the creator of a room may delete it"
         case .invalidState:
-            "The room cannot be deleted here and now; it is being deleted, or another node hosts it"
+            "The room cannot be deleted; it is already being deleted, or another node hosts it"
         case .deletionFailed:
             "A node that has members in the room voted against its deletion; the room stays"
         case .majorityAtRisk:
-            "Most of the members that would remain cannot be reached; nothing was done, start them first"
+            "A majority of the remaining members is unreachable; nothing was done, start them first"
         case .unauthenticated:
-            "This cluster wants a valid token; authenticate first"
+            "This cluster requires a valid token; authenticate first"
         case .forbidden:
             "Your token does not allow this; nothing was done"
         }
@@ -80,6 +80,6 @@ extension RequestError {
     /// The explanation, naming the unreachable cluster if there is one.
     public func explanation(away: ClusterName?) -> String {
         guard let away else { return "\(explanation)" }
-        return "\(away) cannot be reached just now; nothing was done, try again later"
+        return "\(away) is unreachable; nothing was done, try again later"
     }
 }

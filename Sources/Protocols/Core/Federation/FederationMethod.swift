@@ -24,17 +24,17 @@ package enum FederationMethod: String, CaseIterable {
                 "a user of client_node_id becomes a member"
             )
         case .leaveRoom:
-            (["room_id", "username", "client_node_id"], "the user is a member no more")
+            (["room_id", "username", "client_node_id"], "a user leaves the room")
         case .forwardMessage:
-            (["room_id", "username", "content", "sender_node_id"], "a member says something")
-        case .messageBroadcast: (["room_id", "message"], "the room's host tells what was said")
+            (["room_id", "username", "content", "sender_node_id"], "a member sends a message")
+        case .messageBroadcast: (["room_id", "message"], "the room's host relays a message")
         case .memberEventBroadcast:
             (
                 ["room_id", "event_type", "event"],
-                "the room's host tells who came or went; event_type is member_joined or member_left"
+                "the room's host reports that a user joined or left; event_type is member_joined or member_left"
             )
         case .memberDisconnected:
-            (["room_id", "username", "member_node_id", "reason"], "the user is gone")
+            (["room_id", "username", "member_node_id", "reason"], "a user has disconnected")
         case .prepareDeletion:
             (["room_id", "transaction_id", "coordinator_node"], "votes READY or ABORT")
         case .commitDeletion:

@@ -14,8 +14,8 @@ public enum HTTP1Error: String, Error, Equatable, Sendable, CaseIterable {
     case foldedField = "a header field is folded over two lines"
     /// Host is missing in HTTP/1.1, repeated or invalid.
     case badHost = "exactly one valid Host is needed"
-    case badContentLength = "Content-Length is repeated or no number"
-    case conflictingLength = "Content-Length and Transfer-Encoding exclude each other"
+    case badContentLength = "Content-Length is repeated or not a number"
+    case conflictingLength = "Content-Length and Transfer-Encoding are mutually exclusive"
     /// The last transfer coding is not `chunked`, `chunked` is repeated, or the version is
     /// HTTP/1.0.
     case badTransferCoding = "Transfer-Encoding must be exactly chunked, and needs HTTP/1.1"
@@ -29,13 +29,13 @@ public enum HTTP1Error: String, Error, Equatable, Sendable, CaseIterable {
     /// The body or its chunk extensions exceed their limit.
     case bodyTooLarge = "the body is too large"
     /// An Expect value other than `100-continue`.
-    case unknownExpectation = "only 100-continue can be expected"
+    case unknownExpectation = "the only supported expectation is 100-continue"
     /// A transfer coding other than `chunked`.
     case unknownTransferCoding = "the transfer coding is not supported"
     /// A method that is not in `HTTPMethod`.
     case unknownMethod = "the method is not supported"
     /// A major version other than 1.
-    case unsupportedVersion = "only HTTP/1.1 and HTTP/1.0 are spoken here"
+    case unsupportedVersion = "only HTTP/1.1 and HTTP/1.0 are supported"
     /// Not `version SP three digits SP reason`. Only for responses.
     case badStatusLine = "the status line is malformed"
     case truncated = "the connection ended inside a response"

@@ -11,9 +11,9 @@ public enum WebSocketError: String, Error, Equatable, Sendable, CaseIterable {
     /// A length is not minimally encoded, or has its most significant bit set.
     case badLength = "a length is not in its shortest form"
     /// A continuation frame outside a fragmented message.
-    case unexpectedContinuation = "a continuation without a beginning"
+    case unexpectedContinuation = "unexpected continuation frame"
     /// A new message starts inside a fragmented one.
-    case interleavedMessage = "a message begins inside another"
+    case interleavedMessage = "a new message starts inside a fragmented one"
     /// A close frame with a one-byte payload, or with a code that must not be sent.
     case badClose = "the close frame is malformed"
     /// A text message or close reason is not valid UTF-8.

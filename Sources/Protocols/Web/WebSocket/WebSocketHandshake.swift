@@ -28,7 +28,7 @@ public enum WebSocketRefusal: UInt8, Error, Equatable, Sendable, CaseIterable {
             .problem(.badRequest, "A WebSocket handshake has no body.", closes: true)
         case .unsupportedVersion:
             .problem(
-                .upgradeRequired, "Only WebSocket version 13 is spoken here.",
+                .upgradeRequired, "Only WebSocket version 13 is supported.",
                 fields: ["Upgrade": "websocket", "Sec-WebSocket-Version": "13"], closes: true)
         case .badKey:
             .problem(
