@@ -83,9 +83,9 @@ extension Live {
             #expect(known.status == 304 && known.body.isEmpty && field("ETag", known) == tag)
             let part = try sendRequest("GET", nodes[0], location, ["Range": "bytes=10-19"])
             #expect(part.status == 206 && part.body == Array(content[10..<20]))
-            let rest = try sendRequest(
+            let tail = try sendRequest(
                 "GET", nodes[0], location, ["Range": "bytes=10-\(UInt64.max)"])
-            #expect(rest.status == 206 && rest.body == Array(content[10...]))
+            #expect(tail.status == 206 && tail.body == Array(content[10...]))
             let id = location.split(separator: "/").last ?? ""
             try eventually("each node has the file under its name") {
                 nodes.allSatisfy {
