@@ -157,6 +157,7 @@ final class HostDriver<M: HostMachine>: PeerLinkOwner {
     private func step(_ event: M.Event) {
         guard end == nil else { return }
         machine.step(event, at: loop.now, into: &outbox)
+        if let reason = machine.haltReason { stop(.failed("the machine halts: \(reason)")) }
         for effect in outbox.effects where end == nil { perform(effect) }
         outbox.removeAll()
         updateDeadline()

@@ -13,11 +13,16 @@ where Event == HostEvent<Message, Request>, Effect == HostEffect<Message, Respon
 
     /// Throws if the files cannot be used. That fails a simulation, and stops a live host.
     init(_ start: HostStart) throws
+
+    /// Why the machine cannot continue; nil while it can. Like a throwing `init`, a reason fails a
+    /// simulation, and stops a live host.
+    var haltReason: String? { get }
 }
 
 extension HostMachine {
     /// By default a machine has no timers.
     public var deadline: Instant? { nil }
+    public var haltReason: String? { nil }
 }
 
 /// What a machine knows when its process starts.

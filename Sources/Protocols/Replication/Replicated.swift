@@ -25,6 +25,8 @@ public struct Replicated<State: StateMachine>: HostMachine {
         let command: [UInt8]
         let expiresAt: Instant
         var retryAt: Instant
+        /// Doubles with each retry, so that retries do not overload a slow cluster.
+        var retryDelay: Interval
     }
 
     let options: ReplicationOptions
@@ -50,10 +52,12 @@ public struct Replicated<State: StateMachine>: HostMachine {
     var logBytes = 0
     var snapshotBytes = 0
 
-    /// Counts the requests that exceeded a limit of `ReplicationOptions`, or timed out.
+    /// Counts the requests that exceeded a limit of `ReplicationOptions`, could not be decoded from
+    /// their own encoding, or timed out.
     public private(set) var droppedRequests = 0
     /// Set once the host has stopped taking part. It then ignores all events.
     public private(set) var failure: ReplicationError?
+    public var haltReason: String? { failure.map { "\($0)" } }
     var replica = ReplicaState<State>()
 
     /// The state at `appliedIndex`. It may be stale: for a linearizable read, send a command.
@@ -71,6 +75,10 @@ public struct Replicated<State: StateMachine>: HostMachine {
     /// `ReplicationError` if they do not fit this program or these peers.
     public init(_ start: HostStart) throws {
         options = State.options
+        // A live host cannot send a message of more than 8 MiB.
+        precondition(
+            max(options.maxCommandBytes, options.raft.appendBytes) <= 3 << 20,
+            "maxCommandBytes and raft.appendBytes are at most 3 MiB")
         peers = start.peers
         var prng = Prng(seed: start.seed)
         let durable: DurableState
@@ -122,7 +130,9 @@ public struct Replicated<State: StateMachine>: HostMachine {
             if let event = store.complete(token) { try stepRaft(event, now, &out) }
         // Until the new boot is durable, a crash could reuse its number for other requests.
         case _ where !store.isOpen: break
-        case .start, .linkDown: break
+        case .start: break
+        // The peer may return with another directory.
+        case .linkDown(let peer): hellos[peer] = nil
         case .tick:
             if let due = raft.deadline, due <= now { try stepRaft(.tick, now, &out) }
         case .linkUp(let peer): try stepRaft(.peerUp(peer), now, &out)
@@ -202,7 +212,9 @@ public struct Replicated<State: StateMachine>: HostMachine {
         _ request: RequestID, _ command: Request, _ now: Instant, _ out: inout Outbox<Effect>
     ) throws(ReplicationError) {
         let (sequence, bytes) = (nextSequence, command.encoded())
-        guard sequence - floor < options.maxPendingRequests, bytes.count <= options.maxCommandBytes
+        // A committed command that cannot be decoded would stop every host.
+        guard sequence - floor < options.maxPendingRequests, bytes.count <= options.maxCommandBytes,
+            (try? Request(decoding: bytes)) != nil
         else {
             droppedRequests += 1
             return
@@ -210,7 +222,7 @@ public struct Replicated<State: StateMachine>: HostMachine {
         nextSequence += 1
         pending[sequence] = Pending(
             request: request, command: bytes, expiresAt: now + options.requestTimeout,
-            retryAt: now + options.raft.electionLower)
+            retryAt: now + options.raft.electionLower, retryDelay: options.raft.electionLower)
         try propose(bytes, sequence: sequence, now, &out)
     }
 
@@ -239,9 +251,17 @@ public struct Replicated<State: StateMachine>: HostMachine {
             _ = pending.popFirst()
             droppedRequests += 1
         }
-        let next = now + options.raft.electionLower
+        // The rest waits for the next pass, so that one burst cannot overflow a link.
+        var budget = 4 << 20
         for (sequence, request) in pending where all || request.retryAt <= now {
-            pending.update(sequence) { $0.retryAt = next }
+            guard budget > 0 else {
+                pending.update(sequence) { $0.retryAt = now }
+                continue
+            }
+            budget -= request.command.count
+            let first = options.raft.electionLower
+            let delay = all ? first : min(request.retryDelay * 2, first * 8)
+            pending.update(sequence) { ($0.retryAt, $0.retryDelay) = (now + delay, delay) }
             try propose(request.command, sequence: sequence, now, &out)
         }
     }

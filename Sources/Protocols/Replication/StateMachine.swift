@@ -49,7 +49,7 @@ public struct ReplicationOptions: Equatable, Sendable {
     /// A host drops a request if it has accepted this many since its oldest pending one. That also
     /// bounds the outputs that the replicas keep for each host.
     public var maxPendingRequests = 1_024
-    /// A host drops a request whose encoded command is larger.
+    /// A host drops a request whose encoded command is larger. At most 3 MiB.
     public var maxCommandBytes = 64 << 10
     /// How long a host retries a request. Its command may still be applied afterwards.
     public var requestTimeout = Interval.seconds(10)

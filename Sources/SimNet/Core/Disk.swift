@@ -99,7 +99,9 @@ package struct Disk: Sendable {
     }
 
     private mutating func overwrite(_ number: Int, _ bytes: [UInt8]) {
-        if files[number].durable == nil { files[number].durable = files[number].bytes }
+        if files[number].durable == nil {
+            files[number].durable = Array(files[number].bytes.prefix(files[number].syncedLength))
+        }
         let count = min(bytes.count, files[number].bytes.count)
         files[number].bytes.replaceSubrange(0..<count, with: bytes)
     }

@@ -6,6 +6,7 @@ enum BuiltInProperty {
     static let linearizability = "linearizability"
     static let undecided = "decidable history"
     static let start = "start"
+    static let halt = "halt"
     static let effects = "valid effects"
 }
 
@@ -141,9 +142,19 @@ struct HostRun<M: HostMachine>: Driver {
     mutating func didCrash(_ host: Int, _ loss: Loss) {
         hosts[host].isUp = false
         processes[host] = Process()
+        if loss.isPowerLoss { restartClock(host) }
         log?.crashed(host, loss, at: environment.now)
         disconnectClients(of: host)
         checkInvariants { "after \(NodeID(index: host)) crashed" }
+    }
+
+    /// After a reboot, the monotonic clock has nothing to do with its earlier readings.
+    private mutating func restartClock(_ host: Int) {
+        let clock = environment.hosts[host].clock
+        var prng = Stream.clusters.prng(UInt64(clock.monotonic(at: environment.now).nanoseconds))
+        environment.hosts[host].clock = HostClock(
+            drift: clock.drift, offset: Int64(prng.below(1 << 50)), wallOffset: clock.wallOffset)
+        environment.hosts[host].lastNow = .zero
     }
 
     mutating func didInject(_ action: FaultAction) {
@@ -207,6 +218,9 @@ struct HostRun<M: HostMachine>: Driver {
             return fail(
                 BuiltInProperty.determinism,
                 "Two copies of the machine first differ at \(location()): \(difference)")
+        }
+        if let reason = hosts[host].machine.haltReason {
+            return fail(BuiltInProperty.halt, "The machine halts at \(location()): \(reason)")
         }
         checkInvariants { "after \(location())" }
 
@@ -325,8 +339,12 @@ struct HostRun<M: HostMachine>: Driver {
 
     private mutating func settle() {
         log?.note("the faults end", at: environment.now)
+        // Messages and writes that a clog or a stall has already delayed stay delayed.
+        let delays =
+            environment.hosts.map(\.diskStalledUntil)
+            + environment.network.paths.map(\.earliestArrival)
         environment.stopFaults()
-        settleDeadline = environment.now + simulation.settleLimit.nanoseconds
+        settleDeadline = delays.reduce(environment.now, max) + simulation.settleLimit.nanoseconds
         environment.push(.checkConverged, after: min(.seconds(1), simulation.settleLimit))
     }
 
@@ -371,48 +389,4 @@ struct HostRun<M: HostMachine>: Driver {
 extension NodeID {
     /// The ID of the host with this index in an `Environment`.
     init(index: Int) { self.init(UInt32(index + 1)) }
-}
-
-/// Detects file operations that would fail on a real disk.
-struct FileLengths {
-    private var lengths: [String: Int] = [:]
-
-    init(_ files: SortedMap<String, [UInt8]> = [:]) {
-        for (name, bytes) in files { lengths[name] = bytes.count }
-    }
-
-    /// Returns why the operation fails; nil if it succeeds.
-    mutating func apply(_ operation: FileOperation) -> String? {
-        let missing = "the file does not exist"
-        switch operation {
-        case .create(let name): return add(name, length: 0)
-        case .append(let name, let bytes):
-            guard let length = lengths[name] else { return missing }
-            lengths[name] = length + bytes.count
-        case .overwrite(let name, let bytes):
-            guard let length = lengths[name] else { return missing }
-            lengths[name] = max(length, bytes.count)
-        case .truncate(let name, let shorter):
-            guard let length = lengths[name] else { return missing }
-            guard (0...length).contains(shorter) else { return "the file has \(length) bytes" }
-            lengths[name] = shorter
-        case .sync(let name): guard lengths[name] != nil else { return missing }
-        case .rename(let old, let new):
-            guard let length = lengths.removeValue(forKey: old) else { return missing }
-            return add(new, length: length)
-        case .delete(let name):
-            guard lengths.removeValue(forKey: name) != nil else { return missing }
-        case .syncDirectory: break
-        }
-        return nil
-    }
-
-    private mutating func add(_ name: String, length: Int) -> String? {
-        let hasSeparator = name.utf8.contains { $0 == UInt8(ascii: "/") || $0 == 0 }
-        guard !hasSeparator, !["", ".", "..", "lock"].contains(name) else {
-            return "the name is reserved, or has a slash"
-        }
-        lengths[name] = length
-        return nil
-    }
 }

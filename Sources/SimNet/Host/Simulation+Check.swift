@@ -24,6 +24,7 @@ extension Simulation {
             for index in exercised.indices { exercised[index] += run.exercised[index] }
             checkedResponses += run.checkedResponses
         }
+        if result.seeds == 0 { result.warnings.append("No seed was run.") }
         result.steps = Int(statistics.events)
         for (fault, count) in zip(Fault.allCases, statistics.faults)
         where count > 0 && !fault.isConsequence {

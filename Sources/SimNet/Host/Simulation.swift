@@ -47,11 +47,11 @@ public struct Simulation<M: HostMachine> {
     private(set) var settleLimit = Interval.seconds(30)
     private(set) var makeLabel: ((M) -> String)?
 
-    /// Simulates from 1 to 32 hosts, with the IDs 1, 2 and so on.
+    /// Simulates from 1 to 15 hosts, with the IDs 1, 2 and so on.
     ///
     /// - Parameter machine: Creates a host's machine at each start. Use it to pass options.
     public init(hosts: Int, machine: @escaping (HostStart) throws -> M = { try M($0) }) {
-        precondition((1...32).contains(hosts), "a simulation has from 1 to 32 hosts")
+        precondition((1...15).contains(hosts), "a simulation has from 1 to 15 hosts")
         hostCount = hosts
         makeMachine = machine
     }
@@ -146,8 +146,10 @@ public struct Simulation<M: HostMachine> {
     ///
     /// - Parameter settle: How long the goals may take after that: 30 seconds by default.
     public func duration(_ duration: Interval, settle: Interval? = nil) -> Self {
-        precondition(duration >= .zero, "a duration cannot be negative")
-        return with { ($0.faultDuration, $0.settleLimit) = (duration, settle ?? settleLimit) }
+        let settle = settle ?? settleLimit
+        precondition(duration >= .zero && settle >= .zero, "a duration cannot be negative")
+        precondition(duration + settle <= .seconds(7_200), "a run lasts at most two hours")
+        return with { ($0.faultDuration, $0.settleLimit) = (duration, settle) }
     }
 
     /// Sets the short text, such as "leader", that traces and reports show for a machine's state.

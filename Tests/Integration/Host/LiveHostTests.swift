@@ -8,12 +8,14 @@ private struct Puppet<Message: Equatable & Sendable>: HostMachine {
     enum Request: Equatable {
         case perform([HostEffect<Message, Bool>])
         case ignore
+        case halt
     }
 
     typealias Response = Bool
 
     let files: SortedMap<String, [UInt8]>
     var events: [HostEvent<Message, Request>] = []
+    var haltReason: String?
 
     init(_ start: HostStart) { files = start.files }
 
@@ -22,6 +24,7 @@ private struct Puppet<Message: Equatable & Sendable>: HostMachine {
         into out: inout Outbox<HostEffect<Message, Bool>>
     ) {
         events.append(event)
+        if case .request(_, .halt) = event { haltReason = "asked to" }
         guard case .request(let id, .perform(let effects)) = event else { return }
         for effect in effects { out.emit(effect) }
         out.emit(.respond(to: id, true))
@@ -239,6 +242,15 @@ struct LiveHostTests {
         let directory = try HostDirectory(path: root.path)
         #expect(try directory.recover() == ["a": [1, 2, 3], "b": []])
         #expect(directory.executor.bytesWritten == 3 && directory.executor.syncs == 3)
+    }
+
+    @Test("a machine that halts fails the host")
+    func halts() async throws {
+        let group = HostGroup(hosts: 1)
+        let host = try TextHost(group.settings(1))
+        let error = await #expect(throws: HostError.self) { try await host.request(.halt) }
+        #expect(error?.description == "the machine halts: asked to")
+        await #expect(throws: try #require(error)) { try await host.wait() }
     }
 
     @Test("a full disk fails the host")

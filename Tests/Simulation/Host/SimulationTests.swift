@@ -67,10 +67,12 @@ private struct Careless: HostMachine {
     enum Mistake: CaseIterable {
         case storedDictionary, temporaryDictionary, unseededRandom
         case appendsToMissingFile, sendsToItself, neverSleeps, refusesToStart
+        case halts, overwritesTooMuch
     }
     struct Refusal: Error {}
 
     var deadline: Instant?
+    var haltReason: String?
     private var mistake = Mistake.storedDictionary
     private let id: NodeID
     private var table = Dictionary(uniqueKeysWithValues: (0..<8).map { ($0, $0) })
@@ -99,6 +101,10 @@ private struct Careless: HostMachine {
         case .sendsToItself: out.emit(.send(to: id, 0))
         case .neverSleeps: deadline = now
         case .refusesToStart: break
+        case .halts: haltReason = "no more"
+        case .overwritesTooMuch:
+            let bytes = [UInt8](repeating: 0, count: 513)
+            out.emit(.disk([.create("state"), .overwrite("state", bytes)], token: 0))
         }
     }
 }
@@ -120,6 +126,20 @@ private struct LocalCounter: HostMachine {
         value += amount
         if amount >= 0 { out.emit(.respond(to: id, amount == 0 ? nil : value)) }
     }
+}
+
+/// Remembers when it started, and has a timer for the next day.
+private struct Sleeper: HostMachine {
+    typealias Message = Never
+    let startedAt: Instant
+    var deadline: Instant? { startedAt + .seconds(86_400) }
+
+    init(_ start: HostStart) { startedAt = start.now }
+
+    func step(
+        _ event: HostEvent<Never, Never>, at now: Instant,
+        into out: inout Outbox<HostEffect<Never, Never>>
+    ) {}
 }
 
 @Suite struct SimulationTests {
@@ -191,6 +211,25 @@ private struct LocalCounter: HostMachine {
         let failure = try failure(simulation.always("up") { $0[1].isUp })
         #expect(failure.message == "The invariant does not hold after node2 crashed.")
         #expect(failure.trace.last?.hasSuffix("node2 crashes, power lost") == true)
+    }
+
+    @Test("a clock survives the crash of a process, but not a power loss")
+    func clockRestarts() throws {
+        let simulation = Simulation<Sleeper>(hosts: 15).duration(.seconds(1))
+            .always("monotonic") { $0[0].history[0].startedAt <= $0[0].machine.startedAt }
+        let second = Interval.seconds(1)
+        try simulation.script([.crash(1, at: second / 2, for: second / 4, losing: .nothing)])
+            .check(seeds: 0..<10)
+        let reboot = simulation.script([.crash(1, at: second / 2, for: second / 4)])
+        #expect(try failure(reboot).property == "monotonic")
+    }
+
+    @Test("the time for goals begins when a stalled disk completes its write")
+    func settlesAfterStall() throws {
+        try pingers.script([.stallDisk(1, at: .milliseconds(10), for: .seconds(5))])
+            .duration(.seconds(1), settle: .seconds(2))
+            .eventually("written") { $0[0].machine.written > 5 }
+            .check(seeds: [0])
     }
 
     @Test("a scripted fault prints as the expression that creates it")
@@ -286,7 +325,10 @@ private struct LocalCounter: HostMachine {
 
     @Test(
         "a machine that breaks the host's contract fails the run",
-        arguments: [(3, "does not exist"), (4, "not a peer"), (5, "time"), (6, "cannot start")])
+        arguments: [
+            (3, "does not exist"), (4, "not a peer"), (5, "time"), (6, "cannot start"),
+            (7, "no more"), (8, "atomically"),
+        ])
     func brokenContract(index: Int, text: String) throws {
         let simulation = Simulation(hosts: 2) { try Careless($0, Careless.Mistake.allCases[index]) }
         #expect(try failure(simulation.faults([]).duration(.zero)).message.contains(text))

@@ -69,7 +69,8 @@ extension Environment {
         if deadline > hosts[host].lastNow {
             let lateness = hosts[host].tickStream.below(
                 UInt64(options.tickLateness.nanoseconds) + 1)
-            time = max(now, hosts[host].clock.world(of: deadline)) + Int64(lateness)
+            // A deadline that is hours away converts to the largest time.
+            time = min(max(now, hosts[host].clock.world(of: deadline)), .max / 2) + Int64(lateness)
         } else if hosts[host].tickStream.next() & 1 == 0 {
             time += Int64(hosts[host].tickStream.below(20_000))
         }

@@ -8,12 +8,7 @@ do {
     let host = try LiveHost<Replicated<Counter>>(.fromEnvironment())
     while let line = readLine() {
         if let amount = Int(line) {
-            do {
-                print(try await host.request(amount))
-            } catch {
-                let failure = try await host.inspect { $0.failure }
-                print("error: \(failure ?? error)")
-            }
+            do { print(try await host.request(amount)) } catch { print("error: \(error)") }
         } else {
             print("error: not a number")
         }
