@@ -10,7 +10,8 @@ let optimizesDebug = Context.environment["PARLEY_TRY"] == nil
 ///   that, no edit of a function body recompiles another module.
 func optimized(inlines: Bool) -> [SwiftSetting] {
     let flags = [inlines ? "-cross-module-optimization" : "-disable-cmo"]
-    let debug = optimizesDebug ? ["-O", "-wmo", "-num-threads", "2"] + flags : []
+    let debug =
+        optimizesDebug ? ["-O", "-wmo", "-disable-batch-mode", "-num-threads", "2"] + flags : []
     return [
         .unsafeFlags(debug, .when(configuration: .debug)),
         .unsafeFlags(flags, .when(configuration: .release)),

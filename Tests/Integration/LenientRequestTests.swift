@@ -186,7 +186,7 @@ extension Live {
                 (#"{"a": 007}"#, "007"), (#"{"a": +1}"#, "plus"), (#"{"a": .5}"#, "digit"),
                 (#"{"a": 1,}"#, "comma"), (#"{'a': 1}"#, "double quotes"), (#"{"a": NaN}"#, "NaN"),
                 (#"{"a": 12ab}"#, "12ab"), (#"{"a": "b"#, "does not end"), (#"{"a" 1}"#, "colon"),
-                (#"{"a": 1} {}"#, "more"), (#"{"a": [1 2]}"#, "missing before 2"),
+                (#"{"a": 1} {}"#, "after the value"), (#"{"a": [1 2]}"#, "missing before 2"),
                 (#"{"a": "C:\data"}"#, "backslash"), ("a=1&b=2", "form"), ("", "empty"),
                 ("{\"a\": \"x\ny\"}", "control"), (#"{"a": 1"#, "bracket"),
             ] {

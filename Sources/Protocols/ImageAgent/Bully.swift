@@ -13,12 +13,14 @@
 /// actual coordinator is the one appointed in the log, and only the majority side can write to the
 /// log.
 public struct Bully: Machine {
+    /// A timeout, or a message of the election.
     public enum Event: Equatable, Sendable {
         /// The deadline has passed.
         case tick
         case received(NodeID, BullyMessage)
     }
 
+    /// The messages and results of the election.
     public enum Effect: Equatable, Sendable {
         case send(NodeID, BullyMessage)
         /// This node now regards that member as the coordinator.

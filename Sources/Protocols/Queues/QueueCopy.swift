@@ -13,6 +13,7 @@
 /// is wrong or the connection was lost, the list is rebuilt. The contents are also read back
 /// periodically, one part at a time, and a list that differs is rebuilt.
 public struct QueueCopy: Machine {
+    /// A timeout, or a change on the connection to Redis.
     public enum Event: Sendable {
         /// The deadline has passed. Carries the current state of the queues.
         case tick(QueueCopyInput)
@@ -24,6 +25,7 @@ public struct QueueCopy: Machine {
         case answered(RedisValue)
     }
 
+    /// What the driver must do with the connection to Redis.
     public enum Effect: Equatable, Sendable {
         /// Open a connection, then deliver `connected` or `closed`.
         case connect

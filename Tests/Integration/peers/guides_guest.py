@@ -5,6 +5,7 @@ messages, lets one of its users leave, and takes part in the room's deletion.
 """
 
 import datetime
+import socketserver
 import sys
 import threading
 import time
@@ -57,7 +58,10 @@ class Handler(xmlrpc.server.SimpleXMLRPCRequestHandler):
     protocol_version = "HTTP/1.1"
 
 
-class Server(xmlrpc.server.SimpleXMLRPCServer):
+class Server(socketserver.ThreadingMixIn, xmlrpc.server.SimpleXMLRPCServer):
+    """A thread for each connection: the node opens a second one if a call meets a heartbeat."""
+
+    daemon_threads = True
     allow_reuse_address = True
 
 

@@ -6,6 +6,7 @@ connections open (HTTP/1.1); otherwise it closes each after the response (HTTP/1
 """
 
 import datetime
+import socketserver
 import sys
 import threading
 import uuid
@@ -119,7 +120,10 @@ class Handler(xmlrpc.server.SimpleXMLRPCRequestHandler):
     protocol_version = "HTTP/1.1" if "keep" in sys.argv else "HTTP/1.0"
 
 
-class Server(xmlrpc.server.SimpleXMLRPCServer):
+class Server(socketserver.ThreadingMixIn, xmlrpc.server.SimpleXMLRPCServer):
+    """A thread for each connection: the node opens a second one if a call meets a heartbeat."""
+
+    daemon_threads = True
     allow_reuse_address = True
 
 
