@@ -42,8 +42,11 @@ private func poll(_ what: @autoclosure () -> String, _ condition: () async throw
     async throws
 {
     let deadline = Deadline(seconds: 60)
-    while !(try await condition()) {
-        guard !deadline.hasPassed else { throw LiveFailure("timed out: \(what())") }
+    while true {
+        // Read first: other tests may occupy all threads, so that this task resumes much later.
+        let isLastAttempt = deadline.hasPassed
+        if try await condition() { return }
+        guard !isLastAttempt else { throw LiveFailure("timed out: \(what())") }
         try await Task.sleep(for: .milliseconds(10))
     }
 }
