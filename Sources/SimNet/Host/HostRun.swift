@@ -75,10 +75,20 @@ struct HostRun<M: HostMachine>: Driver {
     /// The failure of a finished run, if any.
     var violation: Violation? {
         switch environment.verdict {
+        case .violated(let violation) where violation.checker == "endless":
+            Violation(violation.checker, endlessMessage)
         case .violated(let violation): violation
         case .stuck(let reason): Violation("progress", reason)
         case .held, nil: nil
         }
+    }
+
+    private var endlessMessage: String {
+        let overdue = hosts.first { $0.isUp && $0.machine.deadline ?? .distantFuture <= $0.now }
+        return "Simulated time hardly advances. "
+            + (overdue.map {
+                "The deadline of \($0.id) is still in the past after `.tick`: move it, or set it to nil."
+            } ?? "The machines answer each other without a pause.")
     }
 
     mutating func run() {
@@ -327,7 +337,16 @@ struct HostRun<M: HostMachine>: Driver {
 
     // MARK: Properties
 
+    private mutating func readClocks() {
+        for host in hosts.indices {
+            hosts[host].now = environment.hosts[host].clock.monotonic(at: environment.now)
+            hosts[host].isPaused =
+                hosts[host].isUp && environment.hosts[host].busyUntil > environment.now
+        }
+    }
+
     private mutating func checkInvariants(_ location: () -> String) {
+        readClocks()
         for (index, invariant) in simulation.invariants.enumerated() {
             guard invariant.premise?(hosts) ?? true else { continue }
             exercised[index] += 1
@@ -351,6 +370,7 @@ struct HostRun<M: HostMachine>: Driver {
     private mutating func checkGoals() {
         let isLate = environment.now >= settleDeadline
         if isLate || clients.allSatisfy({ $0.call == nil }) && hosts.allSatisfy(\.isUp) {
+            readClocks()
             let hosts = hosts
             openGoals.removeAll { $0.condition(hosts) }
             if isLate || openGoals.isEmpty { return finish() }

@@ -4,6 +4,8 @@ import SimCore
 struct RunLog {
     var timeline: Timeline
     private(set) var lines: [String] = []
+    /// The indexes of the lines with a fault or a new label.
+    private(set) var milestones: [Int] = []
     /// The clients' operations, by the index of their call.
     private(set) var operations: [Timeline.Operation] = []
     /// For each call, the index of its request or response in the timeline's messages.
@@ -27,6 +29,7 @@ struct RunLog {
 
     mutating func note(_ text: String, at now: Int64) {
         timeline.record(-1, .note, text, at: now)
+        milestones.append(lines.count)
         add(text, at: now)
     }
 
@@ -56,7 +59,10 @@ struct RunLog {
         timeline.steps += 1
         var line = "\(NodeID(index: host)) \(Self.text(event))"
         if !effects.isEmpty { line += " => " + effects.map(Self.text).joined(separator: "; ") }
-        if setLabel(label, of: host, at: now), let label { line += " [\(label)]" }
+        if setLabel(label, of: host, at: now), let label {
+            line += " [\(label)]"
+            milestones.append(lines.count)
+        }
         add(line, at: now)
         switch event {
         case .linkUp, .linkDown: timeline.record(host, .link, Self.text(event), at: now)

@@ -31,7 +31,8 @@ extension Simulation {
             result.faults["\(fault)"] = Int(count)
         }
         for (invariant, count) in zip(invariants, exercised) where count == 0 {
-            result.warnings.append("The invariant \"\(invariant.name)\" was never exercised.")
+            result.warnings.append(
+                "The invariant \"\(invariant.name)\" was never exercised: its premise never held.")
         }
         if model != nil, checkedResponses == 0 {
             result.warnings.append("Linearizability was never exercised: no response was checked.")
@@ -55,7 +56,12 @@ extension Simulation {
             failsAt: Interval(nanoseconds: failed.environment.now))
         // Shrinking relies on determinism, and an undecided history is too slow to repeat often.
         if ![BuiltInProperty.determinism, BuiltInProperty.undecided].contains(violation.checker) {
-            shrinker.shrink()
+            // Until nothing changes, so that the printed scenario does not shrink further.
+            var before: HostScenario
+            repeat {
+                before = shrinker.best
+                shrinker.shrink()
+            } while shrinker.best != before
         }
         var run = failed
         // A machine that is not deterministic may need several attempts to fail again.
@@ -74,7 +80,8 @@ extension Simulation {
         }
         return SimulationFailure(
             violation, shrinker.best, drawnFaults: scenario.plan.faults.count,
-            trace: run.log?.lines ?? [], report: run.report(violation, shrinker.best))
+            trace: run.log?.lines ?? [], milestones: run.log?.milestones ?? [],
+            report: run.report(violation, shrinker.best))
     }
 }
 

@@ -168,6 +168,10 @@ public struct Simulation<M: HostMachine> {
 public struct SimulatedHost<M: HostMachine>: Sendable {
     public let id: NodeID
     public internal(set) var isUp = true
+    /// The process is suspended or busy, so `machine` has not seen what has happened meanwhile.
+    public internal(set) var isPaused = false
+    /// What the host's clock reads now. Compare it with the times that `machine` holds.
+    public internal(set) var now = Instant.zero
     /// The current state. For a host that is down, its state when it crashed.
     public internal(set) var machine: M
     var earlier: [M] = []

@@ -42,16 +42,22 @@ public struct SimulationFailure: Error, CustomStringConvertible {
     private let source: [String]
     private let drawnFaults: Int
     private let report: ReportData?
+    /// The last faults and changes of labels before the lines that are shown in full.
+    private let earlier: [String]
+    private static let shownLines = 25
 
     init(
         _ violation: Violation, _ scenario: HostScenario, drawnFaults: Int, trace: [String],
-        report: ReportData?
+        milestones: [Int], report: ReportData?
     ) {
         (seed, property, message) = (scenario.seed, violation.checker, violation.message)
         (script, background) = (scenario.script ?? [], scenario.background)
         (duration, source) = (scenario.faultDuration, scenario.source)
         self.drawnFaults = drawnFaults
         self.trace = trace
+        earlier = milestones.filter { $0 < trace.count - Self.shownLines }.suffix(12).map {
+            trace[$0]
+        }
         self.report = report
     }
 
@@ -63,9 +69,15 @@ public struct SimulationFailure: Error, CustomStringConvertible {
 
     public var description: String {
         var lines = ["Seed \(seed) violates \"\(property)\".", message]
-        lines += ["", "Scenario, with \(script.count) of \(drawnFaults) faults left:"]
-        lines += source.map { "    " + $0 }
-        lines += ["", "End of the trace:"] + trace.suffix(25).map { "    " + $0 }
+        // A machine that is not deterministic fails without any fault.
+        if property != BuiltInProperty.determinism {
+            lines += ["", "Scenario, with \(script.count) of \(drawnFaults) faults left:"]
+            lines += source.map { "    " + $0 }
+        }
+        if !earlier.isEmpty {
+            lines += ["", "Earlier faults and labels:"] + earlier.map { "    " + $0 }
+        }
+        lines += ["", "End of the trace:"] + trace.suffix(Self.shownLines).map { "    " + $0 }
         lines += ["", "Replay: SIM_SEED=\(seed) swift test"]
         if let reportPath { lines.append("Report: \(reportPath)") }
         return lines.joined(separator: "\n")

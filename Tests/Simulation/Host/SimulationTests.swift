@@ -224,6 +224,22 @@ private struct Sleeper: HostMachine {
         #expect(try failure(reboot).property == "monotonic")
     }
 
+    @Test("invariants see a paused host, whose clock runs on")
+    func pausedHost() throws {
+        let simulation = pingers.script([.pause(1, at: .milliseconds(100), for: .milliseconds(500))]
+        )
+        func isLate(_ host: SimulatedHost<Pinger>) -> Bool {
+            host.now - host.machine.deadline! > .milliseconds(300)
+        }
+        let found = try failure(simulation.always("in time") { !$0.contains(where: isLate) })
+        #expect(found.property == "in time" && found.script.count == 1)
+        #expect(found.description.contains(/Earlier faults and labels:\n.*pause node1/))
+        let seen = simulation.always("only while paused", when: { $0[0].isPaused }) {
+            !isLate($0[1])
+        }
+        #expect(try seen.check(seeds: [0]).warnings == [])
+    }
+
     @Test("the time for goals begins when a stalled disk completes its write")
     func settlesAfterStall() throws {
         try pingers.script([.stallDisk(1, at: .milliseconds(10), for: .seconds(5))])
@@ -294,7 +310,10 @@ private struct Sleeper: HostMachine {
     @Test("an invariant whose premise never held gives a warning")
     func unexercisedInvariant() throws {
         let result = try durability(syncs: false).faults([]).check(seeds: 0..<2)
-        #expect(result.warnings == ["The invariant \"durable\" was never exercised."])
+        #expect(
+            result.warnings == [
+                "The invariant \"durable\" was never exercised: its premise never held."
+            ])
     }
 
     @Test("a scripted fault after the end of the faults gives a warning")
@@ -326,7 +345,7 @@ private struct Sleeper: HostMachine {
     @Test(
         "a machine that breaks the host's contract fails the run",
         arguments: [
-            (3, "does not exist"), (4, "not a peer"), (5, "time"), (6, "cannot start"),
+            (3, "does not exist"), (4, "not a peer"), (5, "deadline of node"), (6, "cannot start"),
             (7, "no more"), (8, "atomically"),
         ])
     func brokenContract(index: Int, text: String) throws {
