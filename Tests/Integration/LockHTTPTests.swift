@@ -80,7 +80,9 @@ extension Live {
             for node in others { node.process?.signal(SIGSTOP) }
             let socket = try RawSocket(port: leader.ports.http)
             socket.send(Array(request("POST", "/lock/a?ttl=600").utf8))
-            socket.close()
+            // The leader must see the disconnect before the grant commits. Then it closes its end.
+            socket.endSending()
+            #expect(try socket.receiveAll().isEmpty)
             for node in others { node.process?.signal(SIGCONT) }
             // The log has the grant first, then its release.
             #expect(try sendRequest("POST", leader, "/lock/a?wait=20").status == 200)
