@@ -21,7 +21,7 @@ static struct termios found;
 static char leave[256];
 
 // How long to wait for the rest of an escape sequence or multibyte character, in milliseconds.
-enum { patience = 100 };
+enum { escape_delay_ms = 100 };
 
 static const int faults[] = {SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV};
 
@@ -62,7 +62,7 @@ int screen_open(void) {
     noecho();
     nonl();
     keypad(stdscr, TRUE);
-    set_escdelay(patience);
+    set_escdelay(escape_delay_ms);
     return 0;
 }
 
@@ -81,7 +81,7 @@ int32_t screen_key(void) {
     // without new input, it may have characters buffered.
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     bool has_bytes = poll(&input, 1, 0) > 0 && (input.revents & POLLIN);
-    wtimeout(stdscr, has_bytes ? patience : 0);
+    wtimeout(stdscr, has_bytes ? escape_delay_ms : 0);
     wint_t key = 0;
     switch (wget_wch(stdscr, &key)) {
     case OK: return (int32_t)key;

@@ -4,7 +4,7 @@ enum Junk: UInt8, CaseIterable, Sendable {
     case noise
     /// A frame that claims to be longer than the limit.
     case oversized
-    /// A text that is not valid UTF-8.
+    /// A text message that is not valid UTF-8.
     case notUTF8
     /// A frame without a mask.
     case unmasked

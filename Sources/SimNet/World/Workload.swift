@@ -178,7 +178,7 @@ public enum Workload {
         return clients
     }
 
-    /// A client of short-lived rooms: whoever creates a room also deletes it.
+    /// A client of short-lived rooms: the creator of a room also deletes it.
     package static func guest(
         _ number: Int, _ tag: String, in rooms: [String], _ nodes: [NodeID], _ load: Load = Load(),
         pauses: Bool = true, stream: Prng
