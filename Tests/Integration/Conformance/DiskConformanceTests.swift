@@ -82,8 +82,9 @@ extension Live {
                 player.ended(.stop)
                 for _ in 0..<4 {
                     player.began(Boot(boot.rawValue + 1), durable)
-                    // Most scripts take only a few milliseconds.
-                    let death = prng.chance(1, in: 5) ? nil : prng.int(in: 1..<6_000)
+                    // A script takes some milliseconds, or a fraction of one on a fast disk.
+                    let latest = 100 << prng.int(in: 0..<8)
+                    let death = prng.chance(1, in: 5) ? nil : prng.int(in: 1..<latest)
                     let end = try runInChild(randomScript(&prng), dieAfter: death, as: &player)
                     if end == .killed(SIGALRM) {
                         deaths += 1

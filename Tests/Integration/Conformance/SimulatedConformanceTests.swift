@@ -76,6 +76,26 @@ struct DiskConformanceTests {
         #expect(index == nil, "\(script): \(trace[index ?? 0])")
     }
 
+    @Test("a killed process may leave snapshots that it never learned of, and no earlier write")
+    func snapshotsOvertakeLog() throws {
+        var player = DiskPlayer()
+        player.began(Boot(1), DurableState())
+        let script = try #require(DiskScript("append 1 2; vote; snapshot 0 10; install 1 20"))
+        let effects = script.actions.flatMap { player.perform($0) }
+        guard case .saveSnapshot(let snapshot, _)? = effects.last else {
+            throw LiveFailure("the script installs no snapshot")
+        }
+        player.ended(.kill)
+        var durable = DurableState()
+        durable.snapshot = snapshot
+        player.began(Boot(2), durable)
+        for seed in 0..<8 as Range<UInt64> {
+            let index = SimulatedDisk.firstDivergence(
+                in: player.trace, seed: seed, segmentBytes: 1_024)
+            #expect(index == nil)
+        }
+    }
+
     @Test("an impossible disk trace is reported at its first divergence")
     func divergence() throws {
         let script = try #require(DiskScript("append 1; settle; append 2; settle"))

@@ -126,6 +126,8 @@ struct SimulatedDisk: TraceFollower {
         case .requested: return true
         case .did(let action):
             guard isSilent(for: pause()) else { return false }
+            // The log and the snapshots have separate threads, and either may fall far behind.
+            world.environment.hosts[0].diskFactor = prng.chance(1, in: 4) ? 64 : 1
             perform(action)
             return true
         case .completed(let event):
@@ -134,7 +136,13 @@ struct SimulatedDisk: TraceFollower {
             execute(player.handle(event))
             return true
         case .ended(let ending):
-            guard isSilent(for: pause()) else { return false }
+            if ending == .kill, prng.chance(1, in: 2) {
+                // The threads may finish more than the event loop has learned of when it dies.
+                let end = world.now + Int64(prng.below(1 << UInt64(prng.int(in: 18..<24))))
+                repeat { world.wait(until: end) } while !world.takeInputs().isEmpty
+            } else if !isSilent(for: pause()) {
+                return false
+            }
             end(ending)
             return true
         case .began(let boot, let durable):
