@@ -5,7 +5,7 @@
 MAKEFLAGS += --no-print-directory
 
 .PHONY: help help-all up down status logs build test try lint format clean docs recording \
-	sim replay demo-bug soak coverage kill-matrix bench load-test bench-peers bench-node \
+	sim replay demo-bug soak coverage kill-matrix mutants bench load-test bench-peers bench-node \
 	bench-services bench-images live-check rolling-restart partition trial isolation-trial \
 	dist deb libraries test-deb test-docker test-examples
 
@@ -74,6 +74,9 @@ coverage: ### measure the line coverage of the machines under simulation: SEEDS=
 
 kill-matrix: ### plant each known bug and print which checker catches it: BUGS=7,12
 	@scripts/kill-matrix
+
+mutants: ### report which mechanical changes to the machines no checker notices: SAMPLE=1, COUNT=100
+	@scripts/mutants
 
 test-examples: ### build the two-phase commit example as a package of its own, also from a git URL
 	@scripts/test-examples

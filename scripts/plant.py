@@ -20,7 +20,9 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 COPIED = ["Sources", "Plugins"]
 # Package.swift names these too, but the simulator is not built from them.
 LINKED = ["Tests", "clients", "examples", "scripts"]
-FIELDS = {"number", "title", "expect", "note", "mix", "explore", "branch"}
+# The fields that the simulator gets, in the order of PlantedBug.
+PASSED_ON = ["expect", "missed", "mix", "explore", "branch"]
+FIELDS = {"number", "title", "note", *PASSED_ON}
 
 
 class Misfit(Exception):
@@ -45,9 +47,7 @@ class Bug:
             elif part == "put" and line == ">>>>":
                 if file is None:
                     raise Misfit(f"{path.name}:{number}: an edit of no file")
-                self.edits.append(
-                    (file, "\n".join(lines["find"]), "\n".join(lines["put"]))
-                )
+                self.edits.append((file, "\n".join(lines["find"]), "\n".join(lines["put"])))
                 part = None
             elif part is not None:
                 lines[part].append(line)
@@ -89,22 +89,16 @@ def planted_sources(bugs: list[Bug]) -> dict[str, str]:
             count = text.count(find)
             if count != 1:
                 first = find.strip().splitlines()[0] if find.strip() else ""
-                raise Misfit(
-                    f"{bug.path.name}: '{first}' occurs {count} times in {file}"
-                )
+                raise Misfit(f"{bug.path.name}: '{first}' occurs {count} times in {file}")
             start = text.index(find)
-            places.setdefault(file, []).append(
-                (start, start + len(find), put, bug.path.name)
-            )
+            places.setdefault(file, []).append((start, start + len(find), put, bug.path.name))
     changed = {}
     for file, edits in places.items():
         text = (ROOT / file).read_text()
         edits.sort()
         for before, after in itertools.pairwise(edits):
             if before[1] > after[0]:
-                raise Misfit(
-                    f"{before[3]} and {after[3]} change the same text of {file}"
-                )
+                raise Misfit(f"{before[3]} and {after[3]} change the same text of {file}")
         for start, end, put, _ in reversed(edits):
             text = text[:start] + put + text[end:]
         changed[file] = text
@@ -148,23 +142,28 @@ enum Plant {
 
 
 def copy(bugs: list[Bug], folder: pathlib.Path) -> None:
-    """Writes the planted package; files that did not change keep their time, for the build."""
-    wanted: dict[str, str | bytes] = {**planted_sources(bugs)}
-    for part in COPIED:
-        for path in sorted((ROOT / part).rglob("*")):
-            if path.is_file():
-                name = str(path.relative_to(ROOT))
-                wanted.setdefault(name, path.read_bytes())
+    """Writes the planted package."""
+    changed: dict[str, str | bytes] = {**planted_sources(bugs)}
     rows = ",\n".join(
-        "        PlantedBug(number: {}, title: {}, mix: {}, explore: {}, branch: {})".format(
+        "        PlantedBug(number: {}, title: {}, {})".format(
             bug.number,
             literal(bug.fields["title"]),
-            *(literal(bug.fields.get(key, "")) for key in ("mix", "explore", "branch")),
+            ", ".join(f"{key}: {literal(bug.fields.get(key, ''))}" for key in PASSED_ON),
         )
         for bug in bugs
     )
-    wanted["Sources/Protocols/Kernel/Planted.swift"] = PLANTED
-    wanted["Sources/bins/parley-sim/Plant.swift"] = PLANT % rows
+    changed["Sources/Protocols/Kernel/Planted.swift"] = PLANTED
+    changed["Sources/bins/parley-sim/Plant.swift"] = PLANT % rows
+    write_package(folder, changed)
+
+
+def write_package(folder: pathlib.Path, changed: dict[str, str | bytes]) -> None:
+    """Copies the package with some files changed. Files that stay the same keep their time."""
+    wanted = dict(changed)
+    for part in COPIED:
+        for path in sorted((ROOT / part).rglob("*")):
+            if path.is_file():
+                wanted.setdefault(str(path.relative_to(ROOT)), path.read_bytes())
     wanted["Package.swift"] = (ROOT / "Package.swift").read_bytes()
     sources = folder / "Sources"
     if sources.exists():

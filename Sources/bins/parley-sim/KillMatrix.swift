@@ -4,7 +4,7 @@ import SimNet
 
 /// The arguments of `kill-matrix`.
 struct KillMatrixArguments {
-    /// The bugs to plant; all when empty.
+    /// The bugs to plant. When empty, all except those that seeds are known to miss.
     var bugs: [Int] = []
     /// How many seeds a bug may survive from each start.
     var limit: UInt64 = 2_000
@@ -37,10 +37,11 @@ struct KillMatrix {
     init(_ arguments: KillMatrixArguments) throws(UsageError) {
         self.arguments = arguments
         let chosen = try Plant.find(arguments.bugs)
-        bugs = arguments.bugs.isEmpty ? Plant.bugs : chosen
+        bugs = arguments.bugs.isEmpty ? Plant.bugs.filter(\.missed.isEmpty) : chosen
     }
 
-    /// Prints one table, or three with `--ablate`. Returns 0 if every bug was caught.
+    /// Prints one table, or three with `--ablate`. Returns 0 if every bug was caught, and in
+    /// the first case by a checker that its file names.
     func run() throws(UsageError) -> Int32 {
         let start = seconds()
         let survivors: [Int]
@@ -67,8 +68,10 @@ struct KillMatrix {
         print("|---|---|---|---|---|")
         for bug in bugs {
             let search = BugSearch(bug, arguments, searcher)
-            if search.kills.isEmpty { survivors.append(bug.number) }
-            print("| \(bug.number) | \(bug.title) | \(search.cells(arguments)) |")
+            let isConfirmed = search.confirms(bug, limit: arguments.limit, searcher)
+            if !isConfirmed { survivors.append(bug.number) }
+            let remark = isConfirmed ? "" : " **(not by \(bug.expect))**"
+            print("| \(bug.number) | \(bug.title)\(remark) | \(search.cells(arguments)) |")
         }
         print("<!-- end of table -->")
         return survivors
@@ -97,6 +100,30 @@ struct BugSearch: Sendable {
     }
 
     var kills: [SeedSearcher.Kill] { results.compactMap { $0 } }
+
+    /// Whether a checker that the bug's file names catches it. If others were quicker, searches
+    /// again without them.
+    func confirms(_ bug: PlantedBug, limit: UInt64, _ searcher: SeedSearcher) -> Bool {
+        let expected = bug.expect.split(separator: ",").map { String($0.trimmingPrefix(" ")) }
+        func isExpected(_ kill: SeedSearcher.Kill) -> Bool {
+            expected == ["any"] || expected.contains(kill.checker)
+        }
+        if kills.contains(where: isExpected) { return true }
+        guard var kill = kills.first else { return false }
+        var settings = settings
+        let end = kill.seed + limit
+        while !isExpected(kill) {
+            // A trap cannot be ignored, so the search continues with the next seed.
+            let isNew = !settings.ablation.checkers.contains(kill.checker)
+            let next =
+                kill.seed + (isNew && settings.ablation.leaveOut(checker: kill.checker) ? 0 : 1)
+            guard let found = searcher.search(settings, from: next, limit: end - next) else {
+                return false
+            }
+            kill = found
+        }
+        return true
+    }
 
     /// The checkers that caught the bug, with their counts, most frequent first.
     var checkers: [(name: String, count: Int)] { BugSearch.countOccurrences(kills.map(\.checker)) }

@@ -8,6 +8,7 @@ struct RunSettings {
     var mix = Mix.swarm
     var duration = Interval.seconds(60)
     var plant = 0
+    var mutant = 0
     var ablation = Ablation()
 
     func world(_ seed: UInt64) -> World {
@@ -50,6 +51,7 @@ struct RunSettings {
         if mix != .swarm { text += " --mix \(mix.rawValue)" }
         if duration != .seconds(60) { text += " --for \(duration.milliseconds)ms" }
         text += plantOption
+        if mutant != 0 { text += " --mutant \(mutant)" }
         let faults = ablation.faults.map { "\($0)" }.joined(separator: ",")
         if !faults.isEmpty { text += " --without \(faults)" }
         let checkers = ablation.checkers.joined(separator: ",")
@@ -69,6 +71,9 @@ struct RunSettings {
             }
             self.mix = mix
         case "--plant": plant = try Plant.select(arguments.value(of: option))
+        case "--mutant":
+            mutant = try MutantsCommand.site(arguments.number(of: option, in: 1...999_999)).number
+            MutantSwitch.select(mutant)
         case "--without":
             for name in try arguments.list(of: option) {
                 for fault in try RunSettings.faults(name) { ablation.leaveOut(fault) }

@@ -8,6 +8,10 @@ struct PlantedBug: Sendable {
     /// The number of its file in `Tests/Planted`.
     var number: Int
     var title: String
+    /// The checkers that should catch it, separated by commas.
+    var expect: String
+    /// Why seeds do not find it; empty if they do.
+    var missed: String
     /// The `--mix` that triggers it, or empty if `swarm` does.
     var mix: String
     /// The exhaustive searches that find it, separated by spaces. May be empty.

@@ -13,6 +13,7 @@ enum Usage {
           branch              try many futures from the rare moments of a run
           explore             search all event orders of a few nodes, within bounds
           kill-matrix         report which checkers catch which planted bugs
+          mutants             report which mechanical changes to the machines no checker notices
 
           parley-sim run --seeds '0..<200'     a good place to start
           parley-sim COMMAND --help            show the options of a command
@@ -69,11 +70,25 @@ enum Usage {
         \(common)
         """
 
+    static let mutants = """
+        usage: parley-sim mutants [options]
+
+        Runs each mutant on seeds that reach it, and prints one line about it: its number, the
+        outcome, the file and line, the change, and the run that shows the outcome.
+        'make mutants' builds a simulator that contains the mutants, and runs this command.
+
+          --mutants 7,12    only these mutants
+          --survey N        runs without a mutant, to find those that reach each (default 600)
+          --limit N         maximum runs per mutant (default 100)
+          --jobs N          parallel jobs (default: one per core)
+        """
+
     private static let common = """
           --for TIME        simulated time per run, such as 90s (default 60s)
           --mix NAME        the mix of faults and clients (default swarm):
                             \(Mix.allCases.map(\.rawValue).joined(separator: ", "))
           --plant N         enable a planted bug (needs the build from 'make kill-matrix')
+          --mutant N        enable a mutant (needs the build from 'make mutants')
           --without FAULT,...           disable these kinds of faults, or these groups:
                             \(Fault.groups.map(\.name).joined(separator: ", "))
           --without-checker NAME,...    ignore violations that these checkers find

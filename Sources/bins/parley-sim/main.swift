@@ -18,6 +18,7 @@ let parleySim = Program(
         },
         .init("explore", exploreUsage) { try explore(&$0) },
         .init("kill-matrix", Usage.killMatrix) { try KillMatrix(KillMatrixArguments(&$0)).run() },
+        .init("mutants", Usage.mutants) { try MutantsCommand(&$0).run() },
         .init("explore-matrix", exploreUsage) { try ExploreMatrix(&$0).run() },
     ])
 exit(parleySim.run(CommandLine.arguments.dropFirst()))
