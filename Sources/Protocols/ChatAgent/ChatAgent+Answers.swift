@@ -45,7 +45,12 @@ extension ChatAgent {
         case .guestLeft(let room, _, _, _):
             // The mirror was removed along with its last local user. Drop its delivery state,
             // because a later mirror may start at another sequence number.
-            if node.state.room(room) == nil { fanOut.remove(room) }
+            guard node.state.room(room) == nil else { return }
+            // An idle client that is still subscribed could no longer be told of its removal.
+            for connection in fanOut.receivers(in: room) where fanOut.isExpiring(connection) {
+                drop(connection, &node)
+            }
+            fanOut.remove(room)
         }
     }
 
@@ -224,14 +229,15 @@ extension ChatAgent {
     mutating func sendHistory(_ node: inout NodeCore) {
         // Keep each batch to a small fraction of the client's backlog limit.
         let maxBytes = max(1, node.configuration.limits.clientBacklog / 32)
+        let maxCount = node.configuration.limits.historyBatch
         while fanOut.budget > 0, let cursor = fanOut.nextReader(node.now) {
             fanOut.budget -= 1
             // A client that has not read the last batch is woken when the driver next reports its
             // backlog.
             guard node.clients.isReady(cursor.connection) else { continue }
             guard let room = node.state.room(cursor.room) else {
-                // The room was deleted, and its members have been notified.
-                fanOut.unsubscribe(cursor.connection, from: cursor.room)
+                // A snapshot has removed the mirror. The client finds out why when it rejoins.
+                drop(cursor.connection, &node)
                 continue
             }
             // Messages that a mirror does not have yet are sent when they arrive.
@@ -245,7 +251,7 @@ extension ChatAgent {
             }
             var next = cursor.next
             var bytes = 0
-            for message in room.history.messages(from: next, limit: FanOut.messagesPerBatch) {
+            for message in room.history.messages(from: next, limit: maxCount) {
                 guard bytes < maxBytes else { break }
                 bytes += message.content.utf8.count
                 next = message.sequence + 1
@@ -265,7 +271,7 @@ extension ChatAgent {
 
     /// Resumes sending histories, once per tick.
     public mutating func resume(_ node: inout NodeCore) {
-        fanOut.budget = FanOut.messagesPerTick
+        fanOut.budget = node.configuration.limits.historyPerTick
         sendHistory(&node)
     }
 

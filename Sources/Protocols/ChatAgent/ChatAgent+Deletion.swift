@@ -64,21 +64,12 @@ extension ChatAgent {
                 on: room, deletion.transaction, to: deletion.requester.connection, &node)
         }
         for room in fanOut.subscribedRooms {
-            guard node.state.room(room) == nil, let known = before.room(room) else { continue }
-            // A mirror is also removed when its last user leaves. That user must not be told that
-            // the room was deleted.
-            let members = fanOut.receivers(in: room).filter {
-                known.host == nil || !isLeaving(room, $0)
-            }
-            node.deliver(.roomDeleted(room: room, name: known.name), to: members)
+            // A mirror is also removed with its last local user, so its room may still exist.
+            // `afterStateReplaced` disconnects its clients, who find out when they rejoin.
+            guard node.state.room(room) == nil, let known = before.room(room), known.host == nil
+            else { continue }
+            node.deliver(.roomDeleted(room: room, name: known.name), to: fanOut.receivers(in: room))
             fanOut.remove(room)
-        }
-    }
-
-    /// True while this client has a pending request to leave the room.
-    private func isLeaving(_ room: UniqueID, _ connection: ConnectionID) -> Bool {
-        pendingCommands.contains {
-            if case .leave(room, _, connection, _) = $0.value.command { true } else { false }
         }
     }
 

@@ -38,6 +38,7 @@ public struct ChatAgent: Equatable, Sendable {
     public init(_ configuration: NodeConfiguration, _ now: Instant) {
         federation = Federation(configuration.federation, now)
         idleCheckedAt = now
+        fanOut.budget = configuration.limits.historyPerTick
     }
 
     // MARK: Pending requests

@@ -46,13 +46,8 @@ struct FanOut: Equatable, Sendable {
     /// round-robin.
     private var due = TimerHeap<Instant, Pair<UniqueID, ConnectionID>>()
     /// How many more history messages may be sent before the next tick.
-    var budget = FanOut.messagesPerTick
+    var budget = 0
 
-    /// The maximum number of messages in one batch of history.
-    static let messagesPerBatch = 128
-    /// The approximate number of history messages sent per tick. The limit keeps a burst of joins
-    /// from starving traffic to the other nodes.
-    static let messagesPerTick = 2_000
     /// The time between two batches.
     static let batchPause = Interval.milliseconds(1)
 

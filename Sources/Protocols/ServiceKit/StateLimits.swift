@@ -19,6 +19,8 @@ public struct StateLimits: Equatable, Sendable {
     /// The maximum number of message IDs per room; the oldest are evicted. Each takes about 200
     /// bytes.
     public var messageKeyCount = 100_000
+    /// A federated cluster with more unconfirmed calls than this is marked as away.
+    public var outboxItems = 10_000
     /// The maximum number of unacknowledged outcomes per session.
     public var outcomesPerSession = 32_768
     /// The maximum number of client sessions. Opening another evicts the least recently used.

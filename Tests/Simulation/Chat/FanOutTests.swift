@@ -106,7 +106,8 @@ struct FanOutTests {
         }
         net.run(100)
         // Besides the history, each client is notified of the users who join.
-        #expect(net.maxEffectsPerStep <= FanOut.messagesPerTick + 2 * FanOut.messagesPerBatch)
+        let limits = NodeLimits()
+        #expect(net.maxEffectsPerStep <= limits.historyPerTick + 2 * limits.historyBatch)
         #expect(clients.allSatisfy { net.sequences(1, $0) == Array(1...128) })
         #expect(!net.hasSpun)
     }

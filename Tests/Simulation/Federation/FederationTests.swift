@@ -582,7 +582,7 @@ struct FederationTests {
         var state = ReplicatedState()
         let name = ClusterName("b")
         state.clusters.register(name)
-        for number in 1...UInt64(ForeignClusters.outboxLimit) {
+        for number in 1...UInt64(StateLimits().outboxItems) {
             state.clusters.push(
                 .rollbackDeletion(
                     room: UniqueID(high: 0, low: number), transaction: UniqueID(high: 1, low: 1)),
@@ -603,7 +603,7 @@ struct FederationTests {
         #expect(marks().contains(.clusterOutboxFull))
         #expect(state.clusters.table[name]?.isAway == true)
         #expect(
-            state.clusters.table[name]?.outbox.items.count == ForeignClusters.outboxLimit)
+            state.clusters.table[name]?.outbox.items.count == StateLimits().outboxItems)
     }
 
     @Test("mirrors, guests and outboxes survive a snapshot")

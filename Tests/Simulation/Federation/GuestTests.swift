@@ -124,7 +124,7 @@ struct GuestTests {
             id: roomID(1), name: "tea", creator: "ann", description: "", admin: NodeID(0),
             at: wall(1))
         driver.state.rooms.insert(Room(creation, creationIndex: .zero, host: host))
-        let count = ForeignClusters.outboxLimit + 9
+        let count = StateLimits().outboxItems + 9
         for number in 1...UInt32(count) {
             let member = MemberConnection(session: session, connection: connection(number))
             driver.state.rooms.addMembership(

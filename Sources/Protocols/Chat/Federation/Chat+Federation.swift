@@ -243,7 +243,7 @@ extension Chat {
     private mutating func boundOutboxes(_ entry: inout AppliedEntry) {
         // Allow for the burst of joins when a cluster returns and all users of its rooms rejoin.
         let joins = entry.version >= 7 ? rooms.membershipCount : 0
-        let limit = ForeignClusters.outboxLimit + joins
+        let limit = entry.limits.outboxItems + joins
         for (name, cluster) in clusters.table where cluster.outbox.items.count > limit {
             entry.marks.insert(.clusterOutboxFull)
             let start = entry.effects.count

@@ -42,8 +42,6 @@ public struct ForeignClusters: Equatable, Sendable {
     /// How many visits have begun.
     private var visits: UInt64 = 0
 
-    /// A cluster with more unconfirmed items than this is marked as away.
-    static let outboxLimit = 10_000
     /// Above all session ids of nodes and clients, which are log indexes.
     private static let firstVisit: UInt64 = 1 << 62
 

@@ -107,7 +107,7 @@ extension ChatAgent {
             {
                 drop(by.connection, &node)
             }
-        } else if !node.clients.isOpen(by.connection) {
+        } else if !node.clients.touch(by.connection, node.now) {
             endMemberships(of: by.connection, &node)
         } else if !waiting.isEmpty {
             for join in waiting { onJoined(room, join.pending, by.connection, &node) }

@@ -96,7 +96,7 @@ extension Federation {
         switch result {
         case .answered(.forwarded(let id, let sequence, let at)):
             forwards.remove(at: index)
-            guard node.clients.isOpen(connection) else { break }
+            guard node.clients.touch(connection, node.now) else { break }
             node.reply(
                 connection,
                 .messageSent(

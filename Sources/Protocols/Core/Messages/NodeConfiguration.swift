@@ -97,6 +97,11 @@ public struct NodeLimits: Equatable, Sendable {
     /// The maximum number of messages in the answer to another cluster's join. It requests the
     /// rest.
     public var joinHistory = 1_000
+    /// The maximum number of messages in one batch of the history that a client gets.
+    public var historyBatch = 128
+    /// The approximate number of history messages sent per tick. The limit keeps a burst of joins
+    /// from starving traffic to the other nodes.
+    public var historyPerTick = 2_000
     /// The history limits that this node sets when it leads; `nil` keeps the current ones.
     public var history: HistoryLimits?
     /// The number of applied entries between two checkpoints of the state digest.

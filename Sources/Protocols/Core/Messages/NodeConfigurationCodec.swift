@@ -64,7 +64,7 @@ extension StateLimits: FieldGroup {
         [
             \.historyCount, \.historyBytes, \.historyAge, \.historyBlockBytes, \.nodeSessionLife,
             \.clientSessionLife, \.messageKeyLife, \.messageKeyCount, \.outcomesPerSession,
-            \.clientSessions,
+            \.clientSessions, \.outboxItems,
         ]
     }
 }
@@ -76,7 +76,7 @@ extension NodeLimits: FieldGroup {
             \.snapshotLogBytes, \.snapshotPartBytes, \.stateBytes, \.applyBatch, \.joinHistory,
             \.history, \.checkpointEntries, \.upgradeDelay, \.inactivityTimeout, \.cleanupInterval,
             \.drainSpan, \.rateLimit, \.rateBurst, \.roomLimit, \.memberLimit, \.imageBytes,
-            \.imageQuota, \.callerRate, \.callerConnections,
+            \.imageQuota, \.callerRate, \.callerConnections, \.historyBatch, \.historyPerTick,
         ]
     }
 }
