@@ -10,6 +10,8 @@
 /// read lease, which the leader grants for 200 ms at a time; see `Leases`.
 public struct Cache: TableService {
     public var table = ExpiringTable<CachedValue>()
+    /// The maximum number of keys in a list.
+    private var listLimit = StateLimits().cacheKeysPerPage
 
     public static let number: UInt8 = 5
     public static let name = "cache"
@@ -22,6 +24,8 @@ public struct Cache: TableService {
     public static let maxLifetime = Interval.seconds(366 * 24 * 3_600)
 
     public init() {}
+
+    public mutating func configure(_ limits: StateLimits) { listLimit = limits.cacheKeysPerPage }
 
     public subscript(key: String) -> CachedValue? { table[TextKey(key)] }
 
@@ -82,9 +86,6 @@ public struct Cache: TableService {
         }
     }
 
-    /// The maximum number of keys in a list.
-    private static let listLimit = 100
-
     public static func isList(_ query: CacheQuery) -> Bool { query == .list }
 
     public func answer(_ query: CacheQuery, of key: String, at time: ClusterTime) -> CacheAnswer {
@@ -94,7 +95,7 @@ public struct Cache: TableService {
         case .list:
             var keys: [CachedKey] = []
             for (key, value) in table.values.elements(from: TextKey(key)) {
-                guard keys.count < Cache.listLimit else {
+                guard keys.count < listLimit else {
                     return .list(keys, next: key.text, at: time)
                 }
                 keys.append(CachedKey(key.text, value))

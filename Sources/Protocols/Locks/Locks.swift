@@ -23,6 +23,10 @@ public struct Locks: Service {
     private(set) var lastNumber: UInt64 = 0
     /// Estimated memory use.
     public private(set) var byteCount = 0
+    /// See `StateLimits`.
+    private var commandViewLimit = StateLimits().lockOwnersPerAnswer
+    private var queryViewLimit = StateLimits().lockOwnersPerQuery
+    private var listLimit = StateLimits().locksPerPage
 
     /// How many locks are held.
     public var count: Int { table.count }
@@ -34,13 +38,16 @@ public struct Locks: Service {
     public static let canUndoInBatch = true
     public static let maxLease = Interval.seconds(24 * 3_600)
     public static let maxWait = Interval.seconds(3_600)
-    /// The maximum number of leases and waits that one entry expires. Later entries expire the
-    /// rest.
-    private static let maxExpiriesPerEntry = 1_000
     /// The maximum number of claims that one deadlock search visits.
     private static let deadlockSearchLimit = 10_000
 
     public init() {}
+
+    public mutating func configure(_ limits: StateLimits) {
+        commandViewLimit = limits.lockOwnersPerAnswer
+        queryViewLimit = limits.lockOwnersPerQuery
+        listLimit = limits.locksPerPage
+    }
 
     /// Checks the owner's name and the bounds of the lease and the wait.
     public static func isValid(_ command: LockCommand, for name: String) -> Bool {
@@ -128,7 +135,7 @@ public struct Locks: Service {
             return .done(.granted(claim.grant(addHolder(name, claim, &entry), options.lease)))
         }
         guard options.wait > .zero else {
-            return .done(.held(view(of: lock, at: entry.stamp, limit: Locks.commandViewLimit)))
+            return .done(.held(view(of: lock, at: entry.stamp, limit: commandViewLimit)))
         }
         if let cycle = cycle(closedBy: claim, at: lock, name, entry.version) {
             return .done(.deadlock(cycle))
@@ -167,7 +174,7 @@ public struct Locks: Service {
             holder.expiresAt = entry.stamp + waiter.lease
             let fence = addHolder(name, holder, &entry)
             entry.settle(holder.ticket, LockAnswer.granted(holder.grant(fence, holder.lease)))
-            if owners.count < Locks.commandViewLimit { owners.append(holder.owner) }
+            if owners.count < commandViewLimit { owners.append(holder.owner) }
         }
         return owners
     }
@@ -195,12 +202,12 @@ public struct Locks: Service {
 
     /// Expires leases and times out waits that are due.
     public mutating func expire(_ entry: inout AppliedEntry) {
-        for _ in 0..<Locks.maxExpiriesPerEntry {
+        for _ in 0..<entry.limits.expiriesPerEntry {
             guard let (id, _) = expiries.popFirst(through: entry.stamp) else { return }
             let waiter = table[id.name]?.waiters[id.number]
             removeClaim(id)
             if let waiter, let lock = table[id.name] {
-                let view = view(of: lock, at: entry.stamp, limit: Locks.commandViewLimit)
+                let view = view(of: lock, at: entry.stamp, limit: commandViewLimit)
                 entry.settle(waiter.ticket, LockAnswer.held(view))
             }
             _ = grantToWaiters(id.name, &entry)
@@ -290,7 +297,7 @@ public struct Locks: Service {
         }
         guard var waiter = last else { return nil }
         var cycle = [owner.text]
-        while waiter != owner, cycle.count < Locks.commandViewLimit {
+        while waiter != owner, cycle.count < commandViewLimit {
             cycle.append(waiter.text)
             waiter = waiterOf[waiter] ?? owner
         }
@@ -308,29 +315,21 @@ public struct Locks: Service {
 
     // MARK: - Queries
 
-    /// The maximum number of owners in the answer to a command. Sessions store these answers, so
-    /// they must be short.
-    private static let commandViewLimit = 10
-    /// The maximum number of owners in the answer to a query.
-    private static let queryViewLimit = 100
-    /// The maximum number of locks in a list.
-    private static let listLimit = 500
-
     public static func isList(_ query: LockQuery) -> Bool { query == .list }
 
     public func answer(_ query: LockQuery, of name: String, at time: ClusterTime) -> LockAnswer {
         switch query {
         case .state:
             return .state(
-                view(of: table[TextKey(name)] ?? Lock(), at: time, limit: Locks.queryViewLimit))
+                view(of: table[TextKey(name)] ?? Lock(), at: time, limit: queryViewLimit))
         case .list:
             var list: [NamedLock] = []
             for (name, lock) in table.elements(from: TextKey(name)) {
-                guard list.count < Locks.listLimit else { return .list(list, next: name.text) }
+                guard list.count < listLimit else { return .list(list, next: name.text) }
                 list.append(
                     NamedLock(
                         name: name.text,
-                        view: view(of: lock, at: time, limit: Locks.commandViewLimit)))
+                        view: view(of: lock, at: time, limit: commandViewLimit)))
             }
             return .list(list, next: nil)
         }

@@ -15,7 +15,6 @@ package struct RegisterBlock: Equatable, Sendable {
     package var count: Int { offsets.count }
 
     private static let headerBytes = 16
-    private static let splitBytes = 64 << 10
     /// Estimated memory use per register beyond its encoding, including spare array capacity.
     private static let overhead = 80
 
@@ -65,7 +64,9 @@ package struct RegisterBlock: Equatable, Sendable {
     }
 
     /// True when the block should be split.
-    package var isFull: Bool { bytes.count > RegisterBlock.splitBytes && offsets.count > 1 }
+    package func isFull(_ limits: StateLimits) -> Bool {
+        bytes.count > limits.registerBlockBytes && offsets.count > 1
+    }
 
     /// Removes and returns roughly the upper half. Registers are bounded in size, so each half fits
     /// in a snapshot chunk.

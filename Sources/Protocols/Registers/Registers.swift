@@ -57,10 +57,10 @@ public struct Registers: Service {
         let version = version(of: key)
         let next = entry.nextNumber(after: version)
         switch command {
-        case .set(let value): write(value, next, to: key)
+        case .set(let value): write(value, next, to: key, entry.limits)
         case .compareAndSet(let expected, let value):
             guard version == expected else { return .done(.mismatch(self[key])) }
-            write(value, next, to: key)
+            write(value, next, to: key, entry.limits)
         }
         return .done(.written(version: next))
     }
@@ -81,7 +81,9 @@ public struct Registers: Service {
         _ query: Nothing, of key: String, at stamp: ClusterTime
     ) -> RegisterAnswer { .value(self[key]) }
 
-    private mutating func write(_ value: [UInt8], _ version: UInt64, to key: String) {
+    private mutating func write(
+        _ value: [UInt8], _ version: UInt64, to key: String, _ limits: StateLimits
+    ) {
         let key = TextKey(key)
         var change = 0
         var upper: RegisterBlock?
@@ -90,7 +92,7 @@ public struct Registers: Service {
             change = -block.byteCount
             block.write(value, version, to: key)
             change += block.byteCount
-            if block.isFull { upper = block.split() }
+            if block.isFull(limits) { upper = block.split() }
         }
         byteCount += change
         if let upper { blocks[upper.firstKey] = upper }

@@ -17,7 +17,7 @@ extension TableService {
     public var byteCount: Int { table.byteCount }
     public var nextExpiry: ClusterTime? { table.nextExpiry }
     public mutating func expire(_ entry: inout AppliedEntry) {
-        for (key, _) in table.expire(through: entry.stamp) {
+        for (key, _) in table.expire(through: entry.stamp, limit: entry.limits.expiriesPerEntry) {
             entry.changed.append(ServiceKey(Self.number, key))
         }
     }
@@ -33,8 +33,6 @@ public struct ExpiringTable<Value: ExpiringValue>: Sendable {
     private var expiries = TimerHeap<ClusterTime, TextKey>()
     /// An estimate of the memory in use.
     public private(set) var byteCount = 0
-
-    private static var maxExpiriesPerEntry: Int { 1_000 }
 
     public init() {}
 
@@ -69,12 +67,12 @@ public struct ExpiringTable<Value: ExpiringValue>: Sendable {
         return result
     }
 
-    /// Removes and returns expired values, up to a limit per entry.
-    public mutating func expire(through stamp: ClusterTime) -> [(key: TextKey, value: Value)] {
+    /// Removes and returns expired values, at most `limit`.
+    public mutating func expire(
+        through stamp: ClusterTime, limit: Int = StateLimits().expiriesPerEntry
+    ) -> [(key: TextKey, value: Value)] {
         var expired: [(key: TextKey, value: Value)] = []
-        while expired.count < ExpiringTable.maxExpiriesPerEntry,
-            let (key, _) = expiries.popFirst(through: stamp)
-        {
+        while expired.count < limit, let (key, _) = expiries.popFirst(through: stamp) {
             if let value = values[key] { expired.append((key, value)) }
             set(key, nil)
         }

@@ -26,6 +26,9 @@ public protocol Service: ServiceBytes {
 
     /// Creates the state before the first command.
     init()
+    /// Called once after `init`, for a service whose queries depend on limits. Commands find the
+    /// limits in their entry.
+    mutating func configure(_ limits: StateLimits)
     /// The number of items, such as rooms or locks.
     var count: Int { get }
     /// An estimate of the memory in use. It must depend only on the state, and be 0 before the
@@ -102,6 +105,7 @@ extension Service {
     public static var scope: String { name }
     public static var allowsLocalReads: Bool { false }
     public static var canUndoInBatch: Bool { false }
+    public mutating func configure(_ limits: StateLimits) {}
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         answer
     }

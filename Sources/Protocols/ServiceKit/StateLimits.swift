@@ -25,6 +25,31 @@ public struct StateLimits: Equatable, Sendable {
     public var outcomesPerSession = 32_768
     /// The maximum number of client sessions. Opening another evicts the least recently used.
     public var clientSessions = 10_000
+    /// The maximum number of items of one service that one entry expires. Later entries expire the
+    /// rest.
+    public var expiriesPerEntry = 1_000
+    /// The maximum number of owners that a lock names in a list, or in the answer to a command.
+    /// Sessions store these answers, so they must be short.
+    public var lockOwnersPerAnswer = 10
+    /// The maximum number of holders, and of waiters, in the answer to a query about one lock.
+    public var lockOwnersPerQuery = 100
+    /// The maximum number of locks in a list.
+    public var locksPerPage = 500
+    /// The maximum number of cache keys in a list.
+    public var cacheKeysPerPage = 100
+    /// The size at which a block of registers is split.
+    public var registerBlockBytes = 64 << 10
+    /// How long the answer to a request with an idempotency key is remembered.
+    public var idempotencyKeyLife = Interval.seconds(600)
+    /// The maximum number of idempotency keys.
+    public var idempotencyKeyCount = 100_000
+    /// How long the answer to a command that had to wait is kept for a node that installs a
+    /// snapshot in the meantime. This is longer than the session of a silent node lasts.
+    public var lateAnswerLife = Interval.seconds(20)
+    /// The maximum size of such an answer that is kept.
+    public var lateAnswerBytes = 16 << 10
+    /// The maximum memory for all of them, from cluster version 11 on. No caller is charged for it.
+    public var lateAnswerTotalBytes = 1 << 20
 
     public init() {}
 }

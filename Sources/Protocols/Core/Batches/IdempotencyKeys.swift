@@ -24,10 +24,6 @@ public struct IdempotencyKeys: TableService {
     /// Clients never address this service directly.
     public static let scope = Permission.everything
     public static let since: UInt32 = 3
-    /// How long an answer is remembered.
-    static let lifetime = Interval.seconds(600)
-    /// The maximum number of keys.
-    static let limit = 100_000
     /// The first cluster version that supports slots.
     static let slotsSince: UInt32 = 11
 
@@ -72,7 +68,7 @@ public struct IdempotencyKeys: TableService {
             if used.contains(where: { $0.sequence > slot.sequence }) { return .keyReused }
             if !used.isEmpty { return nil }
         }
-        let (count, limit) = (table.count, IdempotencyKeys.limit)
+        let (count, limit) = (table.count, entry.limits.idempotencyKeyCount)
         guard let caller = entry.caller else { return count < limit ? nil : .tooManyKeys }
         let share = Reserve.share(used: count, limit: limit)
         let fits = Reserve.admits(
@@ -91,7 +87,7 @@ public struct IdempotencyKeys: TableService {
         }
         let stored = StoredAnswer(
             commandsHash: IdempotencyKeys.fingerprint(of: commands),
-            expiresAt: entry.stamp + IdempotencyKeys.lifetime, answer: answer.encoded())
+            expiresAt: entry.stamp + entry.limits.idempotencyKeyLife, answer: answer.encoded())
         set(TextKey(key), stored, &entry)
     }
 
@@ -178,7 +174,7 @@ extension ReplicatedState {
     package func idempotencyKeyUsage(hasOwners: Bool) -> PoolUsage {
         let keys = services.state(of: IdempotencyKeys.self)
         return PoolUsage(
-            "idempotency_keys", used: keys?.count ?? 0, limit: IdempotencyKeys.limit,
+            "idempotency_keys", used: keys?.count ?? 0, limit: limits.idempotencyKeyCount,
             caller: hasOwners ? keys?.largestHolder : nil)
     }
 }

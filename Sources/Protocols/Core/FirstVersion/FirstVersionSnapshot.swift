@@ -249,7 +249,7 @@ struct FirstVersionRegisters {
         _ value: [UInt8], _ version: UInt64, _ key: TextKey, to writer: inout SnapshotWriter
     ) {
         block.write(value, version, to: key)
-        if block.isFull { finish(&writer) }
+        if block.isFull(StateLimits()) { finish(&writer) }
     }
 
     /// Flushes the current block, if it is not empty.

@@ -65,6 +65,9 @@ extension StateLimits: FieldGroup {
             \.historyCount, \.historyBytes, \.historyAge, \.historyBlockBytes, \.nodeSessionLife,
             \.clientSessionLife, \.messageKeyLife, \.messageKeyCount, \.outcomesPerSession,
             \.clientSessions, \.outboxItems,
+            \.expiriesPerEntry, \.lockOwnersPerAnswer, \.lockOwnersPerQuery, \.locksPerPage,
+            \.cacheKeysPerPage, \.registerBlockBytes, \.idempotencyKeyLife, \.idempotencyKeyCount,
+            \.lateAnswerLife, \.lateAnswerBytes, \.lateAnswerTotalBytes,
         ]
     }
 }

@@ -70,6 +70,7 @@ public struct ReplicatedState: Equatable, Sendable {
         newestVersion: UInt32
     ) {
         self.services = services
+        self.services.configure(limits)
         precondition(checkpointEntries > 0, "checkpointEntries must be positive")
         self.limits = limits
         self.checkpointEntries = checkpointEntries
@@ -310,8 +311,7 @@ public struct ReplicatedState: Equatable, Sendable {
     /// Emits the outcomes of waiting commands that this entry answered.
     private mutating func settle(_ entry: inout AppliedEntry) {
         for late in entry.settled {
-            guard sessions.settle(late.ticket, late.answer, at: stamp, version: entry.version)
-            else { continue }
+            guard sessions.settle(late.ticket, late.answer, entry) else { continue }
             entry.effects.append(
                 .outcome(
                     session: late.ticket.session, sequence: late.ticket.sequence,

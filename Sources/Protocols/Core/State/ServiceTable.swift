@@ -26,6 +26,11 @@ public struct ServiceTable: Sendable {
         summaries = types.map { Summary(number: $0.number, type: $0) }
     }
 
+    /// See `Service.configure`.
+    mutating func configure(_ limits: StateLimits) {
+        for index in others.indices { others[index].configure(limits) }
+    }
+
     /// The same services, before their first command.
     var emptied: ServiceTable { ServiceTable(summaries.map(\.type)) }
 

@@ -155,9 +155,9 @@ public struct Sessions: Equatable, Sendable {
 
     /// Records the answer to a waiting command. Returns false if the command is not waiting.
     mutating func settle(
-        _ ticket: Ticket, _ answer: [UInt8], at stamp: ClusterTime, version: UInt32
+        _ ticket: Ticket, _ answer: [UInt8], _ entry: borrowing AppliedEntry
     ) -> Bool {
-        guard tickets.settle(ticket, answer, at: stamp, version: version) else { return false }
+        guard tickets.settle(ticket, answer, entry) else { return false }
         var change = 0
         table.update(ticket.session) { session in
             change = session.outcomes.replace(at: ticket.sequence, by: .answered(answer))

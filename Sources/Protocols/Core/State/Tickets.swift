@@ -15,19 +15,13 @@ package struct Tickets: Equatable, Sendable {
 
     private(set) var table = OrderedMap<Ticket, Held>()
     /// An estimate of the memory in use.
-    private(set) var byteCount = 0
+    package private(set) var byteCount = 0
     /// The part of `byteCount` used by answered commands.
     private var answeredBytes = 0
     /// When answers are forgotten.
     private var expiries = TimerHeap<ClusterTime, Ticket>()
 
-    /// How long an answer is kept for a node that installs a snapshot in the meantime. This is
-    /// longer than the session of a silent node lasts.
-    static let answerLifetime = Interval.seconds(20)
-    private static let maxAnswerBytes = 16 << 10
     private static let ticketBytes = 112
-    /// The maximum memory for answers, from cluster version 11 on. No caller is charged for them.
-    private static let answeredLimit = 1 << 20
 
     package var waitingCount: Int { table.count - expiries.count }
 
@@ -53,13 +47,13 @@ package struct Tickets: Equatable, Sendable {
 
     /// Records the answer to a waiting command. Returns false if the command is not waiting.
     mutating func settle(
-        _ ticket: Ticket, _ answer: [UInt8], at stamp: ClusterTime, version: UInt32
+        _ ticket: Ticket, _ answer: [UInt8], _ entry: borrowing AppliedEntry
     ) -> Bool {
         guard let held = table[ticket], held.answer == nil else { return false }
         // Large answers would take too much memory. In the rare case that one is needed, the client
         // gets `outcomeUnknown`.
-        guard answer.count <= Tickets.maxAnswerBytes,
-            answeredBytes < Tickets.answeredLimit || version < Command.callerSince
+        guard answer.count <= entry.limits.lateAnswerBytes,
+            answeredBytes < entry.limits.lateAnswerTotalBytes || entry.version < Command.callerSince
         else {
             remove(ticket)
             return true
@@ -67,7 +61,7 @@ package struct Tickets: Equatable, Sendable {
         table.update(ticket) { $0.answer = answer }
         byteCount += answer.count
         answeredBytes += held.byteCount + answer.count
-        expiries.schedule(ticket, at: stamp + Tickets.answerLifetime)
+        expiries.schedule(ticket, at: entry.stamp + entry.limits.lateAnswerLife)
         return true
     }
 
