@@ -14,6 +14,8 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         var mayHaveExecuted = false
         /// It was sent on the open connection and has not been answered.
         var isSent = false
+        /// The last attempt was a watch with an invalid wait.
+        var isInvalidWatch = false
 
         /// True if a retry cannot execute the request twice.
         var isIdempotent: Bool { numbering != nil || request.batch?.key != nil }
@@ -182,8 +184,16 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         }
         var new = Pending(operation: operation, request: request)
         if !request.isQuery, !new.isIdempotent, let session {
+            var acknowledged = nextSequence
+            if options.isIrregular {
+                // Numbers may have gaps, and outcomes may be acknowledged late or not at all.
+                if prng.chance(1, in: 8) { nextSequence += prng.below(3) }
+                let isForgetful = session.rawValue % 2 == 0 && !prng.chance(1, in: 40)
+                acknowledged =
+                    isForgetful ? 1 : max(1, nextSequence - min(nextSequence, prng.below(3)))
+            }
             new.numbering = RequestNumbering(
-                session: session, sequence: nextSequence, acknowledgedBelow: nextSequence)
+                session: session, sequence: nextSequence, acknowledgedBelow: acknowledged)
             nextSequence += 1
         }
         pending = new
@@ -192,22 +202,44 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     private mutating func attempt() {
         guard var current = pending else { return }
+        let request =
+            drawWatch(current.request) ?? .service(current.request, request: current.numbering)
         current.isSent = true
-        pending = current
-        var request = ClientRequest.service(current.request, request: current.numbering)
-        if !options.isScripted, !isQuiescing, current.request.isQuery, let lastQueryAnswer,
-            lastQueryAnswer.key == current.request.key, prng.chance(1, in: 3)
-        {
-            let wait = options.randomDuration(1..<3_000, &prng)
-            request = .watch(current.request, known: lastQueryAnswer.fingerprint, wait: wait)
+        if case .watch(_, _, let wait) = request {
+            current.isInvalidWatch = wait > RequestRules.waits.upperBound
         }
-        timeoutAt = now + options.timeout + request.maxWait
+        pending = current
+        // A client that asks for the longest possible wait gives up much sooner.
+        let wait = request.maxWait
+        let maxWait = wait < RequestRules.waits.upperBound ? max(wait, .zero) : .zero
+        timeoutAt = now + options.timeout + maxWait
         if !options.isScripted, !isQuiescing, prng.chance(1, in: 12) {
             // Disconnect early, while the answer is in flight or the request is waiting.
-            let wait = prng.chance(1, in: 2) ? .zero : request.maxWait
+            let wait = prng.chance(1, in: 2) ? .zero : maxWait
             timeoutAt = now + prng.interval(from: .zero, to: wait + .milliseconds(20))
         }
         out.emit(.request(request))
+    }
+
+    /// Sometimes turns a query into a watch.
+    private mutating func drawWatch(_ query: ServiceMessage) -> ClientRequest? {
+        guard query.isQuery, !options.isScripted, !isQuiescing, prng.chance(1, in: 3) else {
+            return nil
+        }
+        var wait = options.randomDuration(1..<3_000, &prng)
+        guard options.isIrregular else {
+            guard let lastQueryAnswer, lastQueryAnswer.key == query.key else { return nil }
+            return .watch(query, known: lastQueryAnswer.fingerprint, wait: wait)
+        }
+        let longest = RequestRules.waits.upperBound
+        switch prng.below(16) {
+        case 0: wait = .zero
+        case 1: wait = longest
+        case 2 where options.sendsInvalidRequests: wait = longest + Interval(nanoseconds: 1)
+        default: break
+        }
+        return .watch(
+            query, known: prng.chance(1, in: 8) ? 0 : WorkloadOptions.currentIndex, wait: wait)
     }
 
     // MARK: Completion
@@ -308,6 +340,9 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             pending?.mayHaveExecuted = true
             if !current.isIdempotent { abandon() }
             failOverSometimes()
+        case .invalidRequest
+        where current.isInvalidWatch || RequestRules.isValid(current.request) == false:
+            finish(nil)
         case .invalidRequest where service == Members.number:
             // The node does not know the new member yet.
             abandon()

@@ -19,10 +19,18 @@ public struct Statistics: Equatable, Sendable {
     public var marks = [UInt64](repeating: 0, count: Mark.allCases.count)
     /// Comparisons that each checker made, in the order of the checkers.
     public var checkers: [Count] = []
+    /// Histories that a checker could not decide within its search limit.
+    public var undecidedHistories: UInt64 = 0
+    /// The requests that nodes received from clients, by kind.
+    public var requests: [Count] = []
+    /// The responses and events that nodes sent to clients, by kind.
+    public var responses: [Count] = []
+    /// The errors that nodes reported to clients.
+    public var errors: [Count] = []
 
     package init() {}
 
-    /// A checker's name and how many comparisons it made.
+    /// The name of a checker or a kind of message, and its count.
     public struct Count: Equatable, Sendable {
         public var name: String
         public var count: UInt64
@@ -43,12 +51,15 @@ public struct Statistics: Equatable, Sendable {
         for mark in marks { count(mark: mark) }
     }
 
-    /// The names of all marks, faults and checkers whose count is zero.
+    /// The names of all marks, faults, checkers and kinds of messages whose count is zero.
     public var unhit: [(name: String, missing: [String])] {
         [
             ("marks", Mark.allCases.filter { marks[Int($0.rawValue)] == 0 }.map { "\($0)" }),
             ("faults", Fault.allCases.filter { faults[Int($0.rawValue)] == 0 }.map { "\($0)" }),
             ("checkers", checkers.filter { $0.count == 0 }.map(\.name)),
+            ("requests", requests.filter { $0.count == 0 }.map(\.name)),
+            ("responses", responses.filter { $0.count == 0 }.map(\.name)),
+            ("errors", errors.filter { $0.count == 0 }.map(\.name)),
         ]
     }
 
@@ -56,11 +67,23 @@ public struct Statistics: Equatable, Sendable {
         events += other.events
         for index in faults.indices { faults[index] += other.faults[index] }
         for index in marks.indices { marks[index] += other.marks[index] }
-        for count in other.checkers {
-            if let index = checkers.firstIndex(where: { $0.name == count.name }) {
-                checkers[index].count += count.count
+        undecidedHistories += other.undecidedHistories
+        checkers.add(other.checkers)
+        requests.add(other.requests)
+        responses.add(other.responses)
+        errors.add(other.errors)
+    }
+}
+
+extension [Statistics.Count] {
+    /// Adds the counts with equal names, which are usually at the same position.
+    fileprivate mutating func add(_ others: [Statistics.Count]) {
+        for (position, other) in others.enumerated() {
+            let isAligned = position < count && self[position].name == other.name
+            if let index = isAligned ? position : firstIndex(where: { $0.name == other.name }) {
+                self[index].count += other.count
             } else {
-                checkers.append(count)
+                append(other)
             }
         }
     }

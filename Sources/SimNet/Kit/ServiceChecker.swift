@@ -1,5 +1,7 @@
 /// Checks the answers that a service's clients receive against each other and against node state.
 public protocol ServiceChecker: Checker {
+    /// How many histories the checker gave up on, because a search exceeded its limit.
+    var undecided: Int { get }
     /// Called after a node has applied entries. The node is passed by pointer because copying it
     /// after every step would be too slow.
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation)
@@ -14,6 +16,7 @@ public protocol ServiceChecker: Checker {
 }
 
 extension ServiceChecker {
+    public var undecided: Int { 0 }
     public mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {}
     public mutating func answered(
         _ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>

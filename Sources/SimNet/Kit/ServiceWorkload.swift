@@ -65,6 +65,15 @@ public struct WorkloadOptions: Equatable, Sendable {
     package var user: String?
     /// Multiplies the leases, delays and waits that the client requests.
     package var timeScale: Int64 = 1
+    /// Whether the client also sends unusual requests, such as boundary values and made-up tokens.
+    package var isIrregular = false
+    /// Whether it also sends requests that violate `RequestRules`. Over HTTP, they would not get as
+    /// far as the node.
+    package var sendsInvalidRequests: Bool { isIrregular && !speaksHTTP }
+
+    /// In a watch, this stands for the index that the node reports at that moment. Real clients get
+    /// the index from an HTTP response; it cannot be computed from an answer with remaining times.
+    package static let currentIndex: UInt64 = 1 << 53 - 1
 
     package init() {}
 
@@ -76,9 +85,40 @@ public struct WorkloadOptions: Equatable, Sendable {
         Array("{\"data\":\"\(text)\"}".utf8)
     }
 
+    /// A valid name that is not among `keys`: one that needs escaping, the longest possible one, or
+    /// one that sorts before or between the others.
+    package func unusualKey(_ prng: inout Prng) -> String {
+        let key = keys[0]
+        let padding = String(repeating: "n", count: RequestRules.maxNameBytes - key.utf8.count)
+        return prng.pick([key + "/\u{E9} ?%&~", key + padding, key + "0", "A" + key, "z" + key])
+    }
+
+    /// A name under which nothing can be stored. Some of them can still be read and removed.
+    package func invalidKey(_ prng: inout Prng) -> String {
+        let long = String(repeating: "n", count: RequestRules.maxNameBytes + 1)
+        return prng.pick(["", long, keys[0] + "\u{1F}", keys[0] + "\u{7F}"])
+    }
+
     /// A random duration for a request. One in ten is six times as long.
     package func randomDuration(_ milliseconds: Range<Int>, _ prng: inout Prng) -> Interval {
         let randomDuration = Interval.milliseconds(Int64(prng.int(in: milliseconds))) * timeScale
         return prng.chance(1, in: 10) ? randomDuration * 6 : randomDuration
+    }
+}
+
+extension ClosedRange<Interval> {
+    /// One of the two durations that are just outside of the range, or zero.
+    package func outlier(_ prng: inout Prng) -> Interval {
+        let step = Interval(nanoseconds: 1)
+        return prng.pick([
+            lowerBound - step, upperBound + step, Swift.min(.zero, lowerBound - step),
+        ])
+    }
+}
+
+extension Prng {
+    /// One of the choices, each with the same probability.
+    package mutating func pick<Value>(_ choices: [Value]) -> Value {
+        choices[int(in: 0..<choices.count)]
     }
 }

@@ -35,7 +35,7 @@ package struct FreshReadChecker: Checker {
         // The answer is marked as possibly stale.
         case .chat(.globalRoomsList(_, let reach)) where reach.isOld: isValue = false
         case _ where message.isRoomList: isValue = true
-        case .failed: isValue = false
+        case .failed, .serviceFailed: isValue = false
         default: return
         }
         guard let oldest = pendingReads[id, connection].first else { return }

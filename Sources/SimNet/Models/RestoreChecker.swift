@@ -12,13 +12,26 @@ package struct RestoreChecker: Checker {
     /// changes less as it ages.
     private var nextCheck: UInt64 = 60
 
+    /// A state with several waiting commands has been checked.
+    private var hasSeenWaiters = false
+
     package init() {}
 
     @inline(__always)
     package func isDue(_ applied: LogIndex) -> Bool { applied.rawValue >= nextCheck }
 
+    /// True once per run, when several commands wait. Most states have none, and the indexes of waiters would
+    /// otherwise rarely be compared.
+    @inline(__always)
+    package mutating func isDueForWaiters(_ node: UnsafePointer<Node>, _ applied: LogIndex) -> Bool
+    {
+        guard !hasSeenWaiters, applied.rawValue % 8 == 0 else { return false }
+        hasSeenWaiters = node.withNode { $0.state.sessions.tickets.waitingCount } >= 2
+        return hasSeenWaiters
+    }
+
     package mutating func check(_ id: NodeID, _ state: ReplicatedState) throws(Violation) {
-        nextCheck = state.applied.index.rawValue * 4
+        nextCheck = max(nextCheck, state.applied.index.rawValue * 4)
         exercised += 1
         let restored: ReplicatedState
         do throws(DecodeError) {

@@ -23,6 +23,8 @@ public struct Checkers: Sendable {
     var chat = ChatChecker()
     private var clusterTime: ClusterTimeChecker
     private var freshReads = FreshReadChecker()
+    private var copyAge = CopyAgeChecker()
+    private var expiry = ExpiryChecker()
     private var presence: PresenceChecker
     private var readiness = ReadinessChecker()
     private var isolation = IsolationChecker()
@@ -33,6 +35,8 @@ public struct Checkers: Sendable {
     /// The world reports all disturbances to it.
     var calm = CalmChecker(CalmChecker.Bounds())
     private var answersChecked = 0
+    /// What clients and nodes have sent to each other.
+    private(set) var messages = MessageCounts()
     private var muted: MutedCheckers
 
     /// `drift` is the maximum clock drift in parts per million. Violations of the `muted` checkers
@@ -64,13 +68,16 @@ public struct Checkers: Sendable {
         let first: [any Checker] = [
             electionSafety, termAndVote, leaderAppendOnly, logMatching, leaderCompleteness,
             stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
-            freshReads, presence, calm, readiness, isolation, failover,
+            freshReads, copyAge, expiry, presence, calm, readiness, isolation, failover,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
             ("answers", answersChecked),
         ]
     }
+
+    /// How many histories were too hard for their checker to decide.
+    var undecided: Int { services.reduce(0) { $0 + $1.undecided } }
 
     /// How many answers to room deletions were checked.
     package var deletionsExercised: Int { deletion.exercised }
@@ -93,6 +100,7 @@ public struct Checkers: Sendable {
         isolation.willStep(id, event)
         switch event {
         case .request, .disconnected:
+            if case .request(_, let request) = event { messages.count(request) }
             freshReads.willStep(id, event, committed: committed.last)
             presence.willStep(id, event)
             deletion.willStep(id, event)
@@ -129,6 +137,10 @@ public struct Checkers: Sendable {
         let timeout = node.pointer.pointee.configuration.limits.inactivityTimeout
         try muted.filter(presence.stepped(id, effects, timeout: timeout, at: worldTime))
         try checkResponses(id, node, effects, applied)
+        try muted.filter(copyAge.stepped(id, node.pointer, localTime: localTime))
+        if summaries[id]?.role == .leader, applied != before?.applied || event.isTick {
+            try muted.filter(expiry.stepped(id, node.pointer, localTime: localTime))
+        }
         try muted.filter(modelChecker?.stepped(id, node.pointer, event, effects, at: worldTime))
         try muted.filter(readiness.stepped(id, node.pointer, event, localTime: localTime))
         try muted.filter(isolation.stepped(id, node.pointer, effects))
@@ -147,7 +159,7 @@ public struct Checkers: Sendable {
         try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
         try muted.filter(clusterTime.applied(id, node.pointer.pointee.state.stamp, at: worldTime))
         if let entry = node.entry(at: applied) { try muted.filter(clusterTime.applied(id, entry)) }
-        if restore.isDue(applied) {
+        if restore.isDue(applied) || restore.isDueForWaiters(node.pointer, applied) {
             try muted.filter(restore.check(id, node.pointer.pointee.state))
         }
     }
@@ -157,8 +169,10 @@ public struct Checkers: Sendable {
         _ id: NodeID, _ node: NodeRef, _ effects: [NodeEffect], _ applied: LogIndex
     ) throws(Violation) {
         for position in effects.indices {
+            if case .deliver(_, let message) = effects[position] { messages.count(message) }
             switch effects[position] {
             case .reply(let connection, let message):
+                messages.count(message)
                 try muted.filter(freshReads.answered(id, connection, message, from: applied))
                 try muted.filter(
                     deletion.answered(id, connection, message) {
@@ -189,6 +203,7 @@ public struct Checkers: Sendable {
     mutating func crashed(_ id: NodeID) {
         summaries[id] = nil
         freshReads.crashed(id)
+        copyAge.crashed(id)
         presence.crashed(id)
         readiness.crashed(id)
         isolation.crashed(id)
@@ -352,6 +367,10 @@ public struct Checkers: Sendable {
                 committedDurable.checkCommit(id, upTo: committed.last, by: node.voters, committed))
         }
     }
+}
+
+extension NodeEvent {
+    fileprivate var isTick: Bool { if case .tick = self { true } else { false } }
 }
 
 /// The checkers whose violations are ignored.

@@ -169,6 +169,7 @@ public struct Options: Equatable, Sendable {
         var tinyLimits = Stream.tinyLimits.prng(seed)
         options.drawTinyLimits(from: &tinyLimits)
         options.drawEchoes(from: &tinyLimits)
+        options.drawServiceLimits(from: &tinyLimits)
         options.leaves = presence.chance(1, in: 6)
         options.load.vanishes = mix != .calm && presence.chance(1, in: 4)
         var access = Stream.access.prng(seed)

@@ -159,6 +159,7 @@ public enum Workload {
             options.thinkTime = drawThinkTime(think, &prng)
             options.timeout = .milliseconds(Int64(prng.int(in: 1_000..<7_000)))
             options.usesSession = prng.chance(1, in: 2)
+            options.isIrregular = prng.chance(2, in: 3)
             // Requests over HTTP have no session numbers.
             let simulation = serviceSimulations[kinds[(number - chats) % kinds.count]]
             options.speaksHTTP = load.speaksHTTP && simulation.speaksHTTP && !options.usesSession

@@ -98,7 +98,13 @@ extension World {
     /// Delivers an event to a node, preceded by the current wall-clock time.
     mutating func deliver(_ host: Int, _ event: NodeEvent) {
         sendWallClock(host)
-        if environment.hosts[host].status == .up { step(host, event) }
+        guard environment.hosts[host].status == .up else { return }
+        guard
+            case .request(let client, .watch(let query, WorkloadOptions.currentIndex, let wait)) =
+                event
+        else { return step(host, event) }
+        let index = nodes[host].state.fingerprint(of: query)
+        step(host, .request(client, .watch(query, known: index, wait: wait)))
     }
 
     /// Sends one message to a client, if its connection is still open.

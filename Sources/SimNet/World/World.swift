@@ -230,6 +230,8 @@ public struct World: Sendable {
     /// The outcome of the run. Call it when the run is over.
     package var result: RunResult {
         var statistics = statistics
+        checkers.messages.report(to: &statistics)
+        statistics.undecidedHistories = UInt64(checkers.undecided)
         statistics.checkers = checkers.exercised.map {
             Statistics.Count(name: $0.name, count: UInt64($0.count))
         }

@@ -84,12 +84,15 @@ func exitCode(_ runs: [RunResult]) -> Int32 {
     return code
 }
 
-/// How often each fault, checker and mark was hit.
+/// How often each fault, checker, mark and kind of message was hit.
 private func counts(_ statistics: Statistics) -> [(kind: String, counts: [(String, UInt64)])] {
     [
         ("faults", Fault.allCases.map { ("\($0)", statistics.faults[Int($0.rawValue)]) }),
         ("checkers", statistics.checkers.map { ($0.name, $0.count) }),
         ("marks", Mark.allCases.map { ("\($0)", statistics.marks[Int($0.rawValue)]) }),
+        ("requests", statistics.requests.map { ($0.name, $0.count) }),
+        ("responses", statistics.responses.map { ($0.name, $0.count) }),
+        ("errors", statistics.errors.map { ($0.name, $0.count) }),
     ]
 }
 
@@ -102,7 +105,7 @@ func jsonLine(_ batch: BatchResult, wall: Double, settings: RunSettings) -> Stri
         "simulated_seconds": JSONLiteral(decimal(simulated)),
         "wall_seconds": JSONLiteral(decimal(wall)),
         "events_per_second": rate(statistics.events, wall), "digest": hex(batch.digest.value),
-        "mix": settings.mix.rawValue,
+        "mix": settings.mix.rawValue, "undecided_histories": statistics.undecidedHistories,
     ]
     if let first = batch.failures.first {
         fields += ["first_failed_seed": first.seed, "checker": first.verdict.checker]
@@ -116,23 +119,31 @@ func jsonLine(_ batch: BatchResult, wall: Double, settings: RunSettings) -> Stri
 func printStatistics(_ batch: BatchResult, wall: Double) {
     print("events: \(batch.statistics.events), \(rate(batch.statistics.events, wall)) per second")
     print("digest: \(hex(batch.digest.value))")
+    print("undecided histories: \(batch.statistics.undecidedHistories)")
     for (kind, counts) in counts(batch.statistics) {
         print("\(kind):")
         for (name, count) in counts {
             let digits = "\(count)"
-            print(String(repeating: " ", count: max(2, 14 - digits.count)) + "\(digits)  \(name)")
+            let padding = String(repeating: " ", count: max(2, 14 - digits.count))
+            let reason =
+                count == 0 ? MessageCounts.exemption(of: name, in: kind, isFederated: false) : nil
+            print("\(padding)\(digits)  \(name)" + (reason.map { " (\($0))" } ?? ""))
         }
     }
 }
 
-/// The faults, checkers and marks that no seed hit. Federation marks count only with `--mix
-/// clusters`, since a single cluster cannot reach them.
+/// The faults, checkers, marks and kinds of messages that no seed hit, except for messages that
+/// none can. Federation counts only with `--mix clusters`, since a single cluster cannot reach it.
 func unhit(_ batch: BatchResult, _ settings: RunSettings) -> [(name: String, missing: [String])] {
     let federation = Mark.clusterFailed.rawValue...Mark.federationRejoined.rawValue
     let names = Mark.allCases.filter { federation.contains($0.rawValue) }.map { "\($0)" }
     return batch.statistics.unhit.map { kind in
-        guard kind.name == "marks", settings.mix != .clusters else { return kind }
-        return (kind.name, kind.missing.filter { !names.contains($0) })
+        let isFederated = settings.mix == .clusters
+        let missing = kind.missing.filter { name in
+            guard kind.name != "marks" else { return isFederated || !names.contains(name) }
+            return MessageCounts.exemption(of: name, in: kind.name, isFederated: isFederated) == nil
+        }
+        return (kind.name, missing)
     }
 }
 

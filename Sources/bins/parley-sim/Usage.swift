@@ -21,7 +21,7 @@ enum Usage {
 
         Exit codes: 0 success, 1 a checker found a violation, 2 bad arguments, 3 the cluster did
         not recover after the faults, 4 the program crashed, 5 explore ran out of memory,
-        6 a fault, checker or mark was never hit (--require-all),
+        6 a fault, checker, mark or message was never hit (--require-all),
         130 interrupted by Ctrl-C.
         """
 
@@ -37,7 +37,8 @@ enum Usage {
           --stats           print how often each fault, checker and rare path (mark) was hit
           --json            print only one JSON object, with all counts
           --wall TIME       start no new seeds after this much wall-clock time
-          --require-all N   after N seeds or more, fail if a fault, checker or mark was never hit
+          --require-all N   after N seeds or more, fail if a fault, checker, mark or kind of
+                            request, response or error was never hit
         \(common)
         """
 

@@ -264,6 +264,9 @@ private struct WorkloadHarness {
     private mutating func serveRequest(
         _ request: ServiceMessage, _ numbering: RequestNumbering?
     ) -> ServerMessage {
+        guard RequestRules.isValid(request) != false else {
+            return .serviceFailed(service: request.service, key: request.key, .invalidRequest)
+        }
         let name = numbering.map { "\($0.session.rawValue)/\($0.sequence)" }
         if let name, let known = outcomes[name] { return known }
         var body = services.answer(request, at: .zero)

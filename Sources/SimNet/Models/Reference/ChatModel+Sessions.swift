@@ -30,8 +30,8 @@ extension ChatModel {
         }
         sessions[position].lastActive = stamp
         let floor = max(sessions[position].floor, command.acknowledgedBelow)
-        sessions[position].floor = floor
-        if let first = sessions[position].executed.first, first < floor {
+        if floor > sessions[position].floor {
+            sessions[position].floor = floor
             sessions[position].executed.removeAll { $0 < floor }
         }
         switch command.operation {

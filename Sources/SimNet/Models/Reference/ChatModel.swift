@@ -60,7 +60,7 @@ struct ChatModel: Sendable {
     /// The open sessions, oldest first.
     var sessions: [OpenSession] = []
     /// The model of all services other than chat.
-    var services = ServiceModel()
+    var services: ServiceModel
     /// The current cluster version.
     private(set) var version = NodeConfiguration.oldestVersion
     /// The latest start of each node that ever had a session.
@@ -78,6 +78,7 @@ struct ChatModel: Sendable {
 
     init(limits: StateLimits, connectionIDs: ConnectionIDMap) {
         self.limits = limits
+        services = ServiceModel(limits: limits)
         self.connectionIDs = connectionIDs
     }
 
@@ -121,13 +122,14 @@ struct ChatModel: Sendable {
                 execute(command, member)
             } else {
                 services.apply(
-                    message, by: CommandID(session: command.session, sequence: command.sequence))
+                    message, by: CommandID(session: command.session, sequence: command.sequence),
+                    caller: command.caller)
             }
         case .cancel(let sequence, let service, let key):
             refuse(sequence, of: command.session)
             services.cancel(
                 CommandID(session: command.session, sequence: sequence), of: service, key)
-        case .withdrawWaits(let session): services.endSession(session)
+        case .withdrawWaits(let session): services.withdrawWaits(of: session)
         case .keepAlive: break
         }
     }

@@ -28,10 +28,7 @@ struct LockModel: Sendable {
 
     private(set) var locks = SortedMap<TextKey, Lock>()
     private var lastNumber: UInt64 = 0
-
-    /// The maximum number of owners in an answer to a command or a list query, and to a state
-    /// query.
-    private static let (shortListLimit, longListLimit) = (10, 100)
+    var limits = StateLimits()
 
     // MARK: Commands
 
@@ -60,7 +57,7 @@ struct LockModel: Sendable {
             }
             guard let index else { return .refused(.stale) }
             locks.update(key) { _ = $0.holders.remove(at: index) }
-            let next = grantToWaiters(key, &entry).prefix(Self.shortListLimit)
+            let next = grantToWaiters(key, &entry).prefix(limits.lockOwnersPerAnswer)
             return .done(.released(by: lock.holders[index].options.owner, to: Array(next)))
         }
     }
@@ -77,7 +74,8 @@ struct LockModel: Sendable {
             return .done(.granted(claim.grant(at: entry.stamp)))
         }
         guard options.wait > .zero else {
-            return .refused(.held(view(of: key, at: entry.stamp, naming: Self.shortListLimit)))
+            return .refused(
+                .held(view(of: key, at: entry.stamp, naming: limits.lockOwnersPerAnswer)))
         }
         let waitsFor = waitForGraph(to: claim, at: key, ignoresSameOwner: entry.version >= 7)
         if !waitsFor.isEmpty { return .deadlock(waitsFor) }
@@ -150,9 +148,10 @@ struct LockModel: Sendable {
         return first
     }
 
-    /// Expires leases and waits in time order.
+    /// Expires leases and waits in time order, up to the limit for one entry.
     mutating func expire(_ entry: inout ModelEntry) {
-        while let expiry = firstExpiry, expiry.time <= entry.stamp {
+        for _ in 0..<limits.expiriesPerEntry {
+            guard let expiry = firstExpiry, expiry.time <= entry.stamp else { return }
             var waiter: Claim?
             locks.update(expiry.key) { lock in
                 lock.holders.removeAll { $0.number == expiry.number }
@@ -160,7 +159,7 @@ struct LockModel: Sendable {
                 lock.waiters.removeAll { $0.number == expiry.number }
             }
             if let waiter {
-                let view = view(of: expiry.key, at: entry.stamp, naming: Self.shortListLimit)
+                let view = view(of: expiry.key, at: entry.stamp, naming: limits.lockOwnersPerAnswer)
                 entry.settle(waiter.commandID, Locks.self, LockAnswer.held(view))
             }
             _ = grantToWaiters(expiry.key, &entry)
@@ -193,12 +192,15 @@ struct LockModel: Sendable {
 
     func answer(_ query: LockQuery, of name: String, at now: ClusterTime) -> LockAnswer {
         switch query {
-        case .state: return .state(view(of: TextKey(name), at: now, naming: Self.longListLimit))
+        case .state:
+            return .state(view(of: TextKey(name), at: now, naming: limits.lockOwnersPerQuery))
         case .list:
-            let named = locks.keys.filter { $0 >= TextKey(name) }.map {
-                NamedLock(name: $0.text, view: view(of: $0, at: now, naming: Self.shortListLimit))
+            let names = locks.keys.filter { $0 >= TextKey(name) }
+            let named = names.prefix(limits.locksPerPage).map {
+                NamedLock(
+                    name: $0.text, view: view(of: $0, at: now, naming: limits.lockOwnersPerAnswer))
             }
-            return .list(named, next: nil)
+            return .list(named, next: names.dropFirst(named.count).first?.text)
         }
     }
 

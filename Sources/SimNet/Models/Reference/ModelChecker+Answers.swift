@@ -29,6 +29,7 @@ extension ModelChecker {
         } else {
             connection.pendingRequests.remove(at: index)
         }
+        try checkServiceReply(message, to: pending, step)
         let isCorrect: Bool
         switch message {
         case .chat(.joined(let reply)):
@@ -60,7 +61,7 @@ extension ModelChecker {
             where !pending.isSuperseded && pending.transaction == nil {
                 // A blocking request is answered when its wait ends. Add two timeouts: the wait
                 // starts with a log entry, and a late answer is confirmed again.
-                let maxWait = pending.request.maxWait
+                let maxWait = pending.maxWait
                 let waits = maxWait > .zero ? limit * 2 + maxWait + maxWait / 16 : .zero
                 try step.require(
                     now - pending.startedAt <= limit + waits,
@@ -336,7 +337,9 @@ extension ModelChecker {
             return node.withNode { $0.pendingCount } * 2 + 8 >= limits.pendingRequests
                 || node.pointee.pendingBytes * 2 + 4_096 >= limits.pendingBytes
                 || node.pointee.waitingBytes * 2 + 4_096 >= limits.pendingBytes
-        case (.invalidRequest, .service(let message, _)): return message.service == Members.number
+        case (.invalidRequest, .service(let message, _)):
+            return message.service == Members.number
+                || RequestRules.isValid(pending.request) == false
         case (.invalidRequest, _), (.unavailable, _), (.outcomeUnknown, _),
             (.overloaded, _), (.alreadyAcknowledged, _):
             return true

@@ -26,7 +26,7 @@ extension ModelChecker {
             guard let outcome else { continue }
             exercised += 1
             try step.require(
-                expected.isMet(by: outcome, to: command),
+                expected.isMet(by: outcome, to: command, model.limits),
                 "\(command) of session \(commandID.session.rawValue), number \(commandID.sequence), resulted in "
                     + "\(command.text(of: outcome)), and it should be \(command.text(of: expected))"
             )
@@ -43,6 +43,7 @@ extension ModelChecker {
         for key in model.services.queues.queues.keys {
             queries += [.queues(.state, key.text), .queues(.dead(from: 0), key.text)]
         }
+        queries.append(ServiceMessage(Cache.self, "", query: CacheQuery.list))
         queries += model.services.cache.keys.map { .cached($0.text) }
         queries += model.services.registers.keys.map {
             ServiceMessage(Registers.self, $0.text, query: Nothing())
@@ -57,6 +58,8 @@ extension ModelChecker {
                 "\(query) is answered with \(actual.map { "\($0)" } ?? "nothing"), and it should be "
                     + "\(expected.map { "\($0)" } ?? "nothing")")
         }
+        try compareTables(step, node)
+        try compareSessions(step, node)
         // The node must have a deadline for whatever expires next.
         guard let end = model.services.nextExpiry else { return }
         try step.require(
@@ -88,7 +91,9 @@ extension ExpectedOutcome<[UInt8]> {
         }
     }
 
-    fileprivate func isMet(by outcome: Outcome, to command: ServiceMessage) -> Bool {
+    fileprivate func isMet(by outcome: Outcome, to command: ServiceMessage, _ limits: StateLimits)
+        -> Bool
+    {
         switch (self, outcome) {
         case (.done(let answer), .answered(let actual)),
             (.refused(let answer), .answered(let actual)):
@@ -96,14 +101,13 @@ extension ExpectedOutcome<[UInt8]> {
         case (.waiting, .waiting): return true
         case (.deadlock(let waitsFor), .answered(let actual)):
             guard case .deadlock(let owners)? = command.answer(actual).answer(of: Locks.self),
-                let last = owners.last
+                case .acquire(let options)? = command.command(to: Locks.self),
+                owners.last == options.owner, owners.count <= limits.lockOwnersPerAnswer
             else { return false }
-            // The owners must form a cycle in the wait-for graph, in either direction.
-            let next = Array(owners.dropFirst()) + [owners[0]]
-            func isCycle(_ a: [String], _ b: [String]) -> Bool {
-                zip(a, b).allSatisfy { waitsFor[$0]?.contains($1) ?? false }
-            }
-            return !last.isEmpty && (isCycle(owners, next) || isCycle(next, owners))
+            // Each owner waits for the next, and the client for the first unless the list was cut.
+            let isCut = owners.count == limits.lockOwnersPerAnswer
+            let next = owners.dropFirst() + owners.prefix(isCut ? 0 : 1)
+            return zip(owners, next).allSatisfy { waitsFor[$0]?.contains($1) ?? false }
         case (.done, _), (.refused, _), (.waiting, _), (.deadlock, _): return false
         }
     }

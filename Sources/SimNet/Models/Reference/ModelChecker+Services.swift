@@ -10,6 +10,8 @@ extension ModelChecker {
         let stamp: ClusterTime
         /// The answer was sent to a client.
         var wasDelivered = false
+        /// The client was told that it holds a lock.
+        var wasGranted = false
     }
 
     /// Far more than the number of pending requests.
@@ -25,9 +27,14 @@ extension ModelChecker {
         _ answer: ServiceMessage, _ pending: PendingRequest, _ stepTime: StepTime, _ step: Step
     ) -> Bool {
         switch pending.request {
-        case .watch(let sent, _, _): return isValidQueryAnswer(answer, sent, stepTime, step)
+        case .watch(let sent, let known, let wait):
+            return !isPremature(sent, known, wait, pending, stepTime)
+                && isValidQueryAnswer(answer, sent, step.entries.lowerBound, step)
         case .service(let sent, _) where sent.isQuery:
-            return isValidQueryAnswer(answer, sent, stepTime, step)
+            // A read that had to wait is answered after the step's entries.
+            let hasWaited = pending.arrivedAt < stepTime.now
+            let index = hasWaited ? step.entries.upperBound : step.entries.lowerBound
+            return isValidQueryAnswer(answer, sent, index, step)
         case .service(let sent, let numbering):
             guard ServiceModel.covers(sent.service) else { return true }
             let known = outcomes.indices.last { index in
@@ -45,6 +52,7 @@ extension ModelChecker {
                 return outcomes.count < Self.maxOutcomes / 2 ? false : numbering != nil
             }
             outcomes[known].wasDelivered = true
+            if answer.isGrant { outcomes[known].wasGranted = true }
             return isAcceptable(answer, outcomes[known].answer, pending, stepTime)
         case .openSession, .chat, .images: return true
         }
@@ -61,15 +69,29 @@ extension ModelChecker {
         var latest = ClusterTime.zero
         /// How long the node waits for the outcome of a request.
         var timeout = Interval.zero
+        /// When the node last installed a snapshot or began to shut down. Both may end watches.
+        var interruptedAt: Instant?
     }
 
-    /// Checks the answer to a query. It is accepted unchecked if the key has changed since
-    /// `step.entries.lowerBound`.
-    private mutating func isValidQueryAnswer(
-        _ answer: ServiceMessage, _ sent: ServiceMessage, _ stepTime: StepTime, _ step: Step
+    /// True if a watch is answered before its wait is over, although nothing has changed.
+    private func isPremature(
+        _ query: ServiceMessage, _ known: UInt64, _ wait: Interval, _ pending: PendingRequest,
+        _ stepTime: StepTime
     ) -> Bool {
+        ServiceModel.covers(query.service) && stepTime.now - pending.arrivedAt < wait - wait / 16
+            && stepTime.interruptedAt.map { $0 < pending.arrivedAt } ?? true
+            && model.services.lastChange(of: query) <= pending.appliedIndex
+            && model.services.answer(to: query, at: .zero)?.fingerprint == known
+    }
+
+    /// Checks the answer to a query. It is accepted unchecked if the key has changed since `index`,
+    /// the earliest entry that it may be based on.
+    private mutating func isValidQueryAnswer(
+        _ answer: ServiceMessage, _ sent: ServiceMessage, _ index: LogIndex, _ step: Step
+    ) -> Bool {
+        let stepTime = step.timing
         guard ServiceModel.covers(sent.service), !step.didInstallSnapshot,
-            model.services.lastChange(of: sent) <= step.entries.lowerBound
+            model.services.lastChange(of: sent) <= index
         else { return true }
         let time = model.services.time(of: answer, since: stepTime.stamp) ?? stepTime.stamp
         exercised += 1
@@ -191,7 +213,10 @@ extension ModelChecker.ClientViews {
         if didApply {
             appliedAt = now
             stamp = node.pointee.state.stamp
+            if node.pointee.raft.log.start.index > appliedIndex { snapshotAt = now }
+            appliedIndex = node.pointee.state.applied.index
         }
+        timing.interruptedAt = drainingSince == nil ? snapshotAt : now
         let elapsed = now - appliedAt
         timing.latest = stamp + (elapsed + elapsed / 16 + .milliseconds(50))
         return timing

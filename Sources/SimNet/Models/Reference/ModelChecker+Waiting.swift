@@ -1,72 +1,83 @@
 // No client waits for something that has already happened, and everything expires on time.
 extension ModelChecker {
-    /// How many consecutive checks may find clients waiting needlessly, because the node may be
-    /// busy with a snapshot.
-    private static let maxStalledChecks = 5
     /// How late an expiry may be. It takes a log entry, which faults may delay.
     private static let maxExpiryDelay = Interval.seconds(30)
 
-    /// A node may keep a client waiting only if the log has no answer for it yet, or if it is
-    /// watching a value that has not changed.
-    func checkWaiters(
-        _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>
+    /// A node has not forgotten any request to a service that it has not answered.
+    func checkRequestsAreHeld(
+        _ clients: ClientViews, _ step: Step, _ node: UnsafePointer<Node>
     ) throws(Violation) {
-        // The clients with a watch, and those among them whose value has changed.
-        var (watches, changed) = (0, 0)
         var requested = 0
-        var numberings: [RequestNumbering] = []
         for connection in clients.connections {
             for pending in connection.pendingRequests where !pending.isSuperseded {
-                if case .service(let message, _) = pending.request,
-                    ServiceModel.covers(message.service)
-                {
-                    requested += 1
-                }
-                guard pending.request.maxWait > .zero else { continue }
                 switch pending.request {
-                case .watch(let requested, let known, _):
-                    watches += 1
-                    // Only single-key watches are compared. Membership rows also depend on the
-                    // other nodes.
-                    if ServiceModel.covers(requested.service), !requested.isListQuery,
-                        node.pointee.state.fingerprint(of: requested) != known
-                    {
-                        changed += 1
-                    }
+                case .service(let message, _), .watch(let message, _, _):
+                    if ServiceModel.covers(message.service) { requested += 1 }
+                default: break
+                }
+            }
+        }
+        guard requested > 0 else { return }
+        let held = node.withNode {
+            $0.pendingCount + $0.core.requests.waiting.count + $0.core.watches.count
+        }
+        try step.require(
+            held >= requested,
+            "has \(held) requests in flight, but \(requested) clients wait for an answer")
+    }
+
+    /// A node may keep a client waiting only if the log has no answer for it yet, or if it is
+    /// watching a value that has not changed and its wait is not over. This holds after every step.
+    func checkWaiters(
+        _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>, _ event: NodeEvent
+    ) throws(Violation) {
+        guard node.pointee.halted == nil else { return }
+        var watches = 0
+        var numberings: [RequestNumbering] = []
+        clients.mayHaveWaiters = false
+        for connection in clients.connections {
+            for pending in connection.pendingRequests where pending.maxWait > .zero {
+                clients.mayHaveWaiters = true
+                switch pending.request {
+                case .watch(let query, let known, _):
+                    if mayKeepWatching(query, known, pending, step, node, event) { watches += 1 }
                 case .service(_, let numbering?): numberings.append(numbering)
                 default: break
                 }
             }
         }
-        guard requested + watches > 0 else { return clients.stalledChecks = 0 }
-        let session = node.pointee.state.nodeSession(of: step.id)
+        let held = node.withNode {
+            (waits: $0.core.requests.waiting.count, watches: $0.core.watches.count)
+        }
+        try step.require(
+            held.watches <= watches,
+            "keeps \(held.watches) watches, but only \(watches) clients have to wait for a change")
+        guard held.waits > 0, model.index == step.entries.upperBound else { return }
+        let session = model.sessions.first { $0.node == step.id }?.id
         let expected = model.services.waiting.count { commandID, _ in
             commandID.session == session
                 || numberings.contains {
                     $0.session == commandID.session && $0.sequence == commandID.sequence
                 }
         }
-        var (isStalled, held) = (false, 0)
-        for (name, count) in node.withNode({ $0.resourceCounts }) {
-            switch "\(name)" {
-            case "requests": held += count
-            case "requests that wait":
-                held += count
-                isStalled = isStalled || count > expected
-            case "watches":
-                held += count
-                isStalled = isStalled || count > watches - changed
-            default: break
-            }
+        try step.require(
+            held.waits <= expected,
+            "keeps \(held.waits) clients waiting, but the log has answered all except \(expected)")
+    }
+
+    private func mayKeepWatching(
+        _ query: ServiceMessage, _ known: UInt64, _ pending: PendingRequest, _ step: Step,
+        _ node: UnsafePointer<Node>, _ event: NodeEvent
+    ) -> Bool {
+        // On a closed node, a watch may start late because its authorization needs the leader.
+        if case .tick = event, node.pointee.configuration.access == .open,
+            step.timing.now - pending.startedAt > pending.maxWait + pending.maxWait / 16
+        {
+            return false
         }
-        try step.require(
-            held >= requested + watches,
-            "has \(held) requests in flight, but \(requested + watches) clients wait for an answer")
-        clients.stalledChecks = isStalled ? clients.stalledChecks + 1 : 0
-        try step.require(
-            clients.stalledChecks <= Self.maxStalledChecks,
-            "keeps clients waiting after the log answered them: only \(expected) wait for a service "
-                + "and \(watches - changed) for a change")
+        // Only single-key watches are compared. Membership rows also depend on the other nodes.
+        guard ServiceModel.covers(query.service), !query.isListQuery else { return true }
+        return node.withNode { $0.state.fingerprint(of: query) } == known
     }
 
     /// Everything that was due at `stamp`, the cluster time of the previous check, must have

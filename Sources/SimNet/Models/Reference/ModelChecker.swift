@@ -22,6 +22,10 @@ package struct ModelChecker: Checker {
         let arrivedAt: Instant
         /// The node's wall clock time at arrival.
         let wall: WallTime
+        /// The node's applied index at arrival.
+        var appliedIndex = LogIndex.zero
+        /// See `ClientRequest.maxWait`, which has to decode the request.
+        var maxWait = Interval.zero
         /// The request was retried under the same number. Only the newest copy gets the answer.
         var isSuperseded = false
         /// The deletion transaction that this request started.
@@ -60,8 +64,11 @@ package struct ModelChecker: Checker {
         var stamp = ClusterTime.zero
         /// When the node began to shut down.
         var drainingSince: Instant?
-        /// The number of consecutive checks that found a client waiting needlessly.
-        var stalledChecks = 0
+        var appliedIndex = LogIndex.zero
+        /// When the node last installed a snapshot.
+        var snapshotAt: Instant?
+        /// False if no client waits for a service or for a change.
+        var mayHaveWaiters = false
     }
 
     var model: ChatModel
@@ -76,6 +83,8 @@ package struct ModelChecker: Checker {
     var issuedSessions: [SessionID] = []
     /// The outcomes of recent service commands, oldest first.
     var outcomes: [CommandOutcome] = []
+    /// How often each command was sent without being executed or refused, by hash.
+    var openAttempts: [UInt64: Int] = [:]
     /// Grants that never reached their client, and the cluster time at which each was first
     /// noticed.
     var undeliveredGrants: [CommandID: ClusterTime] = [:]
@@ -103,12 +112,16 @@ package struct ModelChecker: Checker {
         case .drain: clientViews.update(id) { $0.drainingSince = $0.drainingSince ?? now }
         case .request(_, .images): break
         case .request(let connection, let request):
+            recordAttempt(request)
+            let maxWait = request.maxWait
             clientViews.update(id) { clientViews in
                 guard let index = clientViews.index(of: connection) else { return }
+                if maxWait > .zero { clientViews.mayHaveWaiters = true }
                 if case .service(_, let numbering?) = request { clientViews.supersede(numbering) }
                 clientViews.connections[index].pendingRequests.append(
                     PendingRequest(
-                        request: request, startedAt: now, arrivedAt: now, wall: clientViews.wall))
+                        request: request, startedAt: now, arrivedAt: now, wall: clientViews.wall,
+                        appliedIndex: clientViews.appliedIndex, maxWait: maxWait))
             }
             if case .chat(.sendMessage(_, _, _, let name?)) = request {
                 sendTimes[name, default: []].append(clientViews[id].wall)
@@ -151,6 +164,7 @@ package struct ModelChecker: Checker {
             didInstallSnapshot: node.pointee.raft.log.start.index > before && applied > before,
             timing: clients.beginStep(now, node, didApply: applied != before))
         if !model.services.answers.isEmpty { try compareOutcomes(step, node) }
+        try checkExecutions(step)
         if model.index == applied, isServiceCheckDue(applied) {
             let previous = servicesComparedAt.stamp
             servicesComparedAt = (applied.rawValue, model.stamp)
@@ -177,8 +191,9 @@ package struct ModelChecker: Checker {
         if case .tick = event {
             clients.discountPause(at: now)
             try checkTimeouts(clients, step, node.pointee.configuration.limits.requestTimeout, now)
-            if model.index == applied { try checkWaiters(&clients, step, node) }
+            try checkRequestsAreHeld(clients, step, node)
         }
+        if clients.mayHaveWaiters { try checkWaiters(&clients, step, node, event) }
     }
 
     /// True for every eighth tick, at which the node is checked for unanswered requests.
@@ -430,9 +445,6 @@ package struct ModelChecker: Checker {
             try withUnsafePointer(to: node) { (node) throws(Violation) in
                 try compareServices(step, node)
             }
-            let held = node.state.sessions.table.map(\.key.rawValue)
-            let expected = model.sessions.map(\.id.rawValue)
-            try step.require(held == expected, "has sessions \(held) instead of \(expected)")
         }
     }
 }

@@ -10,6 +10,7 @@ struct ModelEntry: Sendable {
     var stamp = ClusterTime.zero
     /// The current cluster version.
     var version = NodeConfiguration.oldestVersion
+    var limits = StateLimits()
     /// Answers to commands that were waiting.
     var settled: [(commandID: CommandID, answer: [UInt8])] = []
 
@@ -43,21 +44,37 @@ struct ServiceModel: Sendable {
     private(set) var cache = SortedMap<TextKey, CachedValue>()
     private(set) var registers = SortedMap<TextKey, RegisterValue>()
     /// The answers to batches with an idempotency key.
-    private var keyedBatches = SortedMap<TextKey, KeyedBatch>()
+    private(set) var keyedBatches = SortedMap<TextKey, KeyedBatch>()
     /// The answers since the last comparison.
     var answers:
         [(commandID: CommandID, command: ServiceMessage, expected: ExpectedOutcome<[UInt8]>)] = []
     /// The commands that are waiting for a lock or a message.
     private(set) var waiting: [(commandID: CommandID, command: ServiceMessage)] = []
+    /// The answers to commands that had to wait, for as long as the state keeps them.
+    private(set) var lateAnswers = LateAnswerModel()
+    /// The commands that were executed, and those that were canceled, since the last comparison.
+    var executed: [ServiceMessage] = []
+    var canceled: [CommandID] = []
     /// The entry that is being applied.
     private var entry = ModelEntry()
     /// The last entry that changed each key, by service and key.
-    private var changes: [String: LogIndex] = [:]
+    private var changes: [ChangedKey: LogIndex] = [:]
 
-    private struct KeyedBatch: Sendable {
+    private struct ChangedKey: Hashable {
+        let service: UInt8
+        /// Nil for any key of the service.
+        let key: String?
+    }
+
+    struct KeyedBatch: Sendable {
         let commands: [ServiceMessage]
         let answer: BatchAnswer
         let expiresAt: ClusterTime
+    }
+
+    init(limits: StateLimits = StateLimits()) {
+        entry.limits = limits
+        locks.limits = limits
     }
 
     static func covers(_ service: UInt8) -> Bool {
@@ -67,7 +84,8 @@ struct ServiceModel: Sendable {
     // MARK: Entries
 
     mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, version: UInt32) {
-        entry = ModelEntry(index: index, stamp: stamp, version: version)
+        (entry.index, entry.stamp, entry.version) = (index, stamp, version)
+        entry.settled = []
     }
 
     /// Finishes an entry by recording the answers that it produced for waiting commands.
@@ -79,22 +97,25 @@ struct ServiceModel: Sendable {
             let command = waiting.remove(at: index).command
             recordChange(command.service, command.key)
             answers.append((commandID, command, .done(answer)))
+            lateAnswers.keep(answer, to: commandID, key: command.key, entry)
         }
+        lateAnswers.expire(at: entry.stamp)
     }
 
     /// Executes a command that is not a duplicate.
-    mutating func apply(_ command: ServiceMessage, by commandID: CommandID) {
+    mutating func apply(_ command: ServiceMessage, by commandID: CommandID, caller: String? = nil) {
         guard Self.covers(command.service) else { return }
         let batch = command.batch
-        let expected = batch.map { apply($0, commandID) } ?? execute(command, commandID)
+        let expected = batch.map { apply($0, commandID, caller) } ?? execute(command, commandID)
         answers.append((commandID, command, expected))
+        executed.append(command)
         if case .waiting = expected { waiting.append((commandID, command)) }
         for command in batch?.commands ?? [command] { recordChange(command.service, command.key) }
     }
 
     private mutating func recordChange(_ service: UInt8, _ key: String) {
-        changes["\(service) \(key)"] = entry.index
-        changes["\(service)"] = entry.index
+        changes[ChangedKey(service: service, key: key)] = entry.index
+        changes[ChangedKey(service: service, key: nil)] = entry.index
     }
 
     private mutating func execute(_ command: ServiceMessage, _ commandID: CommandID)
@@ -154,20 +175,26 @@ struct ServiceModel: Sendable {
     }
 
     /// Executes all commands or none. A batch with an idempotency key is executed once. The key is
-    /// remembered for ten minutes, or until a later request in its slot is executed.
-    private mutating func apply(_ batch: Batch, _ commandID: CommandID) -> ExpectedOutcome<[UInt8]>
+    /// remembered for a limited time, or until a later request in its slot is executed.
+    private mutating func apply(_ batch: Batch, _ commandID: CommandID, _ caller: String?)
+        -> ExpectedOutcome<[UInt8]>
     {
         if let name = batch.key, let known = keyedBatches[TextKey(name)] {
             let answer = known.commands == batch.commands ? known.answer : .keyReused
             return .done(answer.encoded())
         }
-        let slot = entry.version >= 11 ? batch.key.flatMap(Self.slot) : nil
+        let slot = entry.version >= 11 ? batch.key.flatMap(RequestRules.slot) : nil
         let earlier = keyedBatches.keys.filter {
-            slot != nil && Self.slot($0.text)?.name == slot?.name
+            guard let slot, $0.text.utf8.starts(with: slot.name.utf8) else { return false }
+            return RequestRules.slot($0.text)?.name == slot.name
         }
-        if let slot, earlier.contains(where: { Self.slot($0.text)?.sequence ?? 0 > slot.sequence })
+        if let slot,
+            earlier.contains(where: { RequestRules.slot($0.text)?.sequence ?? 0 > slot.sequence })
         {
             return .done(BatchAnswer.keyReused.encoded())
+        }
+        if let key = batch.key, earlier.isEmpty, !hasRoom(for: key, isScoped: caller != nil) {
+            return .done(BatchAnswer.tooManyKeys.encoded())
         }
         let before = self
         var answers: [ServiceMessage] = []
@@ -188,18 +215,20 @@ struct ServiceModel: Sendable {
         if let name = batch.key {
             for key in earlier { keyedBatches[key] = nil }
             keyedBatches[TextKey(name)] = KeyedBatch(
-                commands: batch.commands, answer: answer, expiresAt: entry.stamp + .seconds(600))
+                commands: batch.commands, answer: answer,
+                expiresAt: entry.stamp + entry.limits.idempotencyKeyLife)
         }
         return .done(answer.encoded())
     }
 
-    /// The slot of a key and the request's sequence number in it. Nil for a plain key.
-    private static func slot(_ key: String) -> (name: Substring, sequence: Int)? {
-        let parts = key.split(separator: "/")
-        guard parts.count >= 3, parts[parts.count - 3].hasSuffix("parley-slot"),
-            let last = parts.last, let sequence = Int(last)
-        else { return nil }
-        return (key.dropLast(last.count), sequence)
+    /// True if one more idempotency key can be stored. The last tenth of the table is for callers
+    /// who hold less than an eighth of what is left.
+    private func hasRoom(for key: String, isScoped: Bool) -> Bool {
+        let (used, limit) = (keyedBatches.count, entry.limits.idempotencyKeyCount)
+        guard isScoped else { return used < limit }
+        if used < limit - limit / 10 { return true }
+        let caller = key.prefix { $0 != ":" } + ":"
+        return keyedBatches.keys.count { $0.text.hasPrefix(caller) } < (limit - used) / 8
     }
 
     // MARK: Cancellation and expiry
@@ -212,6 +241,8 @@ struct ServiceModel: Sendable {
     /// No client is waiting for the answer anymore, so anything granted to the command is revoked.
     mutating func cancel(_ commandID: CommandID, of service: UInt8, _ key: String) {
         waiting.removeAll { $0.commandID == commandID }
+        lateAnswers.remove { $0 == commandID }
+        canceled.append(commandID)
         if service == Locks.number { locks.cancel(commandID, of: key, &entry) }
         if service == Queues.number { queues.cancel(commandID, of: key, &entry) }
         recordChange(service, key)
@@ -220,6 +251,12 @@ struct ServiceModel: Sendable {
     /// Ends a session by canceling its waiting commands. Locks and messages that it holds remain
     /// until their leases expire.
     mutating func endSession(_ session: SessionID) {
+        lateAnswers.remove { $0.session == session }
+        withdrawWaits(of: session)
+    }
+
+    /// Cancels the waiting commands of a session.
+    mutating func withdrawWaits(of session: SessionID) {
         let canceled = waiting.filter { $0.commandID.session == session }
             .sorted { $0.commandID.sequence < $1.commandID.sequence }
         waiting.removeAll { $0.commandID.session == session }
@@ -242,13 +279,19 @@ struct ServiceModel: Sendable {
         lastExpiry = entry.index
         locks.expire(&entry)
         queues.expire(&entry)
-        for key in cache.keys where cache[key]?.end.map({ $0 <= entry.stamp }) ?? false {
-            cache[key] = nil
-        }
-        for key in keyedBatches.keys
-        where keyedBatches[key].map({ $0.expiresAt <= entry.stamp }) ?? false {
+        for key in due(cache.map { ($0.value.end, $0.key) }) { cache[key] = nil }
+        for key in due(keyedBatches.map { ($0.value.expiresAt, $0.key) }) {
             keyedBatches[key] = nil
         }
+    }
+
+    /// The keys that this entry expires: the earliest ones, up to the limit.
+    private func due(_ expiries: [(ClusterTime?, TextKey)]) -> [TextKey] {
+        var due: [(ClusterTime, TextKey)] = []
+        for case (let time?, let key) in expiries where time <= entry.stamp {
+            due.append((time, key))
+        }
+        return due.sorted { $0 < $1 }.prefix(entry.limits.expiriesPerEntry).map(\.1)
     }
 
     /// The last entry at which something expired.
@@ -258,8 +301,8 @@ struct ServiceModel: Sendable {
 
     /// The last entry that changed the answer to this query.
     func lastChange(of request: ServiceMessage) -> LogIndex {
-        let isList = request.isListQuery
-        let name = isList ? "\(request.service)" : "\(request.service) \(request.key)"
+        let name = ChangedKey(
+            service: request.service, key: request.isListQuery ? nil : request.key)
         return max(lastExpiry, changes[name] ?? .zero)
     }
 
@@ -311,10 +354,13 @@ struct ServiceModel: Sendable {
             guard let query = try? QueueQuery(decoding: request.body) else { return nil }
             return request.answer(queues.answer(query, of: request.key, at: now).encoded())
         case Cache.number where request.isListQuery:
-            // No run has more keys than fit in one answer.
             let keys = cache.filter { $0.key >= TextKey(request.key) }
                 .map { CachedKey($0.key.text, $0.value) }
-            return request.answer(CacheAnswer.list(keys, next: nil, at: now).encoded())
+            let page = Array(keys.prefix(entry.limits.cacheKeysPerPage))
+            let next = keys.dropFirst(page.count).first?.key
+            return request.answer(CacheAnswer.list(page, next: next, at: now).encoded())
+        case Cache.number where request.body == CacheQuery.invalidation.encoded():
+            return request.answer(CacheAnswer.current.encoded())
         case Cache.number:
             guard case .value? = try? CacheQuery(decoding: request.body) else { return nil }
             let value = cache[TextKey(request.key)].map { CacheAnswer.value($0) }

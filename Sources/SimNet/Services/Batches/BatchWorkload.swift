@@ -11,7 +11,12 @@ struct BatchWorkload: ServiceWorkload {
     private let options: WorkloadOptions
     /// The fences and receipts that the client holds, by name.
     private var fences: [String: UInt64] = [:]
+    /// The last known versions of cache values and of registers, by name.
+    private var versions: [String: UInt64] = [:]
+    private var registerVersions: [String: UInt64] = [:]
     private var receipts: [String: [QueueReceipt]] = [:]
+    /// A completed batch with an idempotency key, which grants nothing and can be sent again.
+    private var repeatable: ServiceMessage?
     private(set) var isSatisfied = false
 
     init(_ options: WorkloadOptions, _ id: ClientID) {
@@ -24,6 +29,9 @@ struct BatchWorkload: ServiceWorkload {
         if isQuiescing { return ServiceMessage(Batch(write(name))) }
         if prng.chance(1, in: 4) {
             return prng.chance(1, in: 2) ? query(&prng) : blockingRequest(&prng)
+        }
+        if options.isIrregular, prng.chance(2, in: 5) {
+            return unusualBatch(name, operation, &prng)
         }
         // No write produces version `.max`, so that condition always fails.
         var commands = write(name, ifVersion: prng.chance(1, in: 3) ? .max : nil)
@@ -47,6 +55,97 @@ struct BatchWorkload: ServiceWorkload {
                 Batch(commands, key: "\(SimUsers.slotPrefix)\(tag)/\(operation + 1)"))
         default: return ServiceMessage(Batch(commands, key: name))
         }
+    }
+
+    private func unusualBatch(_ name: String, _ operation: Int, _ prng: inout Prng)
+        -> ServiceMessage
+    {
+        if options.sendsInvalidRequests, prng.chance(1, in: 4) {
+            return ServiceMessage(invalidBatch(name, &prng))
+        }
+        switch prng.below(12) {
+        case 0, 1: return repeatable ?? ServiceMessage(Batch(write(name), key: name))
+        case 2, 3, 4:
+            // A request of a slot may be overtaken by a later one. One slot's name starts with the
+            // other's.
+            let slot = SimUsers.slotPrefix + tag + prng.pick(["", "0"])
+            let sequence = max(1, operation + prng.int(in: -6..<3))
+            return ServiceMessage(Batch(write(name), key: "\(slot)/\(sequence)"))
+        case 5:
+            let padding = String(repeating: "k", count: RequestRules.maxNameBytes - name.utf8.count)
+            return ServiceMessage(Batch(write(name), key: name + padding))
+        case 6 where prng.chance(1, in: 3):
+            let commands = prng.pick([
+                sets(RequestRules.maxBatchCommands), acquires(RequestRules.maxBatchGrants),
+            ])
+            return ServiceMessage(Batch(commands))
+        default: return ServiceMessage(Batch(dependentCommands(name, &prng)))
+        }
+    }
+
+    /// A few commands, mostly to the same keys, so that one decides whether the next succeeds.
+    private func dependentCommands(_ name: String, _ prng: inout Prng) -> [ServiceMessage] {
+        let resource = prng.pick(Self.sharedNames)
+        let (value, kind) = (options.value(name), prng.below(3))
+        return (0..<prng.int(in: 1..<4)).map { _ in
+            let expected: UInt64? = prng.pick([nil, nil, 0, versions[resource] ?? 1])
+            switch prng.chance(1, in: 5) ? prng.below(3) : kind {
+            case 0 where prng.chance(1, in: 2):
+                return .cache(resource, .remove(ifVersion: expected))
+            case 0: return .cache(resource, .put(value, ifVersion: expected, life: nil))
+            case 1 where prng.chance(1, in: 6): return .lock(resource, .release(fence: nil))
+            case 1: return lock(resource, &prng)
+            default:
+                let version = registerVersions[resource] ?? 0
+                let write: RegisterOperation = prng.pick([
+                    .set(value: value), .compareAndSet(expectedVersion: version, value: value),
+                    .compareAndSet(expectedVersion: version + 1, value: value),
+                ])
+                return ServiceMessage(Registers.self, resource, command: write)
+            }
+        }
+    }
+
+    private func invalidBatch(_ name: String, _ prng: inout Prng) -> Batch {
+        let resource = prng.pick(Self.sharedNames)
+        func set(_ key: String, _ value: [UInt8]) -> Batch {
+            let command = ServiceMessage(Registers.self, key, command: .set(value: value))
+            return Batch(write(name) + [command])
+        }
+        switch prng.below(10) {
+        case 0: return Batch([])
+        case 1: return Batch(sets(RequestRules.maxBatchCommands + 1))
+        case 2: return Batch(acquires(RequestRules.maxBatchGrants + 1))
+        case 3: return Batch(write(name) + [query(&prng)])
+        case 4: return Batch(write(name) + [blockingRequest(&prng)])
+        case 5: return set(options.invalidKey(&prng), [])
+        case 6:
+            return set(resource, prng.pick([[0xFF], [0xC3], [0xC0, 0x80], [0xED, 0xA0, 0x80]]))
+        case 7 where prng.chance(1, in: 4):
+            let count = RequestRules.maxRegisterBytes + 1 - resource.utf8.count
+            return set(resource, Array(repeating: 0x78, count: count))
+        default:
+            let slot = SimUsers.slotPrefix + tag
+            let key = prng.pick([
+                "", String(repeating: "k", count: RequestRules.maxNameBytes + 1), slot, slot + "/",
+                slot + "/0", slot + "/01", slot + "/+1", slot + "/1/1", "a:b:\(slot)/1",
+            ])
+            return Batch(write(name), key: key)
+        }
+    }
+
+    /// Writes empty values to a dozen registers.
+    private func sets(_ count: Int) -> [ServiceMessage] {
+        (0..<count).map {
+            ServiceMessage(
+                Registers.self, "\(Self.sharedNames[0]) \($0 * 7 % 12)", command: .set(value: []))
+        }
+    }
+
+    /// Acquires two shared locks, each several times.
+    private func acquires(_ count: Int) -> [ServiceMessage] {
+        let acquire = AcquireOptions(owner: tag, isShared: true, lease: .seconds(1), wait: .zero)
+        return (0..<count).map { .lock("\(Self.sharedNames[$0 % 2]) shared", .acquire(acquire)) }
     }
 
     /// Reads something that batches change.
@@ -145,19 +244,33 @@ struct BatchWorkload: ServiceWorkload {
         case .done(let answers)?:
             if isQuiescing { isSatisfied = true }
             answers.forEach { remember($0) }
+            if batch.key != nil,
+                answers.allSatisfy({ [Cache.number, Registers.number].contains($0.service) })
+            {
+                repeatable = request
+            }
             return isPossible && answers.count == batch.commands.count
         case .stopped(let index, let reason)?:
             guard batch.commands.indices.contains(index) else { return false }
+            remember(reason)
             if reason.service == Locks.number { fences[reason.key] = nil }
             if reason.service == Queues.number { receipts[reason.key] = nil }
             return batch.commands[index].service == reason.service
-        case .keyReused?: return batch.key != nil
-        case .refused?, .tooManyKeys?, nil: return false
+        case .keyReused?, .tooManyKeys?: return batch.key != nil
+        case .refused?, nil: return false
         }
     }
 
-    /// Remembers fences and receipts for the next batch.
+    /// Remembers versions, fences and receipts for the next batch.
     private mutating func remember(_ answer: ServiceMessage) {
+        if case .written(let version)? = answer.answer(of: Cache.self) {
+            versions[answer.key] = version
+        }
+        switch answer.answer(of: Registers.self) {
+        case .written(let version)?: registerVersions[answer.key] = version
+        case .mismatch(let current)?: registerVersions[answer.key] = current.version
+        default: break
+        }
         switch answer.answer(of: Locks.self) {
         case .granted(let grant)?: fences[answer.key] = grant.fence
         case .released?: fences[answer.key] = nil

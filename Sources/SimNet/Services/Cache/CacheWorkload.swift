@@ -6,6 +6,8 @@ struct CacheWorkload: ServiceWorkload {
     private let options: WorkloadOptions
     /// The versions last seen, by position in `keys`.
     private var versions: [UInt64]
+    /// Where the next page of the last list begins.
+    private var nextPage: String?
     /// The client has written a value since faults stopped.
     private var hasWritten = false
     /// It has also read a value since then.
@@ -26,6 +28,12 @@ struct CacheWorkload: ServiceWorkload {
         if isQuiescing, !hasWritten {
             return .cache(keys[index], .put(value, ifVersion: nil, life: nil))
         }
+        if !isQuiescing, let start = nextPage.take() {
+            return ServiceMessage(Cache.self, start, query: CacheQuery.list)
+        }
+        if !isQuiescing, options.isIrregular, prng.chance(1, in: 3) {
+            return unusualRequest(keys[index], value, &prng)
+        }
         let expected = prng.chance(1, in: 2) ? versions[index] : nil
         switch isQuiescing ? 0 : prng.int(in: 0..<10) {
         case 5 where operation % 4 == 0:
@@ -40,6 +48,61 @@ struct CacheWorkload: ServiceWorkload {
         }
     }
 
+    /// Valid JSON in all its forms.
+    private static let unusualJSON = [
+        "0", "-0", "-1.50e+10", "2E-3", "90e9", "true", "false", "null", "[]", "{}",
+        " [ 1 ,\t2 ]\r\n",
+        "{ \"a\" : { } , \"b\":[null]}", "\"\\\"\\\\\\/\\b\\f\\n\\r\\t \u{E9}\"",
+        "\"\\u09aF\\u00Af\"",
+        String(repeating: "[", count: 29) + String(repeating: "]", count: 29),
+    ]
+
+    private func unusualRequest(
+        _ key: String, _ value: [UInt8], _ prng: inout Prng
+    ) -> ServiceMessage {
+        if options.sendsInvalidRequests, prng.chance(1, in: 4) {
+            return invalidRequest(key, value, &prng)
+        }
+        let other = options.unusualKey(&prng)
+        let lifetimes = RequestRules.cacheLifetimes
+        let expected = prng.pick([0, 1, UInt64.max])
+        switch prng.below(10) {
+        case 0: return .cached(other)
+        case 1: return .cache(other, .remove(ifVersion: prng.chance(1, in: 2) ? expected : nil))
+        case 2: return .cache(key, .put(value, ifVersion: expected, life: nil))
+        case 3:
+            let life = prng.pick([lifetimes.lowerBound, lifetimes.upperBound])
+            return .cache(key, .put(value, ifVersion: nil, life: life))
+        case 4: return ServiceMessage(Cache.self, prng.pick(["", other]), query: CacheQuery.list)
+        // Simulated HTTP clients cannot express these two.
+        case 5 where !options.speaksHTTP:
+            return ServiceMessage(Cache.self, key, query: CacheQuery.invalidation)
+        case 6 where !options.speaksHTTP:
+            let json = Array("[\(prng.pick(Self.unusualJSON)),".utf8) + value + "]".utf8
+            return .cache(key, .put(json, ifVersion: nil, life: nil))
+        default:
+            let life = prng.chance(1, in: 2) ? options.randomDuration(100..<3_000, &prng) : nil
+            return .cache(other, .put(value, ifVersion: nil, life: life))
+        }
+    }
+
+    /// A request that is invalid, or whose key is only valid for reading and removing.
+    private func invalidRequest(
+        _ key: String, _ value: [UInt8], _ prng: inout Prng
+    ) -> ServiceMessage {
+        switch prng.below(8) {
+        case 0:
+            let life = RequestRules.cacheLifetimes.outlier(&prng)
+            return .cache(key, .put(value, ifVersion: nil, life: life))
+        case 1: return .cache(options.invalidKey(&prng), .put(value, ifVersion: nil, life: nil))
+        case 2: return .cache(options.invalidKey(&prng), .remove(ifVersion: nil))
+        case 3: return .cached(options.invalidKey(&prng))
+        default:
+            let json = prng.pick(RequestRules.malformedJSON)
+            return .cache(key, .put(json, ifVersion: nil, life: nil))
+        }
+    }
+
     mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
@@ -48,7 +111,10 @@ struct CacheWorkload: ServiceWorkload {
         case (.value(let value)?, nil):
             version = value.version
             if isQuiescing { hasRead = true }
-        case (.list?, nil): return true
+        case (.list(_, let next, _)?, nil):
+            nextPage = next
+            return true
+        case (.current?, nil): return true
         case (.absent?, nil):
             version = 0
             if isQuiescing { hasRead = true }

@@ -11,6 +11,8 @@ package struct LockWorkload: ServiceWorkload {
     private var held: [Held] = []
     /// A lock that the client no longer holds.
     private var lastReleased: Held?
+    /// Where the next page of the last list begins.
+    private var nextPage: String?
     /// The client has acquired a lock since faults stopped.
     private var hasAcquired = false
 
@@ -33,6 +35,8 @@ package struct LockWorkload: ServiceWorkload {
                 owner: "", isShared: false, lease: .seconds(5), wait: .seconds(20))
             return .lock(name, .acquire(acquireOptions))
         }
+        if let start = nextPage.take() { return .locks(.list, start) }
+        if options.isIrregular, prng.chance(1, in: 3) { return unusualRequest(name, &prng) }
         if let oldest = held.first {
             switch prng.int(in: 0..<10) {
             case 0..<5: return .lock(oldest.name, .release(fence: oldest.fence))
@@ -57,6 +61,58 @@ package struct LockWorkload: ServiceWorkload {
         return .lock(name, .acquire(acquireOptions(&prng)))
     }
 
+    private func unusualRequest(_ name: String, _ prng: inout Prng) -> ServiceMessage {
+        if options.sendsInvalidRequests, prng.chance(1, in: 5) {
+            return invalidRequest(name, &prng)
+        }
+        var acquire = acquireOptions(&prng)
+        // A fence that is not valid for this lock, unless the client holds it.
+        let fence = prng.pick([0, .max, held.last?.fence ?? 1, lastReleased?.fence ?? 1])
+        switch prng.below(12) {
+        case 0, 1, 2: return .locks(.state, name)
+        case 3: return .locks(.list, prng.pick(["", name, options.unusualKey(&prng)]))
+        case 4: return .lock(name, .release(fence: fence))
+        case 5: return .lock(name, .renew(fence: fence, lease: RequestRules.leases.lowerBound))
+        case 6: return .lock(options.unusualKey(&prng), .acquire(acquire))
+        case 7:
+            // Nobody else uses this lock, so nobody has to wait for a day.
+            (acquire.lease, acquire.wait) = (RequestRules.leases.upperBound, .zero)
+            return .lock("\(name) of \(owner)", .acquire(acquire))
+        case 8: acquire.lease = RequestRules.leases.lowerBound
+        case 9: acquire.wait = prng.pick([.milliseconds(1), RequestRules.waits.upperBound])
+        case 10:
+            acquire.owner = prng.pick([
+                "\u{E9} \(owner)", String(repeating: "o", count: RequestRules.maxNameBytes),
+            ])
+        default: acquire.isShared = true
+        }
+        return .lock(name, .acquire(acquire))
+    }
+
+    /// A request that is invalid, or whose name is only valid for reading and releasing.
+    private func invalidRequest(_ name: String, _ prng: inout Prng) -> ServiceMessage {
+        var acquire = acquireOptions(&prng)
+        switch prng.below(9) {
+        case 0: acquire.lease = RequestRules.leases.outlier(&prng)
+        case 1: acquire.wait = RequestRules.waits.outlier(&prng)
+        case 2:
+            let long = String(repeating: "o", count: RequestRules.maxNameBytes + 1)
+            acquire.owner = prng.pick([" a", "a ", "a\u{1F}b", "a\u{7F}b", long])
+        case 3:
+            let lease = RequestRules.leases.outlier(&prng)
+            return .lock(name, .renew(fence: .max, lease: lease))
+        case 4: return .lock(options.invalidKey(&prng), .acquire(acquire))
+        case 5: return .lock(options.invalidKey(&prng), .release(fence: .max))
+        case 6: return .locks(.state, options.invalidKey(&prng))
+        default:
+            // An unknown kind of command or query.
+            let isQuery = prng.chance(1, in: 2)
+            return ServiceMessage(
+                service: Locks.number, key: name, isQuery: isQuery, body: UInt8.max)
+        }
+        return .lock(name, .acquire(acquire))
+    }
+
     private func acquireOptions(_ prng: inout Prng) -> AcquireOptions {
         let names = ["", "", "somebody", owner, owner, owner, owner, owner, owner, owner]
         return AcquireOptions(
@@ -74,7 +130,10 @@ package struct LockWorkload: ServiceWorkload {
     ) -> Bool {
         let answer = answer.answer(of: Locks.self)
         switch (request.command(to: Locks.self), answer) {
-        case (nil, .state?), (nil, .list?), (.acquire?, .held?), (.acquire?, .deadlock?),
+        case (nil, .list(_, let next)?):
+            nextPage = next
+            return true
+        case (nil, .state?), (.acquire?, .held?), (.acquire?, .deadlock?),
             // The answer arrived after the lease had expired.
             (.acquire?, .stale?),
             (.renew?, .renewed?):
@@ -88,8 +147,9 @@ package struct LockWorkload: ServiceWorkload {
         case (.renew(let fence, _)?, .free?), (.renew(let fence, _)?, .stale?),
             (.release(let fence?)?, .released?), (.release(let fence?)?, .free?),
             (.release(let fence?)?, .stale?):
-            lastReleased = held.first { $0.fence == fence } ?? lastReleased
-            held.removeAll { $0.fence == fence }
+            let ended = Held(name: request.key, fence: fence)
+            if held.contains(ended) { lastReleased = ended }
+            held.removeAll { $0 == ended }
             return true
         default: return false
         }

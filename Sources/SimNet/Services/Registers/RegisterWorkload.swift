@@ -11,11 +11,13 @@ struct RegisterWorkload: ServiceWorkload {
     /// The versions last seen, by position in `keys`.
     private var versions: [UInt64]
     private var goal = Goal.set
+    private let options: WorkloadOptions
 
     init(_ options: WorkloadOptions, _ id: ClientID) {
         keys = options.keys
         tag = options.tag ?? "c\(id.rawValue)"
         versions = Array(repeating: 0, count: options.keys.count)
+        self.options = options
     }
 
     var isSatisfied: Bool { goal == .done }
@@ -38,8 +40,20 @@ struct RegisterWorkload: ServiceWorkload {
             } else if choice < 6 {
                 write = .compareAndSet(expectedVersion: guess(index, &prng), value: value)
             }
+            if options.isIrregular, prng.chance(1, in: 4) { return unusualRequest(value, &prng) }
         }
         return request(keys[index], write)
+    }
+
+    /// Uses further keys and values of many sizes, so that blocks of registers are split.
+    private func unusualRequest(_ value: [UInt8], _ prng: inout Prng) -> ServiceMessage {
+        let key = options.unusualKey(&prng)
+        let padded = value + String(repeating: "\u{E9}", count: prng.int(in: 0..<60)).utf8
+        switch prng.below(5) {
+        case 0, 1: return request(key, nil)
+        case 2: return request(key, .compareAndSet(expectedVersion: prng.below(3), value: padded))
+        default: return request(key, .set(value: padded))
+        }
     }
 
     /// The last known version, or sometimes a wrong one.

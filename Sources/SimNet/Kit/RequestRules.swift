@@ -1,0 +1,127 @@
+/// Which requests to services a node must reject with `invalidRequest`.
+///
+/// The rules follow the documents and do not call the nodes' own validation, so that they can
+/// expose mistakes in it.
+package enum RequestRules {
+    package static let maxNameBytes = 255
+    package static let leases = Interval.milliseconds(100)...Interval.seconds(24 * 3_600)
+    package static let waits = Interval.zero...Interval.seconds(3_600)
+    package static let cacheLifetimes =
+        Interval.milliseconds(100)...Interval.seconds(366 * 24 * 3_600)
+    /// The maximum size of a register's key and value together.
+    package static let maxRegisterBytes = 64 << 10
+    package static let maxBatchCommands = 64
+    /// The maximum number of commands in a batch that acquire a lock or receive messages.
+    package static let maxBatchGrants = 8
+
+    /// Values that are not JSON. Simulated clients send no others, so the rules need no parser.
+    package static let malformedJSON: [[UInt8]] =
+        [
+            "", " ", "{", "[", "]", "[1,]", "[1 2]", "[1}", "{\"a\"}", "{\"a\":}", "{\"a\" 1}",
+            "{1:2}", "{\"a\":1,}", "1 2", "01", "-", "+1", "1.", ".5", "1e", "1e+", "tru", "nul",
+            "falsy", "'a'", "\"a", "\"\\", "\"\\x\"", "\"\\u12\"", "\"\\u12g4\"", "\"\u{1F}\"",
+            String(repeating: "[", count: 40) + String(repeating: "]", count: 40),
+        ].map { Array($0.utf8) } + [[0x22, 0xFF, 0x22]]
+
+    /// Nil if no rule covers the request.
+    package static func isValid(_ request: ClientRequest) -> Bool? {
+        switch request {
+        case .service(let message, let numbering):
+            numbering?.sequence == 0 ? false : isValid(message)
+        case .watch(let query, _, let wait):
+            query.isQuery && wait <= waits.upperBound ? isValid(query) : false
+        case .openSession: true
+        case .chat, .images: nil
+        }
+    }
+
+    /// Nil if no rule covers the message.
+    package static func isValid(_ message: ServiceMessage) -> Bool? {
+        switch message.service {
+        case 0: message.batch.map(isValid) ?? false
+        case Locks.number: isValid(message, for: Locks.self, isValid)
+        case Cache.number: isValid(message, for: Cache.self, isValid)
+        case Registers.number: isValid(message, for: Registers.self, isValid)
+        default: nil
+        }
+    }
+
+    /// A command needs a key. A query may omit it.
+    private static func isValid<S: Service>(
+        _ message: ServiceMessage, for service: S.Type, _ rule: (S.Command, String) -> Bool?
+    ) -> Bool? {
+        guard message.key.utf8.count <= maxNameBytes else { return false }
+        if message.isQuery { return (try? S.Query(decoding: message.body)) != nil }
+        guard !message.key.isEmpty, let command = message.command(to: service) else { return false }
+        return rule(command, message.key)
+    }
+
+    private static func isValid(_ command: LockCommand, _ name: String) -> Bool? {
+        switch command {
+        case .acquire(let options):
+            let owner = options.owner
+            return isPrintable(name) && isPrintable(owner) && owner.utf8.count <= maxNameBytes
+                && owner.first?.isWhitespace != true && owner.last?.isWhitespace != true
+                && leases.contains(options.lease) && waits.contains(options.wait)
+        case .renew(_, let lease): return leases.contains(lease)
+        case .release: return true
+        }
+    }
+
+    private static func isValid(_ command: CacheCommand, _ key: String) -> Bool? {
+        if case .remove = command { return true }
+        guard case .put(let value, _, let lifetime) = command else { return nil }
+        return isPrintable(key) && value.count <= 1 << 20 && !malformedJSON.contains(value)
+            && lifetime.map(cacheLifetimes.contains) ?? true
+    }
+
+    private static func isValid(_ command: RegisterOperation, _ key: String) -> Bool? {
+        switch command {
+        case .set(let value), .compareAndSet(_, let value):
+            isPrintable(key) && key.utf8.count + value.count <= maxRegisterBytes
+                && Array(String(decoding: value, as: UTF8.self).utf8) == value
+        }
+    }
+
+    private static func isValid(_ batch: Batch) -> Bool? {
+        guard (1...maxBatchCommands).contains(batch.commands.count),
+            batch.key.map(isIdempotencyKey) ?? true
+        else { return false }
+        var (grants, isCovered) = (0, true)
+        for command in batch.commands {
+            let verdict = isValid(command)
+            guard !command.isQuery, command.service != 0, verdict != false else { return false }
+            if verdict == nil { isCovered = false }
+            var wait: Interval?
+            if case .acquire(let options)? = command.command(to: Locks.self) { wait = options.wait }
+            if case .receive(let options)? = command.command(to: Queues.self) {
+                wait = options.wait
+            }
+            guard let wait else { continue }
+            grants += 1
+            guard wait == .zero, grants <= maxBatchGrants else { return false }
+        }
+        return isCovered ? true : nil
+    }
+
+    private static func isIdempotencyKey(_ key: String) -> Bool {
+        let looksLikeSlot = key.split(separator: ":").contains { $0.hasPrefix(SimUsers.slotPrefix) }
+        return (1...maxNameBytes).contains(key.utf8.count) && (!looksLikeSlot || slot(key) != nil)
+    }
+
+    /// Splits `parley-slot/NAME/NUMBER`, which may follow a caller and a colon, into the part before
+    /// the number and the number. Nil for a plain key.
+    package static func slot(_ key: String) -> (name: Substring, sequence: UInt64)? {
+        guard let last = key.utf8.last, (0x30...0x39).contains(last) else { return nil }
+        let scoped = key.split(separator: ":", omittingEmptySubsequences: false)
+        let parts = scoped[scoped.count - 1].split(separator: "/", omittingEmptySubsequences: false)
+        guard scoped.count <= 2, parts.count == 3, parts[0] == "parley-slot",
+            let sequence = UInt64(parts[2]), sequence > 0, String(sequence) == parts[2]
+        else { return nil }
+        return (key.dropLast(parts[2].count), sequence)
+    }
+
+    private static func isPrintable(_ text: String) -> Bool {
+        !text.utf8.contains { $0 < 0x20 || $0 == 0x7F }
+    }
+}

@@ -1,0 +1,96 @@
+// A command is executed at most once for each time that a client sent it, and never if the node
+// said that nothing was done.
+extension ModelChecker {
+    mutating func recordAttempt(_ request: ClientRequest) {
+        guard case .service(let command, _) = request, let key = command.attemptKey else { return }
+        openAttempts[key, default: 0] += 1
+    }
+
+    /// Checks the commands that the log has executed or canceled since the last call.
+    mutating func checkExecutions(_ step: Step) throws(Violation) {
+        for command in exchange(&model.services.executed, with: []) {
+            try closeAttempt(of: command, step)
+        }
+        for commandID in exchange(&model.services.canceled, with: []) {
+            guard let outcome = outcomes.last(where: { $0.commandID == commandID }) else {
+                continue
+            }
+            try step.require(
+                !outcome.wasGranted && outcome.command.batch?.key == nil,
+                "revokes \(outcome.answer), which its client has received or can ask for again")
+        }
+    }
+
+    /// Checks that a reply to a service's client is an error exactly when the rules demand one.
+    mutating func checkServiceReply(
+        _ message: ServerMessage, to pending: PendingRequest, _ step: Step
+    ) throws(Violation) {
+        let sent: ServiceMessage
+        switch pending.request {
+        case .service(let message, _), .watch(let message, _, _): sent = message
+        case .openSession, .chat, .images: return
+        }
+        let isValid = RequestRules.isValid(pending.request)
+        let isCorrect: Bool
+        switch message.failure {
+        // Tokens and rates are checked before anything else.
+        case .unauthenticated?, .forbidden?, .rateLimited?: isCorrect = true
+        case .invalidRequest?: isCorrect = isValid != true
+        case .stateFull?: isCorrect = isValid != false && !pending.request.addsNothing
+        case .outcomeUnknown?, .sessionExpired?: isCorrect = isValid != false && !sent.isQuery
+        // A closed node may have to ask its leader before it can authorize a request.
+        case .unavailable?: isCorrect = isValid != false || step.timing.now > pending.arrivedAt
+        default: isCorrect = isValid != false
+        }
+        try step.require(isCorrect, "\(message) is the wrong reply to \(pending.request)")
+        switch message.failure {
+        // A command that waits is in the log before its wait is withdrawn.
+        case .unavailable? where pending.maxWait > .zero: break
+        case .unavailable?, .overloaded?, .stateFull?, .rateLimited?, .invalidRequest?:
+            if case .service = pending.request { try closeAttempt(of: sent, step) }
+        default: break
+        }
+    }
+
+    private mutating func closeAttempt(of command: ServiceMessage, _ step: Step) throws(Violation) {
+        guard let key = command.attemptKey else { return }
+        guard let count = openAttempts[key] else {
+            throw step.violation(
+                "\(command) is executed more often than it was sent, or although it was refused")
+        }
+        openAttempts[key] = count > 1 ? count - 1 : nil
+    }
+}
+
+extension ServiceMessage {
+    /// A hash of the commands to locks, the cache and registers, which nodes log unchanged; nil if
+    /// there are none.
+    fileprivate var attemptKey: UInt64? {
+        var digest: Digest?
+        for part in batch?.commands ?? [self] where !part.isQuery {
+            switch part.service {
+            case Locks.number, Cache.number, Registers.number:
+                var sum = digest ?? Digest()
+                part.digest(into: &sum)
+                digest = sum
+            default: break
+            }
+        }
+        return digest?.value
+    }
+}
+
+extension ClientRequest {
+    /// True for requests that are served even when the state is full.
+    fileprivate var addsNothing: Bool {
+        guard case .service(let message, _) = self, !message.isQuery else { return true }
+        guard message.batch?.key == nil else { return false }
+        return (message.batch?.commands ?? [message]).allSatisfy { command in
+            if case .remove? = command.command(to: Cache.self) { return true }
+            switch command.command(to: Locks.self) {
+            case .renew?, .release?: return true
+            case .acquire?, nil: return false
+            }
+        }
+    }
+}
