@@ -29,7 +29,7 @@ public struct NodeCore: Equatable, Sendable {
     /// The snapshot that is being taken.
     package var encoder: [StateEncoder] = []
     /// A fully encoded snapshot that waits for the local log to be durable up to its index.
-    var encodedSnapshot: Snapshot?
+    package var encodedSnapshot: Snapshot?
     /// The leader's snapshot that is being restored.
     package var restoration: [Restoration] = []
     /// The state that a snapshot replaced, until the agents have been notified.

@@ -7,12 +7,12 @@ public struct PendingCommand: Equatable, Sendable {
     /// Set if the client numbers the request itself.
     package var numbering: RequestNumbering?
     /// How long its service may let it wait.
-    var maxWait = Interval.zero
+    package var maxWait = Interval.zero
     /// The commands whose grants, such as a lock, are revoked if no client receives the answer.
     var grants: [ServiceMessage] = []
     /// It cancels a command that was waiting.
-    var endsWait = false
-    var deadline: Instant
+    package var endsWait = false
+    package var deadline: Instant
     /// When it was last proposed; `nil` if it should be proposed as soon as possible.
     package var proposedAt: Instant?
     /// It was proposed at least once, so it may have been committed.
@@ -30,9 +30,9 @@ package struct PendingRead: Equatable, Sendable {
     /// A request to handle again once the state is up to date; at most one.
     package var request: [ClientRequest] = []
     package var deadline: Instant
-    var requestedAt: Instant?
+    package var requestedAt: Instant?
     /// It may be answered once this index is applied.
-    var index: LogIndex?
+    package var index: LogIndex?
 }
 
 /// The outcome of a command that had to wait.

@@ -217,9 +217,9 @@ extension Raft {
 }
 
 /// A leadership transfer in progress.
-struct LeadershipTransfer: Equatable, Sendable {
+package struct LeadershipTransfer: Equatable, Sendable {
     /// The intended new leader.
-    var target: NodeID
+    package var target: NodeID
     /// When all read leases will have expired. Proposals are dropped from then on.
     var start: Instant
     /// When the transfer is aborted and proposals are accepted again.

@@ -4,12 +4,12 @@
 /// that arrived before it started. The leader assigns the numbers, because IDs from followers could
 /// collide and confirm each other's reads (etcd raft issue 397).
 package struct LeaderReads: Equatable, Sendable {
-    struct Request: Equatable, Sendable {
-        var origin: NodeID
-        var read: ReadID
+    package struct Request: Equatable, Sendable {
+        package var origin: NodeID
+        package var read: ReadID
         /// When the node requested a lease, by its own clock. Nil if it requested none or was
         /// denied.
-        var leaseRequestedAt: Instant?
+        package var leaseRequestedAt: Instant?
     }
 
     struct Waiting: Equatable, Sendable {
@@ -24,14 +24,14 @@ package struct LeaderReads: Equatable, Sendable {
     /// Reads whose round has started, in round order.
     var waiting: [Waiting] = []
     /// Reads for the next round.
-    var queued: [Request] = []
+    package var queued: [Request] = []
     /// Reads that arrived before the leader committed an entry in its own term.
-    var deferred: [Request] = []
+    package var deferred: [Request] = []
 
     var count: Int { waiting.count + queued.count + deferred.count }
 
     /// The maximum number of pending reads; further ones fail.
-    static let limit = 65_536
+    package static let limit = 65_536
 
     package func digest(into digest: inout Digest) {
         digest.combine(round)

@@ -146,7 +146,7 @@ public struct Raft: Machine {
     var stampFloor: ClusterTime
     package var reads = LeaderReads()
     var leases = Leases()
-    var pendingTransfer: LeadershipTransfer?
+    package var pendingTransfer: LeadershipTransfer?
     /// The size of the uncommitted entries that this leader has appended; 0 in other roles. Entries
     /// from earlier leaders do not count, because they may be committed without this leader knowing
     /// it yet.

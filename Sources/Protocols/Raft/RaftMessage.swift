@@ -90,7 +90,13 @@ public struct VoteRequest: Equatable, Sendable {
     /// The leader requested this election, so an active leader is no reason to reject it.
     public var transfer: Bool
     /// The candidate's log may lack entries that it acknowledged, so `last` proves nothing.
-    public var isInRepair = false
+    public var isInRepair: Bool
+
+    package init(last: SnapshotPoint, transfer: Bool, isInRepair: Bool = false) {
+        self.last = last
+        self.transfer = transfer
+        self.isInRepair = isInRepair
+    }
 }
 
 /// Entries for a follower's log (Raft section 5.3).
