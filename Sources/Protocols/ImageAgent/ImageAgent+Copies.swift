@@ -6,7 +6,7 @@ extension ImageAgent {
         return copies[TextKey(id)]?.synced ?? known >= end
     }
 
-    private func copy(of id: String, _ node: NodeCore) -> LocalCopy {
+    func copy(of id: String, _ node: NodeCore) -> LocalCopy {
         let image = node.state.images[id]
         let known = image?.holders[node.configuration.id] ?? 0
         return copies[TextKey(id)]
@@ -19,7 +19,10 @@ extension ImageAgent {
         let known = node.state.images[piece.id]
         let lease = max(copies[TextKey(piece.id)]?.lease ?? 0, known?.lease ?? 0)
         guard piece.lease >= lease, known?.isComplete != true else { return }
-        beginLease(piece.lease, of: TextKey(piece.id), at: piece.leaseStart)
+        // This node may have missed a whole lease, which replaced what it wrote beyond the bytes
+        // that it knows to be safe.
+        let trusted = min(piece.leaseStart, known?.offset ?? 0)
+        beginLease(piece.lease, of: TextKey(piece.id), at: trusted)
         var copy = copy(of: piece.id, node)
         copy.lease = piece.lease
         let end = piece.offset + UInt64(piece.bytes.count)
@@ -42,9 +45,10 @@ extension ImageAgent {
         write(piece.id, piece.lease, piece.offset, piece.bytes, for: writer, &node)
     }
 
-    /// False if the disk is so far behind that further pending writes would use too much memory.
+    /// False if the disk is so far behind that further pending writes would use too much memory,
+    /// or if the node has restarted and may not yet know which leases have ended.
     private func mayWrite(_ node: NodeCore) -> Bool {
-        pendingWriteBytes < 2 * node.configuration.limits.imageBytes
+        node.session != nil && pendingWriteBytes < 2 * node.configuration.limits.imageBytes
     }
 
     private mutating func write(
@@ -102,12 +106,23 @@ extension ImageAgent {
     // MARK: Missing pieces
 
     /// Handles a change to an image in the log. Safe pieces that are missing locally are usually in
-    /// transit, so fetching is left to the next periodic check.
+    /// transit, so fetching is left to the next periodic check, unless a writer is waiting.
     mutating func changed(_ key: TextKey, _ node: inout NodeCore) {
         let image = node.state.images[key.text]
         if let image { beginLease(image.lease, of: key, at: image.offset) }
-        if image == nil || has(key.text, through: image?.length ?? 0, node) {
+        if image == nil || has(key.text, through: image?.length ?? 0, node)
+            || copies[key]?.waitingWriter != nil
+        {
             reconcile(at: key, &node)
+        }
+    }
+
+    /// Begins the leases that were granted within a snapshot. Their starts are unknown, so only the
+    /// bytes that the log records for this node can be trusted.
+    mutating func beginSkippedLeases(_ node: NodeCore) {
+        for (key, _) in copies {
+            guard let image = node.state.images[key.text] else { continue }
+            beginLease(image.lease, of: key, at: image.holders[node.configuration.id] ?? 0)
         }
     }
 
@@ -137,9 +152,6 @@ extension ImageAgent {
         // Without this check, the report would be repeated for as long as the log is stalled.
         guard !pendingHolds.contains(key) else { return }
         let localID = node.configuration.id
-        // The lease may have begun within a snapshot. Then only the bytes that the log records for
-        // this node can be trusted.
-        beginLease(image.lease, of: key, at: image.holders[localID] ?? 0)
         let copy = copy(of: key.text, node)
         guard copy.synced >= image.offset else { return fetchNextPiece(key.text, &node) }
         if let writer = copy.waitingWriter, mayWrite(node) {
@@ -166,11 +178,11 @@ extension ImageAgent {
         }
     }
 
-    /// True if the upload has made no progress for `stallTimeout`.
+    /// True if the upload has made no progress for `imageStallTimeout`.
     private func isPaused(_ image: Image, _ node: NodeCore) -> Bool {
         guard let expiresAt = image.expiresAt else { return false }
-        return node.clusterTime(at: node.now) + Images.uploadExpiry - expiresAt
-            >= ImageAgent.stallTimeout
+        return node.clusterTime(at: node.now) + node.configuration.state.uploadExpiry - expiresAt
+            >= node.imageStallTimeout
     }
 
     /// Obtains the next safe piece that is missing locally, one at a time. Tries the local file
@@ -178,14 +190,14 @@ extension ImageAgent {
     private mutating func fetchNextPiece(_ id: String, _ node: inout NodeCore) {
         var copy = copy(of: id, node)
         guard copy.written == copy.synced,
-            copy.fetchedAt.map({ node.now - $0 >= ImageAgent.stallTimeout }) ?? true,
+            copy.fetchedAt.map({ node.now - $0 >= node.imageStallTimeout }) ?? true,
             let image = node.state.images[id], let (start, piece) = image.piece(at: copy.synced)
         else { return }
         // Limit the bytes in flight, because a node that was down for long may lack many images.
         let maxBytes = UInt64(node.configuration.limits.imageBytes / 4)
         let fetching = copies.reduce(UInt64(0)) { sum, copy in
             // A fetch that timed out is considered lost.
-            let isInFlight = copy.value.fetchedAt.map { node.now - $0 < ImageAgent.stallTimeout }
+            let isInFlight = copy.value.fetchedAt.map { node.now - $0 < node.imageStallTimeout }
             return sum + (isInFlight == true ? copy.value.fetchBytes : 0)
         }
         guard fetching == 0 || fetching + piece.length <= maxBytes else { return }
@@ -216,6 +228,10 @@ extension ImageAgent {
         write(id, copy.lease, offset, bytes, for: nil, &node)
     }
 
+    private func mayCopyMore(_ node: NodeCore) -> Bool {
+        copies.count + pendingHolds.count < node.configuration.limits.imageCopies
+    }
+
     /// Scans many images at once while any are missing locally, so that a new member catches up
     /// quickly.
     private mutating func scanMissingImages(_ node: inout NodeCore) {
@@ -224,7 +240,7 @@ extension ImageAgent {
         scanUploads(&node)
         guard node.state.images.missingCount(at: localID) > 0 else { return }
         var images = node.state.images.images(from: missingCursor)
-        for _ in 0..<1_024 where copies.count + pendingHolds.count < ImageAgent.maxCopies {
+        for _ in 0..<16 * node.imageBatch where mayCopyMore(node) {
             guard let (key, image) = images.next() else {
                 missingCursor = TextKey("")
                 return
@@ -239,7 +255,7 @@ extension ImageAgent {
     private mutating func scanUploads(_ node: inout NodeCore) {
         let remainingMembers = node.remainingMembers
         var uploads = node.state.images.uploads(from: uploadCursor)
-        for _ in 0..<1_024 where copies.count + pendingHolds.count < ImageAgent.maxCopies {
+        for _ in 0..<16 * node.imageBatch where mayCopyMore(node) {
             guard let key = uploads.next()?.key else {
                 uploadCursor = TextKey("")
                 return
@@ -269,28 +285,28 @@ extension ImageAgent {
     public mutating func runPeriodicWork(_ node: inout NodeCore) {
         guard isActive(node), node.session != nil else { return }
         abortStalledUploads(&node)
-        for reader in readers where node.now - reader.since >= ImageAgent.stallTimeout {
+        for reader in readers where node.now - reader.since >= node.imageStallTimeout {
             readers.removeAll { $0 == reader }
             reply(.failed(.unavailable), to: reader.connection, &node)
         }
         redirectStalledReads(&node)
         listFiles(&node)
-        for id in orphanedFiles.suffix(16) {
+        for id in orphanedFiles.suffix(1 + node.imageBatch / 4) {
             // Ask through the log whether the image exists, because the local state may lag.
             orphanedFiles.removeLast()
             _ = submit(.hold(node.configuration.id, through: 0), id, for: .orphan(id), &node)
         }
-        for id in lostFiles.suffix(64) {
+        for id in lostFiles.suffix(node.imageBatch) {
             lostFiles.removeLast()
             _ = submit(.lose(node.configuration.id, from: 0), id, for: .loss(id), &node)
         }
         scanMissingImages(&node)
         var unfinished = copies.elements(from: copyCursor)
-        let keys = (0..<64).compactMap { _ in unfinished.next()?.key }
+        let keys = (0..<node.imageBatch).compactMap { _ in unfinished.next()?.key }
         copyCursor = unfinished.next()?.key ?? TextKey("")
         for key in keys { reconcile(at: key, &node) }
         var images = node.state.images.images(from: scrubCursor)
-        for _ in 0..<64 {
+        for _ in 0..<node.imageBatch {
             guard let (key, image) = images.next() else {
                 scrubCursor = TextKey("")
                 return

@@ -72,7 +72,10 @@ extension ImageAgent: ServiceAgent {
     }
 
     /// Schedules a comparison of the files with the new state.
-    public mutating func afterStateReplaced(_ node: inout NodeCore) { hasListed = false }
+    public mutating func afterStateReplaced(_ node: inout NodeCore) {
+        hasListed = false
+        beginSkippedLeases(node)
+    }
 
     // MARK: Inspection
 
@@ -94,4 +97,9 @@ extension ImageAgent: ServiceAgent {
         digest.combine(fileOperations.count)
         digest.combine(pendingCommands.count)
     }
+}
+
+extension NodeCore {
+    var imageStallTimeout: Interval { configuration.limits.imageStallTimeout }
+    var imageBatch: Int { configuration.limits.imageBatch }
 }

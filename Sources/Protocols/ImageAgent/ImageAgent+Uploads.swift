@@ -14,7 +14,8 @@ extension ImageAgent {
             guard !hasSmallPieces(id, node) || node.state.byteCount < limit else {
                 return reply(.failed(.stateFull), to: connection, &node)
             }
-            guard caller == nil || uploadCount(of: caller) < ImageAgent.uploadsPerCaller else {
+            let maxUploads = node.configuration.limits.uploadsPerCaller
+            guard caller == nil || uploadCount(of: caller) < maxUploads else {
                 return reply(.failed(.overloaded), to: connection, &node)
             }
             let request = submit(.take, id, for: .lease(connection), &node)
@@ -252,7 +253,7 @@ extension ImageAgent {
             // long as the client keeps sending.
             let waits = upload.bufferedCount > 0 || upload.isFinished || !upload.hasChecksum
             if !upload.pieces.isEmpty, waits,
-                node.now - upload.lastProgressAt >= ImageAgent.stallTimeout
+                node.now - upload.lastProgressAt >= node.imageStallTimeout
             {
                 let isFull = copies[TextKey(upload.id)]?.writeFailures ?? 0 > 0
                 end(connection, .failed(isFull ? .stateFull : .unavailable), &node)
@@ -285,7 +286,7 @@ extension ImageAgent {
     mutating func redirectStalledReads(_ node: inout NodeCore) {
         for (number, purpose) in fileOperations {
             guard case .client(var reader, let start) = purpose,
-                node.now - reader.since >= ImageAgent.stallTimeout
+                node.now - reader.since >= node.imageStallTimeout
             else { continue }
             overdueRead = number
             let length = node.state.images[reader.id]?.piece(at: start)?.piece.length ?? 0

@@ -81,6 +81,11 @@ public struct ImageAgent: Equatable, Sendable {
         var hasAnswered = false
         /// The number of consecutive failed writes.
         var writeFailures = 0
+
+        /// Forgets everything but the lease and the bytes before `offset`.
+        mutating func restart(at offset: UInt64) {
+            self = LocalCopy(lease: lease, written: offset, synced: offset)
+        }
     }
 
     /// Why a file operation was started.
@@ -156,13 +161,6 @@ public struct ImageAgent: Equatable, Sendable {
     static let maxBufferedPieces = 4
     /// Memory is shared among at most this many uploads; beyond that, pieces get no smaller.
     static let maxSharers = 512
-    /// The maximum number of uploads per caller and node. With the smallest pieces, they use half
-    /// of the memory.
-    static let uploadsPerCaller = maxSharers / 2
-    /// Scanning for missing images pauses while this many are being written or fetched.
-    static let maxCopies = 512
-    /// How long an upload or a fetch may go without progress.
-    static let stallTimeout = Interval.seconds(5)
 
     public init(_ configuration: NodeConfiguration, _ now: Instant) {
         bully = Bully(id: configuration.id, members: configuration.members)
@@ -343,7 +341,7 @@ public struct ImageAgent: Equatable, Sendable {
             }
             // Later pieces of a lost file may already be in transit, so restart the copy from zero.
             for id in lostFiles where copies[TextKey(id)] != nil {
-                copies[TextKey(id)] = LocalCopy(written: 0, synced: 0)
+                copies[TextKey(id)]?.restart(at: 0)
             }
             for id in unnamed where copies[TextKey(id)] == nil {
                 guard let image = node.state.images[id], image.isComplete,
@@ -367,7 +365,9 @@ public struct ImageAgent: Equatable, Sendable {
         // After a read error, the entire file may be gone. Pieces that turn out to be intact are
         // not fetched again.
         let intactEnd = result == .failed ? 0 : start
-        copies[TextKey(id)] = LocalCopy(written: intactEnd, synced: intactEnd)
+        var copy = copy(of: id, node)
+        copy.restart(at: intactEnd)
+        copies[TextKey(id)] = copy
         _ = submit(.lose(node.configuration.id, from: intactEnd), id, &node)
         return []
     }

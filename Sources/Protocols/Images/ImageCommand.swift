@@ -246,6 +246,13 @@ public struct UploadLease {
     public var length: UInt64
     /// The coordinator's epoch.
     public var epoch: UInt64
+
+    package init(number: UInt64, start: UInt64, length: UInt64, epoch: UInt64) {
+        self.number = number
+        self.start = start
+        self.length = length
+        self.epoch = epoch
+    }
 }
 
 extension UploadLease: Wire {
@@ -265,6 +272,11 @@ public struct Coordinator {
     public var node: NodeID
     /// Increases with each log entry that appoints a coordinator.
     public var epoch: UInt64
+
+    package init(node: NodeID, epoch: UInt64) {
+        self.node = node
+        self.epoch = epoch
+    }
 }
 
 extension Coordinator: Wire {
@@ -294,6 +306,16 @@ public struct ImageView: Wire {
 
     /// True if all bytes are safe.
     public var isComplete: Bool { offset == length }
+
+    package init(_ new: NewImage, offset: UInt64, tag: UInt64, left: Interval?) {
+        length = new.length
+        self.offset = offset
+        name = new.name
+        metadata = new.metadata
+        at = new.at
+        self.tag = tag
+        self.left = left
+    }
 
     init(_ image: Image, at stamp: ClusterTime) {
         length = image.length
@@ -329,6 +351,13 @@ public struct NamedImage {
     public var length: UInt64
     /// When the upload began.
     public var at: WallTime
+
+    package init(id: String, name: String, length: UInt64, at: WallTime) {
+        self.id = id
+        self.name = name
+        self.length = length
+        self.at = at
+    }
 }
 
 extension NamedImage: Wire {
@@ -348,6 +377,12 @@ public struct NamedUpload {
     public var view: ImageView
     /// The nodes that have all of its safe bytes, according to the log.
     public var holders: [NodeID]
+
+    package init(id: String, view: ImageView, holders: [NodeID]) {
+        self.id = id
+        self.view = view
+        self.holders = holders
+    }
 }
 
 extension NamedUpload: Wire {

@@ -24,6 +24,7 @@ public struct Images: Service {
     private var heldCounts = SortedMap<NodeID, Int>()
     /// The ids of the unfinished uploads.
     private var unfinished = OrderedMap<TextKey, Nothing>()
+    private var listLimit = StateLimits().imagesPerPage
 
     public static let number: UInt8 = 7
     public static let name = "image"
@@ -31,11 +32,12 @@ public struct Images: Service {
     /// The maximum length of an image: 64 GiB.
     public static let maxLength: UInt64 = 1 << 36
     public static let maxPiecesPerEntry = 64
-    /// An upload that makes no progress for this long is removed.
-    public static let uploadExpiry = Interval.seconds(24 * 3_600)
-    private static let listLimit = 500
+    /// By default, an upload that makes no progress for this long is removed.
+    public static let uploadExpiry = StateLimits().uploadExpiry
 
     public init() {}
+
+    public mutating func configure(_ limits: StateLimits) { listLimit = limits.imagesPerPage }
 
     /// How many images there are, including unfinished ones.
     public var count: Int { table.count }
@@ -116,7 +118,7 @@ public struct Images: Service {
                 return .done(.overQuota)
             }
             var image = Image(
-                new, expiresAt: new.length == 0 ? nil : entry.stamp + Images.uploadExpiry)
+                new, expiresAt: new.length == 0 ? nil : entry.stamp + entry.limits.uploadExpiry)
             image.owner = entry.caller
             set(key, image)
             return .done(.made)
@@ -150,7 +152,7 @@ public struct Images: Service {
         case .take:
             guard !image.isComplete else { return .state(ImageView(image, at: entry.stamp)) }
             image.lease = entry.fence
-            image.expiresAt = entry.stamp + Images.uploadExpiry
+            image.expiresAt = entry.stamp + entry.limits.uploadExpiry
             return .taken(
                 UploadLease(
                     number: image.lease, start: image.offset, length: image.length,
@@ -172,7 +174,7 @@ public struct Images: Service {
             image.pieces += new.pieces
             image.offset = new.pieces.reduce(image.offset) { $0 + $1.length }
             for holder in new.holders { image.holders[holder] = image.offset }
-            image.expiresAt = image.isComplete ? nil : entry.stamp + Images.uploadExpiry
+            image.expiresAt = image.isComplete ? nil : entry.stamp + entry.limits.uploadExpiry
             return .added(image.offset)
         case .hold(let node, let through):
             image.holders[node] = max(image.holders[node] ?? 0, min(through, image.offset))
@@ -225,7 +227,8 @@ public struct Images: Service {
 
     /// Removes stalled uploads.
     public mutating func expire(_ entry: inout AppliedEntry) {
-        for (key, image) in table.expire(through: entry.stamp) {
+        for (key, image) in table.expire(through: entry.stamp, limit: entry.limits.expiriesPerEntry)
+        {
             release(image)
             unfinished.removeValue(forKey: key)
             entry.changed.append(ServiceKey(Images.number, key))
@@ -316,7 +319,7 @@ public struct Images: Service {
         case .list:
             var list: [NamedImage] = []
             for (key, image) in images(from: TextKey(id)) where image.isComplete {
-                guard list.count < Images.listLimit else { return .list(list, next: key.text) }
+                guard list.count < listLimit else { return .list(list, next: key.text) }
                 list.append(
                     NamedImage(id: key.text, name: image.name, length: image.length, at: image.at))
             }
@@ -324,7 +327,7 @@ public struct Images: Service {
         case .uploads:
             var list: [NamedUpload] = []
             for (key, _) in uploads(from: TextKey(id)) {
-                guard list.count < Images.listLimit else { return .uploads(list, next: key.text) }
+                guard list.count < listLimit else { return .uploads(list, next: key.text) }
                 guard let image = table[key] else { continue }
                 list.append(
                     NamedUpload(

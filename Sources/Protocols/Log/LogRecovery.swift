@@ -226,8 +226,10 @@ private struct DirectoryRecovery {
             previousLength: 0)
         mayLackTail = false
         let mark = newMark(LogPosition(segment: 1, offset: SegmentHeader.size))
+        // The identity file must be durable before there is a log.
         let operations =
-            deletions + LogWriter.createOperations(header) + mark.saveOperations()
+            deletions + [.syncDirectory] + LogWriter.createOperations(header)
+            + mark.saveOperations()
             + nextIdentity.saveOperations()
         let writer = LogWriter(
             identity: nextIdentity, mark: mark, segmentLimit: segmentLimit,
@@ -282,15 +284,14 @@ private struct DirectoryRecovery {
             // them.
             pendingStart = point
         }
-        // Write the mark first. Otherwise a crash right after the truncation would make the log
+        // What was read may be only in the page cache, and the mark is about to call it durable.
+        let sync: [FileOperation] = [.sync(DataFile.logName(end.segment)), .syncDirectory]
+        // The mark precedes the truncation. Otherwise a crash between the two would make the log
         // look complete.
         let mark = newMark(end)
-        var operations = deletions + mark.saveOperations() + cleanupOperations
+        var operations = deletions + sync + mark.saveOperations() + cleanupOperations
         operations += listing.orphanedSegments.map { .delete(DataFile.logName($0)) }
-        // What was read may be only in the page cache, and it is about to be treated as durable.
-        operations.append(.sync(DataFile.logName(end.segment)))
-        operations.append(.syncDirectory)
-        operations += nextIdentity.saveOperations()
+        operations += sync + nextIdentity.saveOperations()
         var writer = LogWriter(
             identity: nextIdentity, mark: mark, segmentLimit: segmentLimit, segments: segments,
             guarded: replay.recordedSyncOffset, replay: replay, pendingStart: pendingStart,

@@ -48,7 +48,7 @@ public struct LogWriter: Equatable, Sendable {
     /// In bytes.
     public static let defaultSegmentLimit = 16 << 20
     /// The size of the records, in bytes, above which a batch is split.
-    var batchLimit = 64 << 20
+    package var batchLimit = 64 << 20
 
     private var segments: [Segment]
     private var name: String

@@ -14,6 +14,8 @@ public struct StateLimits: Equatable, Sendable {
     public var nodeSessionLife = Interval.seconds(15)
     /// How long a client's session lasts after its last command.
     public var clientSessionLife = Interval.seconds(60)
+    /// How long an upload of an image may make no progress before it is removed.
+    public var uploadExpiry = Interval.seconds(24 * 3_600)
     /// How long a client message ID is remembered.
     public var messageKeyLife = Interval.seconds(600)
     /// The maximum number of message IDs per room; the oldest are evicted. Each takes about 200
@@ -37,6 +39,8 @@ public struct StateLimits: Equatable, Sendable {
     public var locksPerPage = 500
     /// The maximum number of cache keys in a list.
     public var cacheKeysPerPage = 100
+    /// The maximum number of images or uploads in a list.
+    public var imagesPerPage = 500
     /// The size at which a block of registers is split.
     public var registerBlockBytes = 64 << 10
     /// How long the answer to a request with an idempotency key is remembered.

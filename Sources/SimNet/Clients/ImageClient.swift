@@ -1,97 +1,125 @@
-/// A client that uploads images one at a time, then downloads and verifies each.
+/// A client that uploads, downloads, lists and removes images, with one task at a time.
 ///
 /// After a failure, it queries the upload's offset and resumes there, on another node if necessary.
-/// Occasionally it downloads an earlier image again, or pauses an upload and finishes it much
-/// later.
+/// It also pauses uploads, sends wrong bytes and discards them, continues the uploads of other
+/// clients, and makes invalid requests. It verifies the replies to transfers itself; the reference
+/// model verifies the answers to commands and queries.
 public struct ImageClient: ClientMachine, Equatable, Sendable {
-    /// What the client is doing with the current image.
-    private enum Phase: Equatable, Sendable {
-        /// Creating the upload, or querying its offset.
-        case creating, queryingOffset
-        /// Sending the bytes from this offset.
-        case sending(UInt64)
-        /// Reading the bytes from this offset.
-        case reading(UInt64)
-        case idle
+    /// What a client must know about its run.
+    package struct Settings: Equatable, Sendable {
+        package var speaksHTTP = false
+        /// Other clients upload too, and may continue or remove this one's shared images.
+        package var hasRivals = false
+        /// The maximum number of tasks before faults stop.
+        package var maxTasks = Int.max
+        let quota: UInt64
+        /// The largest piece that a node may ask for.
+        let maxPiece: Int
+        /// An upload may expire within the run.
+        let uploadsExpire: Bool
+
+        package init(_ limits: NodeLimits, _ state: StateLimits) {
+            quota = limits.imageQuota
+            maxPiece = max(1, limits.imageBytes / 32)
+            uploadsExpire = state.uploadExpiry < StateLimits().uploadExpiry
+        }
     }
 
-    /// A paused upload whose first `safeOffset` bytes are stored.
-    private struct PausedUpload: Equatable, Sendable {
-        let name: String
-        let content: [UInt8]
-        let safeOffset: UInt64
-    }
-
-    package struct CompletedImage: Equatable, Sendable {
+    /// An image or upload, and what the client knows about it.
+    package struct KnownImage: Equatable, Sendable {
         package let id: String
-        package let content: [UInt8]
+        package let length: UInt64
+        /// When the client learned of it or began to create it.
+        let since: Instant
+        /// How many bytes are safe according to the last answer; nil before the first one.
+        var safeOffset: UInt64?
+        var completedAt: Instant?
+
+        package var isComplete: Bool { completedAt != nil }
+        /// Other clients may append to it and remove it.
+        package var isShared: Bool { id.utf8.last == UInt8(ascii: "s") }
+    }
+
+    /// Something that the world must judge, because the client cannot.
+    package enum Finding: Equatable, Sendable {
+        /// An append has made the image safe up to this offset.
+        case stored(String, UInt64)
+        /// A reply took longer than `longWait`, and nothing before `since` can be the cause.
+        case waited(Interval, since: Instant)
+        /// A transfer failed, and nothing before `since` can be the cause.
+        case unavailable(since: Instant)
+    }
+
+    /// The next or pending request.
+    enum Phase: Equatable, Sendable {
+        case idle
+        case creating, queryingOffset, removing
+        case sending(Append)
+        case reading(Range<UInt64>)
+        /// A request that is sent once and changes nothing that the client relies on.
+        case probing(Probe)
     }
 
     let id: ClientID
-    let speaksHTTP: Bool
+    let settings: Settings
     var dialer: Dialer
     var prng: Prng
     /// The time of the event being handled.
-    private var now = Instant.zero
+    var now = Instant.zero
     /// The effects of the event being handled.
-    private var out = Outbox<ClientEffect>()
-    private var phase = Phase.idle
-    private var name = ""
-    private var content: [UInt8] = []
-    private var uploadCount = 0
-    /// The current image was already downloaded once.
-    private var isRereading = false
-    private var nextActionAt: Instant
-    /// When the pending request times out, or nil if there is none.
-    private var timeoutAt: Instant?
-    /// How many requests for the current image this node has refused.
+    var out = Outbox<ClientEffect>()
+    var phase = Phase.idle
+    /// The image of the current task.
+    var current = KnownImage(id: "", length: 0, since: .zero)
+    /// The complete images and paused uploads, except for `current`.
+    package internal(set) var images: [KnownImage] = []
+    /// Images that may exist and must be removed.
+    var unwanted: [KnownImage] = []
+    var taskCount = 0
+    var nextActionAt: Instant
+    /// When the pending request was sent, or nil if there is none.
+    var sentAt: Instant?
+    /// How many requests in a row this node has refused.
     private var refusalCount = 0
-    /// The pieces of the current upload are accepted only once all of them have arrived.
-    private var isChecked = false
-    private var paused: [PausedUpload] = []
-    /// How many bytes of the current upload are safe, according to the last answer.
-    private var safeOffset: UInt64 = 0
     /// The client discarded all bytes that it had sent from this offset on.
-    private var discardedFrom: UInt64?
-    /// The offset at which the current append began.
-    private var sentFrom: UInt64 = 0
-    /// The client sent more than the image's length, and resumes as soon as the node refuses that.
-    private var hasSentTooMuch = false
-    /// The last event confirmed that an upload is complete.
-    private(set) var didCompleteUpload = false
-    private var isQuiescing = false
-    /// The client has uploaded and verified an image since faults stopped.
-    private var hasVerifiedUpload = false
-    /// The images that a node has confirmed as complete.
-    package private(set) var completedImages: [CompletedImage] = []
+    var discardedFrom: UInt64?
+    var isQuiescing = false
+    /// The image that the client must upload and download after faults have stopped.
+    var finalImage: String?
+    var hasVerifiedFinalImage = false
+    /// What the last event has shown.
+    package internal(set) var findings: [Finding] = []
     /// The first answer that did not match its request.
     private(set) var unexpectedAnswer: String?
     private(set) var answerCount = 0
 
+    /// Shorter waits are not reported.
+    package static let longWait = Interval.milliseconds(600)
     private static let requestTimeout = Interval.seconds(8)
-    private static let maxImageSize = 600
     /// After this many refusals the client reconnects, because its node may have left the cluster.
     private static let maxRefusals = 20
-    private static let maxPausedUploads = 3
 
-    package init(id: ClientID, nodes: [NodeID], speaksHTTP: Bool = false, prng: Prng) {
+    package init(id: ClientID, nodes: [NodeID], settings: Settings, prng: Prng) {
         self.id = id
-        self.speaksHTTP = speaksHTTP
+        self.settings = settings
         self.prng = prng
-        // By then, the cluster has an image coordinator.
-        nextActionAt = .zero + self.prng.interval(from: .seconds(1), to: .seconds(5))
+        // The cluster may not have an image coordinator yet.
+        nextActionAt = .zero + self.prng.interval(from: .zero, to: .seconds(4))
         dialer = Dialer(nodes: nodes, firstAttemptAt: nextActionAt, prng: &self.prng)
     }
 
-    var isSatisfied: Bool { isQuiescing && hasVerifiedUpload && paused.isEmpty }
+    var isSatisfied: Bool { hasVerifiedFinalImage }
 
     var deadline: Instant? {
         if isSatisfied { return nil }
-        return dialer.isOpen ? timeoutAt ?? nextActionAt : dialer.deadline
+        guard dialer.isOpen else { return dialer.deadline }
+        return sentAt.map { $0 + Self.requestTimeout } ?? (mayAct ? nextActionAt : nil)
     }
 
+    private var mayAct: Bool { phase != .idle || isQuiescing || taskCount < settings.maxTasks }
+
     var statusDescription: String {
-        "client \(id.rawValue) of images: \(phase) of \(name), \(content.count) bytes, "
+        "client \(id.rawValue) of images: \(phase) of \(current.id), \(current.length) bytes, "
             + "connection \(dialer.state)"
     }
 
@@ -102,14 +130,16 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         self.now = now
         swap(&self.out, &out)
         defer { swap(&self.out, &out) }
-        didCompleteUpload = false
+        findings.removeAll()
         switch event {
         case .wake, .order: break
         case .connected: dialer.connected()
         case .disconnected:
             dialer.connectionLost(now, &prng)
-            scheduleNext(isRetry: true)
-        case .message(let message): onMessage(message)
+            retry()
+        case .message(let message):
+            answerCount += 1
+            onMessage(message)
         case .quiesce:
             isQuiescing = true
             nextActionAt = now
@@ -122,212 +152,164 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         guard !isSatisfied else { return }
         dialer.advance(now, &prng, into: &out)
         guard dialer.isOpen else { return }
-        if let timeout = timeoutAt {
-            guard now >= timeout else { return }
-            dialer.disconnect(now, &prng, into: &out)
-            return scheduleNext(isRetry: true)
+        if let sentAt {
+            guard now >= sentAt + Self.requestTimeout else { return }
+            reportWait()
+            return reconnect()
         }
-        guard now >= nextActionAt else { return }
-        if phase == .idle { chooseImage() }
-        timeoutAt = now + ImageClient.requestTimeout
+        guard now >= nextActionAt, mayAct else { return }
+        if phase == .idle { chooseTask() }
+        sentAt = now
         switch phase {
-        case .creating:
-            let new = NewImage(
-                length: UInt64(content.count), name: name, metadata: "",
-                at: WallTime(milliseconds: 0))
-            out.emit(.request(.service(.image(name, .make(new)), request: nil)))
-        case .queryingOffset: out.emit(.request(.service(.images(.state, name), request: nil)))
-        case .sending(let offset):
-            sentFrom = offset
-            out.emit(.request(.images(.append(id: name, at: offset, hasChecksum: isChecked))))
-        case .reading(let offset):
-            out.emit(
-                .request(
-                    .images(.read(id: name, offset: offset, count: UInt64(content.count) - offset)))
-            )
-        case .idle: break
+        case .creating: send(.image(current.id, .make(drawProperties())))
+        case .queryingOffset: send(.images(.state, current.id))
+        case .removing: send(.image(current.id, .remove))
+        case .sending(let append): continueAppend(append)
+        case .reading(let range):
+            send(.read(id: current.id, offset: range.lowerBound, count: UInt64(range.count)))
+        case .probing(let probe): out.emit(.request(probe.request))
+        case .idle: preconditionFailure("a task has a request")
         }
     }
 
-    private mutating func chooseImage() {
+    private mutating func send(_ message: ServiceMessage) {
+        out.emit(.request(.service(message, request: nil)))
+    }
+
+    mutating func send(_ request: ImageRequest) { out.emit(.request(.images(request))) }
+
+    // MARK: Transitions
+
+    /// Sends the request of this phase next, after a pause of some milliseconds.
+    mutating func proceed(to next: Phase, after pause: Range<Int> = 0..<1) {
+        phase = next
+        sentAt = nil
+        nextActionAt = now + .milliseconds(Int64(prng.int(in: pause)))
+    }
+
+    /// Ends the task. The client remembers its image if it `keeps` it.
+    mutating func finishTask(keeps: Bool) {
+        if keeps { images.append(current) }
+        proceed(to: .idle, after: isQuiescing ? 1..<2 : 50..<2_500)
+    }
+
+    mutating func reconnect() {
+        dialer.disconnect(now, &prng, into: &out)
+        retry()
+    }
+
+    mutating func onRefusal() {
+        refusalCount += 1
+        guard refusalCount == Self.maxRefusals else { return retry() }
         refusalCount = 0
-        isRereading = !isQuiescing && !completedImages.isEmpty && prng.chance(1, in: 3)
-        if isRereading {
-            let image = completedImages[prng.int(in: 0..<completedImages.count)]
-            (name, content, phase) = (image.id, image.content, .reading(0))
-            return
-        }
-        safeOffset = 0
-        if let upload = paused.first, isQuiescing || prng.chance(1, in: 6) {
-            paused.removeFirst()
-            (name, content, safeOffset) = (upload.name, upload.content, upload.safeOffset)
-            (isChecked, discardedFrom, phase) = (false, nil, .queryingOffset)
-            return
-        }
-        name = "c\(id.rawValue)-\(uploadCount)"
-        uploadCount += 1
-        content = (0..<prng.int(in: 1..<ImageClient.maxImageSize)).map { _ in
-            UInt8(truncatingIfNeeded: prng.next())
-        }
-        isChecked = prng.int(in: 0..<4) == 0
-        discardedFrom = nil
-        phase = .creating
+        reconnect()
     }
 
-    /// Schedules the next action after a random pause.
-    private mutating func scheduleNext(isRetry: Bool) {
-        timeoutAt = nil
-        let pause: ClosedRange<Int64> = isRetry ? 20...300 : isQuiescing ? 1...2 : 100...4_000
-        nextActionAt =
-            now + .milliseconds(Int64(prng.int(in: Int(pause.lowerBound)..<Int(pause.upperBound))))
-        guard isRetry else { return }
+    /// Continues after a request has failed or its connection was lost.
+    mutating func retry() {
         switch phase {
         // Sometimes resume at the last known offset without asking. The node corrects a wrong one.
-        case .sending where speaksHTTP && discardedFrom == nil && prng.chance(1, in: 3):
-            phase = .sending(safeOffset)
-        case .sending: phase = .queryingOffset
-        // Do not retry a repeated download: the image's last good copies may have been on lost
-        // disks.
-        case .reading where isRereading: phase = .idle
-        case .queryingOffset, .reading, .creating, .idle: break
+        case .sending where discardedFrom == nil && settings.speaksHTTP && prng.chance(1, in: 3):
+            proceed(to: .sending(drawAppend()), after: 20..<300)
+        case .sending: proceed(to: .queryingOffset, after: 20..<300)
+        // The last good copies of an older image may have been on lost disks.
+        case .reading where current.id != finalImage: finishTask(keeps: true)
+        case .probing: finishTask(keeps: false)
+        case .creating, .queryingOffset, .removing, .reading, .idle:
+            proceed(to: phase, after: 20..<300)
         }
     }
 
     // MARK: Answers
 
     private mutating func onMessage(_ message: ServerMessage) {
-        answerCount += 1
-        guard timeoutAt != nil else { return }
         switch (phase, message) {
-        case (_, .answered(let answer)) where answer.key == name:
-            guard let answer = answer.answer(of: Images.self) else {
-                return reportUnexpected(message)
-            }
-            onAnswer(answer)
-        case (_, .images(.failed(.rateLimited))):
-            // The node stored nothing. Retry the same step, because querying the offset first would
-            // use up the rate limit again.
-            timeoutAt = nil
-            nextActionAt = now + .milliseconds(Int64(prng.int(in: 20..<300)))
-        case (.sending, .images(.failed(.invalidRequest))) where hasSentTooMuch:
-            hasSentTooMuch = false
-            phase = .sending(sentFrom)
-            timeoutAt = nil
-            nextActionAt = now
-        case (.sending, .images(.failed(.invalidContent))) where isChecked && speaksHTTP:
-            discardedFrom = sentFrom
-            onRefusal()
-        case (_, .serviceFailed), (_, .images(.failed)): onRefusal()
-        case (.sending(let offset), .images(.readyForPiece(let limit))): send(offset, limit)
-        // The client has discarded its pieces or finished the upload in the meantime.
-        case (_, .images(.readyForPiece)): break
-        case (.sending, .images(.safe(let offset, _))):
-            timeoutAt = nil
-            nextActionAt = now
-            onOffsetConfirmed(offset, message)
-        case (.sending, .images(.wrongOffset(let offset))):
-            timeoutAt = nil
-            nextActionAt = now
-            onOffsetConfirmed(offset, message)
-        case (.reading(let offset), .images(.bytes(let bytes))):
-            read(bytes, offset, message)
-        case (_, .images(.notFound)):
-            // This node may not know the image yet.
-            onRefusal()
+        case (.probing(let probe), _) where sentAt != nil: onAnswer(message, to: probe)
+        case (.sending(let append), .images(let reply)) where append.isOpen:
+            onReply(reply, to: append)
+        case (.reading(let range), .images(let reply)) where sentAt != nil:
+            onReply(reply, toReadOf: range)
+        // A late reply to an append that the client has discarded.
+        case (_, .images): break
+        case (_, .answered(let answer)) where sentAt != nil && answer.key == current.id:
+            refusalCount = 0
+            onAnswer(answer.answer(of: Images.self))
+        case (.creating, .serviceFailed(_, _, .stateFull)): onAnswer(.overQuota)
+        case (_, .serviceFailed(_, _, .invalidRequest)): reportUnexpected(message)
+        case (_, .serviceFailed): onRefusal()
         default: reportUnexpected(message)
         }
     }
 
-    private mutating func onRefusal() {
-        refusalCount += 1
-        if refusalCount == ImageClient.maxRefusals {
-            refusalCount = 0
-            dialer.disconnect(now, &prng, into: &out)
+    private mutating func onAnswer(_ answer: ImageAnswer?) {
+        switch (phase, answer) {
+        case (.creating, .made?) where current.length > 0 && prng.chance(1, in: 12) && !isQuiescing:
+            current.safeOffset = 0
+            finishTask(keeps: true)
+        case (.creating, .made?): onOffset(0)
+        case (.creating, .exists?): proceed(to: .queryingOffset)
+        case (.creating, .overQuota?):
+            // An earlier attempt may have succeeded. Without a quota, the node's state is full.
+            unwanted.append(current)
+            if !images.isEmpty, settings.quota > 0 { unwanted.append(images.removeFirst()) }
+            phase = .idle
+            onRefusal()
+        case (.queryingOffset, .state(let view)?) where view.length == current.length:
+            onOffset(view.offset)
+        case (.queryingOffset, .absent?): onImageGone()
+        case (.removing, .removed?), (.removing, .absent?): finishTask(keeps: false)
+        default: reportUnexpected(answer as Any)
         }
-        scheduleNext(isRetry: true)
     }
 
-    private mutating func onAnswer(_ answer: ImageAnswer) {
-        timeoutAt = nil
-        nextActionAt = now
-        switch answer {
-        case .made: phase = .sending(0)
-        case .exists: phase = .queryingOffset
-        case .absent:
-            if safeOffset > 0 { reportUnexpected(.answered(.images(.state, name))) }
-            phase = .creating
-        case .state(let view): onOffsetConfirmed(view.offset, .answered(.images(.state, name)))
-        default: reportUnexpected(.answered(.image(name, .remove)))
-        }
+    /// True if the current image may disappear, or begin again because of a delayed command.
+    private var mayVanish: Bool { current.isShared || settings.uploadsExpire }
+
+    mutating func onImageGone() {
+        if !mayVanish { reportUnexpected("absent") }
+        unwanted.append(current)
+        finishTask(keeps: false)
     }
 
     /// Handles the confirmation that the image is safe up to this offset.
-    private mutating func onOffsetConfirmed(_ offset: UInt64, _ message: ServerMessage) {
-        if let limit = discardedFrom, offset > limit { reportUnexpected(message) }
+    mutating func onOffset(_ offset: UInt64) {
+        if offset > current.length || !current.isShared && offset > discardedFrom ?? .max {
+            reportUnexpected("offset \(offset)")
+        }
         discardedFrom = nil
-        if offset < safeOffset { reportUnexpected(message) }
-        safeOffset = offset
-        guard offset == UInt64(content.count) else {
-            phase = .sending(offset)
-            if offset > 0, !isQuiescing, paused.count < Self.maxPausedUploads, prng.chance(1, in: 3)
-            {
-                paused.append(PausedUpload(name: name, content: content, safeOffset: offset))
-                phase = .idle
-                scheduleNext(isRetry: false)
-            }
-            return
+        guard offset >= current.safeOffset ?? 0 else { return onImageGone() }
+        current.safeOffset = offset
+        if offset >= current.length {
+            current.completedAt = now
+            return offset == 0 ? finishTask(keeps: true) : proceed(to: .reading(0..<offset))
         }
-        completedImages.append(CompletedImage(id: name, content: content))
-        didCompleteUpload = true
-        phase = .reading(0)
+        // Clients that race for an upload could keep fencing each other off.
+        if isQuiescing, current.isShared { return onImageGone() }
+        let pauses = offset > 0 && !isQuiescing && prng.chance(1, in: 3)
+        if pauses { finishTask(keeps: true) } else { proceed(to: .sending(drawAppend())) }
     }
 
-    /// Sends the next piece, or ends the upload after the last one.
-    private mutating func send(_ offset: UInt64, _ limit: Int) {
-        timeoutAt = now + ImageClient.requestTimeout
-        let start = Int(offset)
-        guard start < content.count else { return out.emit(.request(.images(.finish))) }
-        let end = min(content.count, start + prng.int(in: 1..<min(limit, 200) + 1))
-        let bytes = Array(content[start..<end])
-        out.emit(.request(.images(.piece(bytes, hash: imageHash(of: bytes)))))
-        phase = .sending(UInt64(end))
-        guard end == content.count else {
-            // Sometimes stop here and send the rest in another append.
-            if !isChecked, !isQuiescing, prng.chance(1, in: 6) {
-                out.emit(.request(.images(.finish)))
-            }
-            return
+    // MARK: Findings
+
+    /// The time from which a calm cluster must serve the current transfer promptly; nil if other
+    /// clients, the HTTP connection or an unfinished replication can delay it.
+    var promptSince: Instant? {
+        guard !settings.speaksHTTP, !current.isShared else { return nil }
+        switch phase {
+        case .sending: return current.since
+        case .reading:
+            let age = (sentAt ?? now) - (current.completedAt ?? now)
+            return age > .seconds(2) ? current.since : nil
+        case .idle, .creating, .queryingOffset, .removing, .probing: return nil
         }
-        hasSentTooMuch = !isChecked && prng.int(in: 0..<8) == 0
-        if hasSentTooMuch {
-            return out.emit(.request(.images(.piece([0], hash: imageHash(of: [0])))))
-        }
-        // Over HTTP, the node verifies a checksum instead.
-        if isChecked, !speaksHTTP, prng.int(in: 0..<4) == 0 {
-            // Discard the pieces, as if their checksum were wrong.
-            out.emit(.request(.images(.discard)))
-            discardedFrom = sentFrom
-            return scheduleNext(isRetry: true)
-        }
-        out.emit(.request(.images(.finish)))
     }
 
-    private mutating func read(_ bytes: [UInt8], _ offset: UInt64, _ message: ServerMessage) {
-        let end = Int(offset) + bytes.count
-        guard !bytes.isEmpty, end <= content.count, Array(content[Int(offset)..<end]) == bytes
-        else { return reportUnexpected(message) }
-        guard end == content.count else {
-            timeoutAt = nil
-            nextActionAt = now
-            phase = .reading(UInt64(end))
-            return
-        }
-        phase = .idle
-        if isQuiescing, !isRereading { hasVerifiedUpload = true }
-        scheduleNext(isRetry: false)
+    mutating func reportWait() {
+        guard let sentAt, now - sentAt > Self.longWait, let since = promptSince else { return }
+        findings.append(.waited(now - sentAt, since: since))
     }
 
-    private mutating func reportUnexpected(_ message: ServerMessage) {
-        if unexpectedAnswer == nil { unexpectedAnswer = "\(message) in \(phase) of \(name)" }
+    mutating func reportUnexpected(_ what: Any) {
+        if unexpectedAnswer == nil { unexpectedAnswer = "\(what) in \(phase) of \(current.id)" }
     }
 }

@@ -48,7 +48,7 @@ public enum SimClient: Equatable, Sendable {
         switch self {
         case .chat: false
         case .service(let client): client.options.speaksHTTP
-        case .images(let client): client.speaksHTTP
+        case .images(let client): client.settings.speaksHTTP
         }
     }
 
@@ -58,13 +58,18 @@ public enum SimClient: Equatable, Sendable {
         case .chat(let client): client.user
         case .service(let client):
             client.options.user ?? SimUsers.user(ofClient: client.id.rawValue)
-        case .images: "uploader"
+        case .images(let client): "uploader\(client.id.rawValue % 2)"
         }
     }
 
     /// True if the client numbers its requests in a session, which requires an unrestricted token.
     package var usesSession: Bool {
         if case .service(let client) = self { client.options.usesSession } else { false }
+    }
+
+    /// True if the client adds and removes members.
+    package var changesMembers: Bool {
+        if case .service(let client) = self { client.service == Members.number } else { false }
     }
 
     private var machine: any ClientMachine {
@@ -81,12 +86,6 @@ public enum SimClient: Equatable, Sendable {
     /// True if, after `quiesce`, all open requests are answered and one more request of each kind
     /// has succeeded.
     public var isSatisfied: Bool { machine.isSatisfied }
-
-    /// True if the last event confirmed that an upload is complete.
-    public var didCompleteUpload: Bool {
-        guard case .images(let client) = self else { return false }
-        return client.didCompleteUpload
-    }
 
     /// The first answer that violated the protocol, if any.
     package var unexpectedAnswer: String? { machine.unexpectedAnswer }

@@ -16,6 +16,8 @@ package struct FaultOptions: Equatable, Sendable {
     package var drawsCore = false
     /// Links carry streams of bytes, so the data of an old and a new link never mix.
     package var carriesBytes = false
+    /// What a dead process left unsynced stays so, and a later power loss may still destroy it.
+    package var keepsPageCache = false
 
     /// The shortest time that a message takes from one node to another.
     package var latency = Interval.microseconds(200)

@@ -23,4 +23,6 @@ public enum Fault: UInt8, CaseIterable, Sendable {
     case messageEchoed
     // Between a node and its client threads
     case lateBatch
+    // A rare step fails halfway, such as the write of an image or a recovery
+    case stepFailed
 }

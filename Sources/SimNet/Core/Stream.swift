@@ -1,6 +1,7 @@
 /// Identifies the random streams of a world. Each depends only on the seed, so that random choices
 /// in one part of the world do not affect another part.
 package enum Stream {
+    case focus, minimalLimits, failingSteps
     case options, undersized, host(Int), ticks(Int), disk(Int), faultDetails(Int)
     case path(Int), link(Int), client(Int), clientLink(Int), load
     case plannedFault(UInt32), fault(Fault), stumbles, finalPhase, afterBranch, presence
@@ -10,6 +11,9 @@ package enum Stream {
         let (kind, number): (UInt64, UInt64) =
             switch self {
             case .options: (1, 0)
+            case .focus: (40, 0)
+            case .minimalLimits: (41, 0)
+            case .failingSteps: (42, 0)
             case .undersized: (3, 0)
             case .host(let host): (4, UInt64(host))
             case .ticks(let host): (5, UInt64(host))

@@ -16,6 +16,13 @@ extension MessageCounts {
         ("requests", ["chat.call"], oneCluster),
         ("responses", ["chat.answer"], oneCluster),
         ("errors", ["deletionFailed", "invalidState"], oneCluster),
+        (
+            "responses",
+            ["taken", "added", "superseded", "otherEpoch", "noted", "appointed"].map {
+                "image.\($0)"
+            },
+            "answers the commands of nodes"
+        ),
         ("responses", ["batch.refused"], "nodes reject invalid batches before they are logged"),
     ]
 }

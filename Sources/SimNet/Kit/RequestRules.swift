@@ -23,6 +23,9 @@ package enum RequestRules {
             String(repeating: "[", count: 40) + String(repeating: "]", count: 40),
         ].map { Array($0.utf8) } + [[0x22, 0xFF, 0x22]]
 
+    /// Values that are not valid as `Upload-Metadata`. Simulated clients send no others.
+    package static let malformedMetadata = ["a b c", "a !", "a\r\n"]
+
     /// Nil if no rule covers the request.
     package static func isValid(_ request: ClientRequest) -> Bool? {
         switch request {
@@ -41,6 +44,7 @@ package enum RequestRules {
         case 0: message.batch.map(isValid) ?? false
         case Locks.number: isValid(message, for: Locks.self, isValid)
         case Cache.number: isValid(message, for: Cache.self, isValid)
+        case Images.number: isValid(message, for: Images.self, isValid)
         case Registers.number: isValid(message, for: Registers.self, isValid)
         default: nil
         }
@@ -73,6 +77,15 @@ package enum RequestRules {
         guard case .put(let value, _, let lifetime) = command else { return nil }
         return isPrintable(key) && value.count <= 1 << 20 && !malformedJSON.contains(value)
             && lifetime.map(cacheLifetimes.contains) ?? true
+    }
+
+    /// Clients may only create and remove images.
+    private static func isValid(_ command: ImageCommand, _ id: String) -> Bool? {
+        guard let new = command.newImage else { return command == .remove }
+        return id.utf8.count <= 64
+            && id.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+            && new.length <= 64 << 30 && new.name.utf8.count <= 1_024
+            && new.metadata.utf8.count <= 4_096 && !malformedMetadata.contains(new.metadata)
     }
 
     private static func isValid(_ command: RegisterOperation, _ key: String) -> Bool? {

@@ -42,6 +42,11 @@ package struct CalmChecker: Checker {
         self.isDisturbedIndefinitely = isDisturbedIndefinitely
     }
 
+    /// True if the cluster has been calm from this time on, without a leadership transfer.
+    package func isCalm(since time: Instant) -> Bool {
+        !isDisturbedIndefinitely && time >= max(calmSince, transferDeadline)
+    }
+
     /// All disturbances are over. Their effects may last until `time`.
     package mutating func disturbancesEnded(by time: Instant) { calmSince = time }
 

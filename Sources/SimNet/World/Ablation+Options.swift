@@ -22,6 +22,7 @@ extension Options {
             case .messageForged: forgeChance = 0
             case .clientGarbage: garbageChance = 0
             case .clockDrift: clockDrift = 0
+            case .stepFailed: failingSteps = []
             case .segmented: bytes = false
             default: break
             }

@@ -2,8 +2,10 @@
 package struct Host: Sendable {
     /// The node's ID, which changes when the data directory is replaced.
     package var id: NodeID
-    /// The current boot of the machine; a power loss begins the next one.
-    var machine = MachineBoot(0)
+    /// The machine's power losses at the last start that found the log complete.
+    var powerLossesAtCleanStart: UInt64?
+    /// The highest index that the node has ever written to its log.
+    var highestWritten = LogIndex.zero
     /// The identity of the data directory.
     package var incarnation: Incarnation
     /// How often the node was started with this directory.
@@ -115,6 +117,9 @@ package struct HostStorage: Sendable {
     var isBackgroundBusy = false
     /// Background jobs, in order. The first one is in progress if `isBackgroundBusy`.
     var backgroundJobs: [BackgroundJob] = []
+
+    /// Segments that were begun in this boot, each with a bound on the indexes in all earlier ones.
+    var segmentBounds: [(segment: UInt64, bound: LogIndex)] = []
 
     /// True while a write is not synced.
     var isWriting: Bool {

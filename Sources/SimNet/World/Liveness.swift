@@ -160,17 +160,19 @@ extension World {
         }
     }
 
-    /// Complete images that a node of the core lacks although it could fetch them.
+    /// Complete images that a node of the core lacks although it could fetch them, and other work
+    /// on image files that is left to do.
     private func missingImages(_ core: [Int]) -> [String] {
         guard !checkers.isMuted(ImageChecker.name) else { return [] }
         let members = core.filter { nodes[$0].members.contains(hosts[$0].id) }
         let missing = members.map { nodes[$0].state.images.missing(at: hosts[$0].id) }
-        return zip(members, missing).flatMap { host, ids in
-            ids.filter { id in
-                // The only good copies may be on nodes that never return.
-                !missing.allSatisfy { $0.contains(id) } || !hosts.contains { $0.hasLost(id) }
-            }.map { "\(hosts[host].id) lacks image \($0)" }
-        }
+        return unfinishedImageWork(on: members)
+            + zip(members, missing).flatMap { host, ids in
+                ids.filter { id in
+                    // The only good copies may be on nodes that never return.
+                    !missing.allSatisfy { $0.contains(id) } || !hosts.contains { $0.hasLost(id) }
+                }.map { "\(hosts[host].id) lacks image \($0)" }
+            }
     }
 
     /// True for a client whose service needs an upgrade of members that never return.

@@ -138,9 +138,7 @@ extension World {
         environment.hosts[host].disk = Disk()
         // The backup belongs to the old directory, which had another node ID.
         hosts[host].backup = nil
-        let lost = hosts[host].images
-        hosts[host].images = ImageFiles()
-        hosts[host].images.lost = lost.lost.union(lost.files.map(\.key.text))
+        hosts[host].images.wipe()
         hosts[host].incarnation = Incarnation(hosts[host].incarnation.rawValue &* 5 &+ 1)
         if let downtime { push(.restart, after: downtime, host: host) }
     }

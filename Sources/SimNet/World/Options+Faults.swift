@@ -27,6 +27,7 @@ extension Options {
         faults.clients = Workload.maxClients
         faults.drawsCore = mix != .calm
         faults.carriesBytes = bytes
+        faults.keepsPageCache = true
         return faults
     }
 }

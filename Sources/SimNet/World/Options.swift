@@ -34,6 +34,8 @@ public struct Load: Equatable, Sendable {
     public var operations = Int.max
     /// How many clients only chat, each in one room of twenty; 0 draws clients of all kinds.
     public var crowd = 0
+    /// The only kinds of clients that are drawn; empty for a mixture of many.
+    var focus: [ClientKind] = []
     /// The prefix of room names.
     public var rooms = "room"
     /// How many rooms there are besides the few that are drawn.
@@ -94,6 +96,8 @@ public struct Options: Equatable, Sendable {
     public var bytes = false
     /// The size at which the log starts a new segment file.
     public var segmentBytes = 1 << 20
+    /// The size at which the log splits a batch.
+    var logBatchBytes = 64 << 20
     /// At the end all clients leave, and the nodes must free everything that belonged to them.
     public var leaves = false
     public var load = Load()
@@ -134,6 +138,11 @@ public struct Options: Equatable, Sendable {
     /// How many times slower the disk for images is on the first node.
     var imageDiskFactor: Int64 = 1
 
+    /// The rare steps that sometimes fail.
+    var failingSteps: [FallibleStep] = []
+    /// The chance that an operation on an image file fails, if its kind is in `failingSteps`.
+    var imageFailureChance: UInt64 = 4_096
+
     /// The maximum drift of a clock in either direction, in parts per million.
     public var clockDrift: Int64 = 0
     /// The maximum delay of a tick after its deadline.
@@ -168,13 +177,19 @@ public struct Options: Equatable, Sendable {
         options.drawHistories(from: &presence)
         var tinyLimits = Stream.tinyLimits.prng(seed)
         options.drawTinyLimits(from: &tinyLimits)
-        options.drawEchoes(from: &tinyLimits)
         options.drawServiceLimits(from: &tinyLimits)
+        var minimalLimits = Stream.minimalLimits.prng(seed)
+        options.drawMinimalLimits(from: &minimalLimits)
+        var focus = Stream.focus.prng(seed)
+        options.drawFocus(from: &focus)
+        var failingSteps = Stream.failingSteps.prng(seed)
+        options.drawFailingSteps(from: &failingSteps)
         options.leaves = presence.chance(1, in: 6)
         options.load.vanishes = mix != .calm && presence.chance(1, in: 4)
         var access = Stream.access.prng(seed)
         options.load.tokens = mix != .clusters && access.chance(1, in: 6)
         options.drawGreedyCaller(from: &access)
+        options.drawCallerLimits(from: &minimalLimits)
         return options
     }
 
@@ -210,24 +225,25 @@ public struct Options: Equatable, Sendable {
         case .disk:
             options.drawDiskFaults(from: &prng)
             options.drawCrashes(from: &prng, always: true)
+            if prng.chance(1, in: 6) { options[.setBack] = .seconds(4) }
         case .crash: options.drawCrashes(from: &prng, always: true)
-        case .swarm, .bytes:
-            if prng.chance(3, in: 4) { options.drawNetworkFaults(from: &prng) }
-            if prng.chance(3, in: 4) { options.drawCrashes(from: &prng, always: false) }
-            if prng.chance(1, in: 2) { options.drawDiskFaults(from: &prng) }
-            if prng.chance(1, in: 2) { options.drawClockFaults(from: &prng) }
-            if prng.chance(1, in: 8) { options[.wiped] = .seconds(40) }
-            options.draw(.transfer, chance: 1, in: 3, from: &prng)
+        case .swarm where prng.chance(7, in: 16): options.drawFewFaults(from: &prng)
+        case .swarm, .bytes: options.drawManyFaults(from: &prng)
         }
         if options.bytes { options.drawByteMode(from: &prng) }
-        if mix == .swarm || mix == .bytes, prng.chance(1, in: 10) {
-            options.forgeChance = 1 << UInt64(prng.int(in: 0..<9))
-        }
-        if mix == .swarm || mix == .disk || mix == .bytes, prng.chance(1, in: 6) {
-            options[.setBack] = .seconds(4)
-        }
         options.load.speaksHTTP = options.bytes && prng.chance(2, in: 3)
         return options
+    }
+
+    private mutating func drawManyFaults(from prng: inout Prng) {
+        if prng.chance(3, in: 4) { drawNetworkFaults(from: &prng) }
+        if prng.chance(3, in: 4) { drawCrashes(from: &prng, always: false) }
+        if prng.chance(1, in: 2) { drawDiskFaults(from: &prng) }
+        if prng.chance(1, in: 2) { drawClockFaults(from: &prng) }
+        if prng.chance(1, in: 8) { self[.wiped] = .seconds(40) }
+        if prng.chance(1, in: 6) { self[.setBack] = .seconds(4) }
+        if prng.chance(1, in: 10) { forgeChance = 1 << UInt64(prng.int(in: 0..<9)) }
+        draw(.transfer, chance: 1, in: 3, from: &prng)
     }
 
     /// Many clients and frequent crashes, pauses and partitions; everything else keeps its default.
@@ -363,6 +379,7 @@ public struct Options: Equatable, Sendable {
             // cluster joined.
             let minAge = mix == .clusters ? 15_000 : 1_000
             shortHistoryAge = .milliseconds(Int64(prng.int(in: minAge..<20_000)))
+            if prng.chance(1, in: 3) { state.historyAge = shortHistoryAge * 2 }
         }
     }
 
@@ -385,20 +402,15 @@ public struct Options: Equatable, Sendable {
             lateChance = 1 << UInt64(prng.int(in: 3..<11))
             lateness = .milliseconds(Int64(1 << prng.int(in: 6..<13)))
         }
+        if mix == .swarm || mix == .network, prng.chance(1, in: 4) {
+            echoChance = 1 << UInt64(prng.int(in: 4..<12))
+        }
         cut = .milliseconds(Int64(prng.int(in: 500..<8_000)))
         for fault in [
             Fault.partition, .oneWayPartition, .partialPartition, .linkClogged, .linkReset,
             .clientReset, .clientUnreachable,
         ] {
             draw(fault, chance: 2, in: 5, from: &prng)
-        }
-    }
-
-    private mutating func drawEchoes(from prng: inout Prng) {
-        switch mix {
-        case .swarm, .network:
-            if prng.chance(1, in: 4) { echoChance = 1 << UInt64(prng.int(in: 4..<12)) }
-        case .calm, .disk, .crash, .bytes, .members, .hour, .rare, .clusters: break
         }
     }
 
@@ -448,6 +460,8 @@ extension Options: CustomStringConvertible {
         if imageDiskFactor > 1 { parts.append("imageDisk=\(imageDiskFactor)x") }
         if leaves { parts.append("leaves") }
         if load.crowd > 0 { parts.append("crowd=\(load.crowd)") }
+        if !load.focus.isEmpty { parts.append("focus=\(OptionField.text(of: load.focus))") }
+        if !failingSteps.isEmpty { parts.append("failing=\(OptionField.text(of: failingSteps))") }
         if load.sharesUsers { parts.append("sharesUsers") }
         if load.vanishes { parts.append("vanishes") }
         if load.speaksHTTP { parts.append("http") }

@@ -1,7 +1,7 @@
 /// Draws the clients of a world.
 public enum Workload {
     /// The clients of a seed: 2 to 6 that chat in 1 to 3 rooms, 2 to 6 that use the services, and
-    /// up to 3 guests, who create and delete rooms.
+    /// up to 3 guests, who create and delete rooms. With a `Load.focus`, only those of its kinds.
     ///
     /// Together they send 6 to 18 requests per second, so that a minute takes about ten thousand
     /// steps of three nodes.
@@ -20,11 +20,18 @@ public enum Workload {
         }
         // Images are not uploaded over WebSocket.
         let speaksHTTP = options.load.speaksHTTP
-        if !options.bytes || speaksHTTP, options.load.stretch == 1, seed % 2 == 0 {
+        let uploaders =
+            options.load.focus.contains(.images)
+            ? prng.int(in: 2..<5) : options.load.focus.isEmpty && prng.chance(1, in: 3) ? 1 : 0
+        for _ in 0..<uploaders where (!options.bytes || speaksHTTP) && options.load.stretch == 1 {
+            var settings = ImageClient.Settings(options.limits, options.state)
+            settings.speaksHTTP = speaksHTTP
+            settings.hasRivals = uploaders > 1
+            settings.maxTasks = options.load.operations
             clients.append(
                 .images(
                     ImageClient(
-                        id: ClientID(clients.count), nodes: nodes, speaksHTTP: speaksHTTP,
+                        id: ClientID(clients.count), nodes: nodes, settings: settings,
                         prng: Stream.client(clients.count).prng(seed))))
         }
         if options.load.tokens {
@@ -121,9 +128,12 @@ public enum Workload {
     private static func draw(
         prng: inout Prng, nodes: [NodeID], load: Load, pauses: Bool = true, stream: (Int) -> Prng
     ) -> [SimClient] {
-        let chats = prng.int(in: 2..<7)
-        let users = prng.int(in: 2..<7)
-        let rate = Int64(prng.int(in: 6..<19))
+        let focused = serviceSimulations.indices.filter {
+            load.focus.contains(.service(serviceSimulations[$0].service))
+        }
+        let chats = load.focus.isEmpty || load.focus.contains(.chat) ? prng.int(in: 2..<7) : 0
+        let users = load.focus.isEmpty || !focused.isEmpty ? prng.int(in: 2..<7) : 0
+        let rate = Int64(prng.int(in: load.focus.isEmpty ? 6..<19 : 5..<13))
         let think = Interval.seconds(load.stretch) * Int64(chats + users) / rate
         let rooms = (0..<prng.int(in: 1..<4) + load.extraRooms).map { "\(load.rooms) \($0)" }
         let keys = (0..<prng.int(in: 1..<4)).map { "r\($0)" }
@@ -149,7 +159,8 @@ public enum Workload {
             other = serviceSimulations.firstIndex { $0.service == Members.number } ?? other
         }
         // Or only that service, because more clients of one service produce more conflicts.
-        let kinds = prng.chance(1, in: 2) && !load.changesMembers ? [other] : [0, other]
+        var kinds = prng.chance(1, in: 2) && !load.changesMembers ? [other] : [0, other]
+        if !focused.isEmpty { kinds = focused }
         for number in chats..<chats + users {
             var prng = stream(number)
             var options = WorkloadOptions()
@@ -169,7 +180,10 @@ public enum Workload {
                         simulation,
                         id: ClientID(number), nodes: nodes, options: options, prng: prng.split())))
         }
-        let guests = prng.chance(1, in: 2) ? prng.int(in: 1..<4) : 0
+        let guests =
+            load.focus.contains(.guests)
+            ? prng.int(in: 2..<5)
+            : load.focus.isEmpty && prng.chance(1, in: 2) ? prng.int(in: 1..<4) : 0
         for number in clients.count..<clients.count + guests {
             clients.append(
                 guest(

@@ -104,7 +104,10 @@ extension Options {
         if undersizedMemberLimit > 0 { bounds.allowedErrors.append(.roomFull) }
         if undersizedStateBytes > 0 { bounds.allowedErrors.append(.stateFull) }
         if load.hasGreedyCaller { bounds.allowedErrors += [.stateFull, .overloaded] }
-        if limits.rateLimit > 0 { bounds.allowedErrors.append(.rateLimited) }
+        if limits.imageQuota > 0 { bounds.allowedErrors.append(.stateFull) }
+        if limits.rateLimit | limits.callerRate | limits.callerConnections > 0 {
+            bounds.allowedErrors.append(.rateLimited)
+        }
         if load.tokens { bounds.allowedErrors.append(.unauthenticated) }
         bounds.requestTimeout = limits.requestTimeout
         if bounds.maxWait >= limits.requestTimeout {

@@ -102,7 +102,7 @@ extension World {
         guard
             case .request(let client, .watch(let query, WorkloadOptions.currentIndex, let wait)) =
                 event
-        else { return step(host, event) }
+        else { return stepCheckingQuota(host, event) }
         let index = nodes[host].state.fingerprint(of: query)
         step(host, .request(client, .watch(query, known: index, wait: wait)))
     }
@@ -110,6 +110,9 @@ extension World {
     /// Sends one message to a client, if its connection is still open.
     mutating func deliver(_ connection: ConnectionID, _ message: ServerMessage, _ host: Int) {
         guard connection.generation > lastInheritedGeneration else { return }
+        if case .serviceFailed(Images.number, _, let error) = message {
+            imageChecks.refusal = error
+        }
         let client = Int(connection.slot)
         guard client < clientLinks.count else {
             fail("addressing", "\(hosts[host].id) replies to connection \(client)")
@@ -240,9 +243,9 @@ extension World {
         out.removeAll()
         swap(&out, &clientOutbox)
         scheduleClientWake(client, deadline)
-        // Test the flag first, because the pattern match copies the client.
-        if clients[client].didCompleteUpload, case .images(let user) = clients[client] {
-            checkCompleteImage(user)
+        // Test the number first, because the pattern match copies the client.
+        if imageChecks.clients.contains(client), case .images(let user) = clients[client] {
+            for finding in user.findings { check(finding) }
         }
     }
 

@@ -7,12 +7,9 @@ extension World: Driver {
         guard environment.canStart(host) else { return }
         guard let recovered = recover(host) else { return }
         if environment.stumble(host, during: recovered.operations) { return }
+        if interruptsStart(host, during: recovered.operations) { return }
         for operation in recovered.operations { environment.hosts[host].disk.perform(operation) }
-        if let name = environment.hosts[host].disk.listing.first(where: {
-            DataFile(name: $0) == .temporary
-        }) {
-            fail(World.leftovers, "\(hosts[host].id) starts and keeps \(name)")
-        }
+        checkRecovery(recovered, host)
         if recovered.tornTail { statistics.count(mark: .tornTailCut) }
         note { "\($0.hosts[host].id) starts, boot \(recovered.boot.rawValue)" }
         if recovered.boot > Boot(1) { statistics.count(.restart) }
@@ -21,6 +18,7 @@ extension World: Driver {
         hosts[host].boot = recovered.boot
         hosts[host].storage = HostStorage()
         hosts[host].storage.writer = recovered.writer
+        hosts[host].storage.writer?.batchLimit = options.logBatchBytes
         hosts[host].lastWall = WallTime(milliseconds: .min)
         hosts[host].nextWriteFault = nil
         if options.upgrades,
@@ -71,33 +69,20 @@ extension World: Driver {
             seed: environment.streamSeed &* 31 &+ UInt64(host) &+ UInt64(identity.boot.rawValue)
                 &* 977
                 &+ UInt64(hosts[host].id.rawValue >> 16) &* 7_919)
-        configuration.raft = options.raft
-        configuration.state = options.state
-        configuration.limits = options.limits
-        if options.load.tokens { configuration.access = .closed }
-        if options.load.hasGreedyCaller {
-            configuration.limits.stateBytes = Options.greedyStateBytes
-        }
-        configuration.limits.history = options.historyLimits(host)
-        if hosts[host].isUndersized {
-            if options.undersizedStateBytes > 0 {
-                configuration.limits.stateBytes = options.undersizedStateBytes
-            }
-            configuration.limits.roomLimit = options.undersizedRoomLimit
-            configuration.limits.memberLimit = options.undersizedMemberLimit
-        }
+        options.configure(&configuration, host: host, isUndersized: hosts[host].isUndersized)
         configuration.versions = NodeConfiguration.oldestVersion...hosts[host].version
         configuration.hasImages = !hosts[host].images.files.isEmpty
         if let remoteClusters { configuration.federation = remoteClusters.configuration }
         return configuration
     }
 
-    /// Recovers the data directory; nil if the node refuses it.
+    /// Recovers the data directory; nil if the node refuses it, or crashes while it formats it.
     private mutating func recover(_ host: Int) -> RecoveryResult? {
         do throws(RecoveryError) {
             if let found = try open(host) { return found }
             let steps = DataDirectory.format(
                 incarnation: hosts[host].incarnation, node: hosts[host].id)
+            if interruptsStart(host, during: steps) { return nil }
             for step in steps { environment.hosts[host].disk.perform(step) }
             return try open(host)
         } catch {
@@ -123,7 +108,7 @@ extension World: Driver {
         var corrupted: String?
         let recovered = try DataDirectory.recover(
             names: disk.listing, node: hosts[host].id, segmentLimit: options.segmentBytes,
-            machine: hosts[host].machine, lostTail: lostTail(host)
+            machine: MachineBoot(environment.hosts[host].powerLosses), lostTail: lostTail(host)
         ) { name in
             if disk.isCorrupted(name) { corrupted = name }
             return disk.read(name)
@@ -158,10 +143,9 @@ extension World: Driver {
     }
 
     package mutating func didCrash(_ host: Int, _ loss: Loss) {
-        if loss.isPowerLoss { hosts[host].machine = MachineBoot(hosts[host].machine.rawValue + 1) }
         disturb()
         remoteClusters?.crashedHosts.append(host)
-        loseImageOperations(host)
+        crashImageFiles(host, loss)
         if hosts[host].hasPendingTailRot, let writer = hosts[host].storage.writer {
             rotTail(host, writer)
         }
@@ -233,6 +217,7 @@ extension World: Driver {
             if isCurrent {
                 step(host, .peer(hosts[other].id, message))
                 forge(other, host)
+                if !options.failingSteps.isEmpty { interruptTransfer(of: message, other, host) }
             }
         case .peerBytes:
             let bytes = segments.take(event.payload)
@@ -282,6 +267,7 @@ extension World: Driver {
             environment.hosts[host].status == .up
         else { return }
         push(.wallSecond, after: .seconds(1), host: host, epoch: event.epoch)
+        if !imageChecks.clients.isEmpty { inspectImages() }
         arrive(.wallClock, host)
     }
 
@@ -291,5 +277,26 @@ extension World: Driver {
         guard wall != hosts[host].lastWall else { return }
         hosts[host].lastWall = wall
         step(host, .wallClock(wall))
+    }
+}
+
+extension Options {
+    /// Sets the limits, timeouts and access mode of a host's node.
+    func configure(_ configuration: inout NodeConfiguration, host: Int, isUndersized: Bool) {
+        configuration.raft = raft
+        configuration.state = state
+        configuration.limits = limits
+        if load.tokens { configuration.access = .closed }
+        if load.hasGreedyCaller {
+            configuration.limits.stateBytes = Options.greedyStateBytes
+        }
+        configuration.limits.history = historyLimits(host)
+        if isUndersized {
+            if undersizedStateBytes > 0 {
+                configuration.limits.stateBytes = undersizedStateBytes
+            }
+            configuration.limits.roomLimit = undersizedRoomLimit
+            configuration.limits.memberLimit = undersizedMemberLimit
+        }
     }
 }

@@ -9,6 +9,7 @@ extension World {
     /// the iteration ends, and none of them reaches the disk before that.
     package mutating func persist(_ write: LogWrite, _ token: PersistToken, _ host: Int) {
         closeBatch(host, ifIterationEndsBefore: now)
+        recordSegmentBound(before: write, host)
         hosts[host].storage.queued.append(write)
         hosts[host].storage.queuedToken = token.sequence
         if !hosts[host].storage.isLogBusy { beginLogWrite(host) }
@@ -47,6 +48,7 @@ extension World {
             hosts[host].nextWriteFault = nil
             if failWrite(host, fault) { return }
         }
+        if !options.failingSteps.isEmpty, interruptsLogWrite(host) { return }
         finishLog(host)
         hosts[host].storage.isLogBusy = false
         if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
@@ -113,9 +115,8 @@ extension World {
     /// Removes the log's files up to an index. The removal queues behind snapshots and runs
     /// concurrently with log writes, so a crash may leave any of the files.
     mutating func compact(_ index: LogIndex, _ host: Int) {
-        guard var writer = hosts[host].storage.writer else { return }
-        let operations = writer.compact(through: index)
-        hosts[host].storage.writer = writer
+        guard let operations = hosts[host].storage.writer?.compact(through: index) else { return }
+        checkCompaction(through: index, operations, host)
         guard !operations.isEmpty else { return }
         hosts[host].storage.backgroundJobs.append(.removal(operations))
         if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
@@ -145,6 +146,8 @@ extension World {
 
     mutating func onSnapshotWritten(_ host: Int, _ event: Scheduled) {
         guard environment.isWriteDue(event) else { return }
+        let job: FallibleStep = hosts[host].storage.isSavingSnapshot ? .snapshotSave : .compaction
+        if stops(host, during: job) { return }
         if let token = finishBackgroundJob(host) {
             arrive(.snapshotSaved, host, payload: UInt32(truncatingIfNeeded: token))
         }

@@ -47,6 +47,10 @@ public struct World: Sendable {
     package var moments = Moments()
     /// The random stream for late batches of `ConversationMessage`s.
     var lateBatchStream: Prng
+    /// Decides when the steps in `options.failingSteps` fail.
+    var stepFailures: StepFailures
+    /// The state of the checks on images.
+    var imageChecks = ImageChecks()
     package var hosts: [Host]
     package var clients: [SimClient]
     package var clientLinks: [ClientLink]
@@ -156,6 +160,7 @@ public struct World: Sendable {
         environment = Environment(seed: seed, options: options.faultOptions, plan: plan)
         self.codecs = codecs
         lateBatchStream = Stream.fault(.lateBatch).prng(seed)
+        stepFailures = StepFailures(prng: Stream.fault(.stepFailed).prng(seed))
         self.remoteClusters = remoteClusters
         clients = Workload.draw(options, plan, seed: seed) + guests
         let firstGuest = clients.count - guests.count
@@ -203,6 +208,9 @@ public struct World: Sendable {
 
     private mutating func begin() {
         digest.combine(seed)
+        imageChecks.clients = clients.indices.filter {
+            if case .images = clients[$0] { true } else { false }
+        }
         if options.undersizedStateBytes | options.undersizedRoomLimit
             | options.undersizedMemberLimit > 0
         {
@@ -274,6 +282,7 @@ public struct World: Sendable {
         environment.reseed(future)
         let streamSeed = environment.streamSeed
         lateBatchStream = Stream.fault(.lateBatch).prng(streamSeed)
+        stepFailures.prng = Stream.fault(.stepFailed).prng(streamSeed)
         for client in clients.indices {
             clientLinks[client].prng = Stream.clientLink(client).prng(streamSeed)
             clients[client].reseed(Stream.client(client).prng(streamSeed))

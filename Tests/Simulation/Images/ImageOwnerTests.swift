@@ -112,7 +112,7 @@ struct ImageOwnerTests {
     func window() {
         var net = NodeNet.closed(1)
         #expect(net.error(of: make("a"), net.connectUser("ann", write: ownImageRights)) == nil)
-        for _ in 0..<ImageAgent.uploadsPerCaller {
+        for _ in 0..<NodeLimits().uploadsPerCaller {
             net.step(1, .request(net.connectUser("ann", write: ownImageRights), append("a")))
         }
         net.run(50)

@@ -396,6 +396,40 @@ struct ImagesTests {
         #expect(net.received(id, reader).count == 3)
     }
 
+    /// Node 3 writes wrong bytes under a lease whose pieces are discarded, and then misses the
+    /// next lease, which makes the first 40 bytes safe.
+    private func missLease(_ net: inout NodeNet) -> ConnectionID {
+        net.step(net.leader, .transfer(node(1)))
+        net.run(1_000)
+        make(&net, "a")
+        let client = net.connectClient(1)
+        let wrong = [UInt8](repeating: 255, count: 40)
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: true)))
+        _ = net.send(1, client, .images(.piece(wrong, hash: imageHash(of: wrong))))
+        _ = net.send(1, client, .images(.discard))
+        #expect(files(net, "a")[2] == wrong)
+        net.isolate(3)
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: false)))
+        _ = net.send(1, client, piece(0..<40))
+        _ = net.send(1, client, .images(.finish))
+        _ = net.send(1, client, .images(.append(id: "a", at: 40, hasChecksum: false)))
+        return client
+    }
+
+    @Test("a node that missed a whole lease does not count discarded bytes as stored")
+    func missedLease() {
+        var net = ready()
+        let client = missLease(&net)
+        net.heal()
+        // The piece overtakes the log.
+        net.step(1, piece(40..<100, from: client))
+        net.deliverImages()
+        #expect(files(net, "a")[2]?.count == 40)
+        _ = net.send(1, client, .images(.finish), for: 2_000)
+        #expect(files(net, "a") == [content, content, content])
+        #expect(!net.marks.contains(.imageRotten))
+    }
+
     @Test("removing an image deletes its files")
     func removal() {
         var net = ready()

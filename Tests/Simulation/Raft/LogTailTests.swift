@@ -91,6 +91,26 @@ struct LogTailTests {
         }
     }
 
+    @Test("a power loss during the recovery from a process crash leaves a usable log")
+    func unsyncedTail() throws {
+        var disk = LogTestDisk.formatted()
+        var writer = try disk.start(machine: 7).writer
+        disk.commit(&writer, LogWrite(hardState: HardState(term: Term(1)), entries: [logEntry(1)]))
+        // The process dies before it syncs this batch, which stays in the page cache.
+        disk.perform(writer.append([LogWrite(entries: [logEntry(2)])]))
+        let steps = try disk.recover(machine: 7, lostTail: .refuse).operations
+        var prng = Prng(seed: 1)
+        for count in steps.indices {
+            for _ in 0..<10 {
+                var interrupted = disk
+                interrupted.perform(Array(steps[..<count]))
+                interrupted.crash(&prng)
+                let again = try interrupted.recover(machine: 8, lostTail: .refuse)
+                #expect(again.durable.entries.first == logEntry(1), "after \(count) steps")
+            }
+        }
+    }
+
     @Test("a log that ends before its sync mark is refused")
     func shortened() throws {
         let (disk, last) = try filled()

@@ -16,17 +16,22 @@ import Testing
         return nil
     }
 
+    private func worldAtLeaderChange() throws -> World {
+        let worlds = (0..<40 as Range<UInt64>).lazy.compactMap { world($0, at: .leaderChange) }
+        return try #require(worlds.first { _ in true })
+    }
+
     @Test("a copy that is not branched produces the same result")
     func copiesAreEqual() throws {
-        var original = try #require(world(3, at: .leaderChange))
+        var original = try worldAtLeaderChange()
         var copy = original
         #expect(original.run() == copy.run())
     }
 
     @Test("a branch depends only on its number, and does not affect the original")
     func branchesRepeat() throws {
-        let trunk = try #require(world(3, at: .leaderChange))
-        var plain = World(seed: 3, duration: .seconds(40), codecs: chatCodecs)
+        let trunk = try worldAtLeaderChange()
+        var plain = World(seed: trunk.seed, duration: .seconds(40), codecs: chatCodecs)
         var first = trunk
         var second = trunk
         var other = trunk
@@ -42,7 +47,7 @@ import Testing
 
     @Test("a branch shares the history of its run up to the exact step")
     func pastIsShared() throws {
-        let trunk = try #require(world(3, at: .leaderChange))
+        let trunk = try worldAtLeaderChange()
         var branch = trunk
         branch.branch(into: 7)
         _ = branch.run()

@@ -23,6 +23,12 @@ import Testing
         return scenario
     }
 
+    /// The run of the first seed that has many faults.
+    private func eventful() throws -> Scenario {
+        let scenarios = (0..<100 as Range<UInt64>).lazy.map { Scenario(seed: $0) }
+        return try #require(scenarios.first { $0.plan.faults.count > 30 })
+    }
+
     /// Fake trials in which a scenario fails if and only if `fails` returns true.
     private func fakeTrials(
         trap: Bool = false, where fails: @escaping (Scenario) -> Bool
@@ -141,7 +147,7 @@ import Testing
 
     @Test("a trap is preserved, and the result has no expectations")
     func trapsAreKept() throws {
-        let scenario = Scenario(seed: 7, duration: .seconds(60))
+        let scenario = try eventful()
         let wanted = try #require(scenario.plan.faults.last)
         var shrinker = try shrinker(
             scenario, limit: 1_000,
@@ -156,7 +162,7 @@ import Testing
 
     @Test("the limit on runs is respected, and the best scenario so far is returned")
     func limitIsKept() throws {
-        let scenario = Scenario(seed: 7, duration: .seconds(60))
+        let scenario = try eventful()
         let count = scenario.plan.faults.count
         var shrinker = try shrinker(
             scenario, limit: 25, trying: fakeTrials { $0.plan.faults.count > count - 5 })

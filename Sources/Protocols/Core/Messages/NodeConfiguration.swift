@@ -84,6 +84,15 @@ public struct NodeLimits: Equatable, Sendable {
     /// The maximum total size of all images; requests that would exceed it are refused. 0 means no
     /// limit other than disk space.
     public var imageQuota: UInt64 = 0
+    /// How long the upload, fetch or read of a piece may go without progress.
+    public var imageStallTimeout = Interval.seconds(5)
+    /// The maximum number of concurrent uploads of one caller. With the smallest pieces, the
+    /// default number uses half of `imageBytes`.
+    public var uploadsPerCaller = 256
+    /// Scanning for missing images pauses while this many are being written or fetched.
+    public var imageCopies = 512
+    /// The number of images that one round of periodic work handles. Scans cover 16 times as many.
+    public var imageBatch = 64
     /// The minimum growth of the log, in bytes, that triggers a snapshot. After a larger snapshot,
     /// the log must grow by that snapshot's size.
     public var snapshotLogBytes = 32 << 20

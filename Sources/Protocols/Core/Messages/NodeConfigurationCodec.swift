@@ -1,7 +1,7 @@
 /// The binary encoding of a node's configuration.
 extension NodeConfiguration {
-    /// Adding or removing a field requires a new version.
-    static let formatVersion: UInt8 = 7
+    /// Any change other than a new field at the end of a `FieldGroup` requires a new version.
+    static let formatVersion: UInt8 = 8
     static let maximumMembers = 1_024
 
     package func write(to writer: inout ByteWriter) {
@@ -18,7 +18,10 @@ extension NodeConfiguration {
 
     /// Rejects a configuration from which no node could be created.
     package init(from reader: inout ByteReader) throws(DecodeError) {
-        guard try reader.byte() == NodeConfiguration.formatVersion else { throw .malformed }
+        let version = try reader.byte()
+        guard (7...NodeConfiguration.formatVersion).contains(version) else { throw .malformed }
+        // Version 7 does not store the number of fields in each group.
+        func count(inVersion7 count: Int) -> Int? { version == 7 ? count : nil }
         let id: NodeID = try reader.read()
         let members: [NodeID] = try reader.ascending(limit: NodeConfiguration.maximumMembers)
         guard members.contains(id) else { throw .malformed }
@@ -28,13 +31,13 @@ extension NodeConfiguration {
             id: id, members: members, incarnation: incarnation, boot: Boot(try reader.number()),
             seed: try reader.fixed64())
         self.address = address
-        try raft.read(from: &reader)
-        try state.read(from: &reader)
-        try limits.read(from: &reader)
+        try raft.read(count(inVersion7: 10), from: &reader)
+        try state.read(count(inVersion7: 10), from: &reader)
+        try limits.read(count(inVersion7: 24), from: &reader)
         guard limits.snapshotPartBytes > 0, limits.checkpointEntries > 0 else { throw .malformed }
         federation.name = try reader.read()
         federation.peers = try reader.ascending(limit: NodeConfiguration.maximumMembers)
-        try federation.read(from: &reader)
+        try federation.read(count(inVersion7: 6), from: &reader)
         let oldest: UInt32 = try reader.read()
         let newest: UInt32 = try reader.read()
         guard oldest <= newest else { throw .malformed }
@@ -46,7 +49,8 @@ extension NodeConfiguration {
 
 /// A part of the configuration that is encoded from a list of its fields.
 protocol FieldGroup {
-    /// The fields in encoding order.
+    /// The fields in encoding order. Add new ones at the end: older recordings lack them, and they
+    /// then keep their defaults.
     static var fields: [PartialKeyPath<Self>] { get }
 }
 
@@ -68,6 +72,8 @@ extension StateLimits: FieldGroup {
             \.expiriesPerEntry, \.lockOwnersPerAnswer, \.lockOwnersPerQuery, \.locksPerPage,
             \.cacheKeysPerPage, \.registerBlockBytes, \.idempotencyKeyLife, \.idempotencyKeyCount,
             \.lateAnswerLife, \.lateAnswerBytes, \.lateAnswerTotalBytes,
+            \.uploadExpiry,
+            \.imagesPerPage,
         ]
     }
 }
@@ -80,6 +86,7 @@ extension NodeLimits: FieldGroup {
             \.history, \.checkpointEntries, \.upgradeDelay, \.inactivityTimeout, \.cleanupInterval,
             \.drainSpan, \.rateLimit, \.rateBurst, \.roomLimit, \.memberLimit, \.imageBytes,
             \.imageQuota, \.callerRate, \.callerConnections, \.historyBatch, \.historyPerTick,
+            \.imageStallTimeout, \.uploadsPerCaller, \.imageCopies, \.imageBatch,
         ]
     }
 }
@@ -95,6 +102,7 @@ extension FederationConfiguration: FieldGroup {
 
 extension FieldGroup {
     fileprivate func write(to writer: inout ByteWriter) {
+        writer.write(count: Self.fields.count)
         for field in Self.fields {
             switch field {
             case let field as KeyPath<Self, Interval>: writer.write(fields: self[keyPath: field])
@@ -107,8 +115,12 @@ extension FieldGroup {
         }
     }
 
-    fileprivate mutating func read(from reader: inout ByteReader) throws(DecodeError) {
-        for field in Self.fields {
+    /// Reads `count` fields or, if that is nil, as many as were written.
+    fileprivate mutating func read(_ count: Int?, from reader: inout ByteReader)
+        throws(DecodeError)
+    {
+        let stored = if let count { count } else { try reader.count(limit: Self.fields.count) }
+        for field in Self.fields.prefix(stored) {
             switch field {
             case let field as WritableKeyPath<Self, Interval>:
                 self[keyPath: field] = try reader.read()

@@ -19,12 +19,18 @@ extension Environment {
         guard let stumble = hosts[host].stumble else { return false }
         hosts[host].stumble = nil
         guard phase == .chaos else { return false }
-        let count = hosts[host].faultStream.int(in: 0..<operations.count + 1)
-        for operation in operations.prefix(count) { hosts[host].disk.perform(operation) }
         statistics.count(.crash)
-        loseUnsynced(host, stumble.loss)
-        push(.restart, after: stumble.downtime, host: host)
+        interruptStart(host, during: operations, stumble.loss, downtime: stumble.downtime)
         return true
+    }
+
+    /// Crashes a starting host during these file operations, and starts it again later.
+    package mutating func interruptStart(
+        _ host: Int, during operations: [FileOperation], _ loss: Loss, downtime: Interval
+    ) {
+        applyPartialWrites([operations], host, .nothing)
+        loseUnsynced(host, loss)
+        push(.restart, after: downtime, host: host)
     }
 
     /// Marks a host as running and begins to open its links; returns the reading of its clock.
@@ -245,6 +251,8 @@ extension Environment {
 
     /// Applies a crash to the data that was not durable.
     private mutating func loseUnsynced(_ host: Int, _ loss: Loss) {
+        guard loss.isPowerLoss || !options.keepsPageCache else { return }
+        if loss.isPowerLoss { hosts[host].powerLosses += 1 }
         var prng = hosts[host].faultStream
         for fault in hosts[host].disk.crash(loss, excluding: options.ablation, from: &prng) {
             statistics.count(fault)

@@ -14,6 +14,8 @@ package struct HostState: Sendable {
     package let identity: UInt64
     package var clock: HostClock
     package var disk = Disk()
+    /// How often the machine has lost power.
+    package internal(set) var powerLosses: UInt64 = 0
 
     package var status = Status.down
     /// Counts starts and stops. Events of an earlier epoch are dropped.

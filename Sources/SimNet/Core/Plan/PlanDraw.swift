@@ -171,7 +171,7 @@ extension FaultOptions {
         case .messageLost, .messageDuplicated, .messageReordered, .messageLate, .slowReader,
             .clientGarbage, .messageForged,
             .restart, .writeLost, .writeTorn, .writeReordered, .directoryLost, .recoveryRefused,
-            .clockDrift, .segmented, .messageEchoed, .lateBatch:
+            .clockDrift, .segmented, .messageEchoed, .lateBatch, .stepFailed:
             preconditionFailure("\(fault) cannot be planned on its own")
         }
     }

@@ -97,6 +97,7 @@ struct ChatModel: Sendable {
             guard let now = try? MembershipPayload(decoding: entry.payload) else { return }
             if members.isEmpty { version = max(version, now.clusterVersion) }
             members = now.members + now.learners
+            services.images.voters = now.members.map(\.id)
         case .clusterVersion:
             guard let raised = try? ClusterVersionPayload(decoding: entry.payload) else { return }
             version = max(version, raised.clusterVersion)

@@ -303,6 +303,10 @@ extension ModelChecker {
             return content.unicodeScalars.count > TextRules.maximumContent
                 || content.allSatisfy { $0.isWhitespace || $0.isASCII && $0 < " " }
         case (.invalidContent, _): return false
+        // The `images` checker judges the quota.
+        case (.stateFull, .service(let message, _))
+        where limits.imageQuota > 0 && message.command(to: Images.self)?.newImage != nil:
+            return true
         case (.stateFull, _):
             // Later entries of the same step may have freed some space.
             let used = node.pointee.state.byteCount + 4_096
@@ -313,7 +317,8 @@ extension ModelChecker {
             // tenth of the budget.
             let size = pending.request.encoded().count + 4_096
             return used + size * node.pointee.state.members.count >= limits.stateBytes / 10 * 9
-        case (.rateLimited, _): return limits.rateLimit > 0
+        case (.rateLimited, _):
+            return limits.rateLimit | limits.callerRate | limits.callerConnections > 0
         case (.roomLimit, .chat(.createRoom)):
             let isClosed = node.pointee.configuration.access == .closed
             let limit = isClosed ? Reserve.start(limit: limits.roomLimit) : limits.roomLimit

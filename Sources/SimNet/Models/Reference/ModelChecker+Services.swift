@@ -236,6 +236,10 @@ extension ServiceMessage {
     /// its caller.
     fileprivate func isLogged(_ request: ServiceMessage) -> Bool {
         guard self != request else { return true }
+        // A closed node adds its quota to a new image.
+        if let new = command(to: Images.self)?.newImage {
+            return key == request.key && new == request.command(to: Images.self)?.newImage
+        }
         guard let logged = batch, let sent = request.batch, let key = sent.key else {
             return false
         }

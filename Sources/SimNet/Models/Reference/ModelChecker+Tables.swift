@@ -14,6 +14,10 @@ extension ModelChecker {
         let services = model.services
         try compare(
             Locks.self, count: services.locks.locks.count, expiry: services.locks.nextExpiry)
+        try compare(
+            Images.self, count: services.images.images.count, expiry: services.images.nextExpiry)
+        let difference = services.images.difference(from: node.withNode { $0.state.images })
+        try step.require(difference == nil, difference ?? "")
         try compare(Registers.self, count: services.registers.count, expiry: nil)
         try compare(
             Cache.self, count: services.cache.count,

@@ -41,6 +41,7 @@ enum ExpectedOutcome<Answer: Sendable>: Sendable {
 struct ServiceModel: Sendable {
     private(set) var locks = LockModel()
     private(set) var queues = QueueModel()
+    var images = ImageModel()
     private(set) var cache = SortedMap<TextKey, CachedValue>()
     private(set) var registers = SortedMap<TextKey, RegisterValue>()
     /// The answers to batches with an idempotency key.
@@ -75,10 +76,12 @@ struct ServiceModel: Sendable {
     init(limits: StateLimits = StateLimits()) {
         entry.limits = limits
         locks.limits = limits
+        images.limits = limits
     }
 
     static func covers(_ service: UInt8) -> Bool {
         [0, Registers.number, Locks.number, Queues.number, Cache.number].contains(service)
+            || service == Images.number
     }
 
     // MARK: Entries
@@ -106,6 +109,7 @@ struct ServiceModel: Sendable {
     mutating func apply(_ command: ServiceMessage, by commandID: CommandID, caller: String? = nil) {
         guard Self.covers(command.service) else { return }
         let batch = command.batch
+        images.caller = caller
         let expected = batch.map { apply($0, commandID, caller) } ?? execute(command, commandID)
         answers.append((commandID, command, expected))
         executed.append(command)
@@ -126,6 +130,9 @@ struct ServiceModel: Sendable {
         }
         if let change = command.command(to: Queues.self) {
             return queues.apply(change, to: command.key, by: commandID, &entry).encoded
+        }
+        if let change = command.command(to: Images.self) {
+            return images.apply(change, to: TextKey(command.key), entry).encoded
         }
         if let change = command.command(to: Cache.self) {
             return apply(change, to: TextKey(command.key)).encoded
@@ -271,7 +278,7 @@ struct ServiceModel: Sendable {
         let expiries = [
             locks.nextExpiry, queues.nextExpiry, values, keyedBatches.map(\.value.expiresAt).min(),
         ]
-        return expiries.compactMap { $0 }.min()
+        return earliest(expiries.compactMap { $0 }.min(), images.nextExpiry)
     }
 
     mutating func expire() {
@@ -279,6 +286,7 @@ struct ServiceModel: Sendable {
         lastExpiry = entry.index
         locks.expire(&entry)
         queues.expire(&entry)
+        for key in due(images.expiries) { images.remove(key) }
         for key in due(cache.map { ($0.value.end, $0.key) }) { cache[key] = nil }
         for key in due(keyedBatches.map { ($0.value.expiresAt, $0.key) }) {
             keyedBatches[key] = nil
@@ -310,6 +318,9 @@ struct ServiceModel: Sendable {
     /// no earlier than `stamp`.
     func time(of answer: ServiceMessage, since stamp: ClusterTime) -> ClusterTime? {
         if case .list(_, _, let time)? = answer.answer(of: Cache.self) { return time }
+        if let told = answer.answer(of: Images.self) {
+            return images.time(of: told, about: answer.key, since: stamp)
+        }
         switch answer.answer(of: Locks.self) {
         case .state(let view)?:
             return locks.time(of: [NamedLock(name: answer.key, view: view)], since: stamp)
@@ -353,6 +364,9 @@ struct ServiceModel: Sendable {
         case Queues.number:
             guard let query = try? QueueQuery(decoding: request.body) else { return nil }
             return request.answer(queues.answer(query, of: request.key, at: now).encoded())
+        case Images.number:
+            guard let query = try? ImageQuery(decoding: request.body) else { return nil }
+            return request.answer(images.answer(query, of: TextKey(request.key), at: now).encoded())
         case Cache.number where request.isListQuery:
             let keys = cache.filter { $0.key >= TextKey(request.key) }
                 .map { CachedKey($0.key.text, $0.value) }
@@ -398,6 +412,7 @@ extension ServiceMessage {
         switch service {
         case Locks.number: (try? LockQuery(decoding: body)) == .list
         case Queues.number: (try? QueueQuery(decoding: body)) == .list
+        case Images.number: (try? ImageQuery(decoding: body)) != .state
         case Cache.number: (try? CacheQuery(decoding: body)) == .list
         default: false
         }

@@ -1,3 +1,8 @@
+/// One of a fixed set of values that scenarios refer to by name.
+protocol NamedChoice: CaseIterable, Sendable {
+    var name: String { get }
+}
+
 /// A named option of a run, which scenarios set and shrinking resets.
 public struct OptionField: Sendable {
     /// The name in scenarios.
@@ -49,6 +54,21 @@ public struct OptionField: Sendable {
         }
     }
 
+    private init<Item: NamedChoice>(
+        _ name: String, _ path: WritableKeyPath<Options, [Item]> & Sendable
+    ) {
+        let syntax = "'none' or some of \(Self.text(of: Array(Item.allCases)))"
+        self.init(name, path, syntax: syntax, text: { Self.text(of: $0) }) { text in
+            let names = text == "none" ? [] : text.split(separator: ",")
+            let items = names.compactMap { name in Item.allCases.first { $0.name == name } }
+            return items.count == names.count ? items : nil
+        }
+    }
+
+    static func text(of items: [some NamedChoice]) -> String {
+        items.isEmpty ? "none" : items.map(\.name).joined(separator: ",")
+    }
+
     /// All options that a scenario can set, in the order in which they are printed.
     package static let all: [OptionField] = [
         OptionField("settling", \.settling),
@@ -82,6 +102,7 @@ public struct OptionField: Sendable {
         OptionField("disk-jitter", \.diskJitter),
         OptionField("tick-lateness", \.tickLateness),
         OptionField("segment", \.segmentBytes),
+        OptionField("log-batch", \.logBatchBytes),
         OptionField("snapshot-log", \.limits.snapshotLogBytes),
         OptionField("snapshot-part", \.limits.snapshotPartBytes),
         OptionField("trailing", \.raft.trailingBytes),
@@ -91,6 +112,7 @@ public struct OptionField: Sendable {
         OptionField("uncommitted", \.raft.uncommittedBytes),
         OptionField("history", \.state.historyCount),
         OptionField("history-bytes", \.state.historyBytes),
+        OptionField("history-age", \.state.historyAge),
         OptionField("history-block", \.state.historyBlockBytes),
         OptionField("node-session", \.state.nodeSessionLife),
         OptionField("client-session", \.state.clientSessionLife),
@@ -115,6 +137,15 @@ public struct OptionField: Sendable {
         OptionField("pending", \.limits.pendingRequests),
         OptionField("pending-bytes", \.limits.pendingBytes),
         OptionField("image-bytes", \.limits.imageBytes),
+        OptionField("image-quota", \.limits.imageQuota),
+        OptionField("image-stall", \.limits.imageStallTimeout),
+        OptionField("image-copies", \.limits.imageCopies),
+        OptionField("image-batch", \.limits.imageBatch),
+        OptionField("image-page", \.state.imagesPerPage),
+        OptionField("upload-expiry", \.state.uploadExpiry),
+        OptionField("caller-uploads", \.limits.uploadsPerCaller),
+        OptionField("caller-rate", \.limits.callerRate),
+        OptionField("caller-connections", \.limits.callerConnections),
         OptionField("backlog", \.limits.clientBacklog),
         OptionField("apply-batch", \.limits.applyBatch),
         OptionField("checkpoint", \.limits.checkpointEntries),
@@ -130,6 +161,9 @@ public struct OptionField: Sendable {
         OptionField("rate", \.limits.rateLimit),
         OptionField("rate-burst", \.limits.rateBurst),
         OptionField("image-disk", \.imageDiskFactor, in: 1...100_000),
+        OptionField("failing", \.failingSteps),
+        OptionField("image-failures", \.imageFailureChance),
+        OptionField("focus", \.load.focus),
         OptionField("operations", \.load.operations),
         OptionField("crowd", \.load.crowd),
         OptionField("more-rooms", \.load.extraRooms),

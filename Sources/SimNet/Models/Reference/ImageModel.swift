@@ -1,0 +1,206 @@
+/// The reference model of the replicated metadata of images.
+struct ImageModel: Sendable {
+    struct Image: Sendable {
+        let properties: NewImage
+        let owner: String?
+        var pieces: [ImagePiece] = []
+        var lease: UInt64 = 0
+        /// How many bytes each node has.
+        var held = SortedMap<NodeID, UInt64>()
+        /// When the upload was created, or last got a lease or pieces.
+        var progressAt: ClusterTime
+
+        var offset: UInt64 { pieces.reduce(0) { $0 + $1.length } }
+        var isComplete: Bool { offset == properties.length }
+    }
+
+    private(set) var images = SortedMap<TextKey, Image>()
+    private var coordinator: Coordinator?
+    /// The voting members.
+    var voters: [NodeID] = []
+    /// The caller of the command that is being applied.
+    var caller: String?
+    var limits = StateLimits()
+
+    // MARK: Commands
+
+    mutating func apply(
+        _ command: ImageCommand, to id: TextKey, _ entry: ModelEntry
+    ) -> ExpectedOutcome<ImageAnswer> {
+        switch (command, images[id]) {
+        case (.appoint(let node), _):
+            let appointed = Coordinator(node: node, epoch: entry.fence)
+            coordinator = appointed
+            return .done(.appointed(appointed))
+        case (.make, _?), (.makeWithin, _?): return .refused(.exists)
+        case (.makeWithin(let new, let quota), nil) where !fits(new.length, in: quota):
+            return .refused(.overQuota)
+        case (.make(let new), nil), (.makeWithin(let new, _), nil):
+            images[id] = Image(properties: new, owner: caller, progressAt: entry.stamp)
+            return .done(.made)
+        case (_, nil): return .refused(.absent)
+        case (.remove, _?):
+            images[id] = nil
+            return .done(.removed)
+        case (.take, var image?):
+            if image.isComplete { return .refused(.state(view(image, at: entry.stamp))) }
+            (image.lease, image.progressAt) = (entry.fence, entry.stamp)
+            images[id] = image
+            let lease = UploadLease(
+                number: entry.fence, start: image.offset, length: image.properties.length,
+                epoch: coordinator?.epoch ?? 0)
+            return .done(.taken(lease))
+        case (.add(let new), let image?): return add(new, to: image, id, entry)
+        case (.hold(let node, let through), var image?):
+            image.held[node] = max(image.held[node] ?? 0, min(through, image.offset))
+            images[id] = image
+            return .done(.noted)
+        case (.lose(let node, let from), var image?):
+            image.held[node] = image.held[node].map { min($0, from) }
+            images[id] = image
+            return .done(.noted)
+        }
+    }
+
+    /// Pieces count only under the latest lease and coordinator, and if a majority has them.
+    private mutating func add(
+        _ new: AddedPieces, to current: Image, _ id: TextKey, _ entry: ModelEntry
+    ) -> ExpectedOutcome<ImageAnswer> {
+        guard new.lease == current.lease else { return .refused(.superseded) }
+        let isMajority = 2 * voters.count(where: new.holders.contains) > voters.count
+        guard new.epoch == coordinator?.epoch, isMajority || entry.version < 8 else {
+            return .refused(.otherEpoch(coordinator?.epoch ?? 0))
+        }
+        var image = current
+        image.pieces += new.pieces
+        guard new.start == current.offset, image.offset <= image.properties.length else {
+            return .refused(.superseded)
+        }
+        for holder in new.holders { image.held[holder] = image.offset }
+        image.progressAt = entry.stamp
+        images[id] = image
+        return .done(.added(image.offset))
+    }
+
+    /// An upload counts with its declared length. The last tenth of the quota is for callers who
+    /// hold at most an eighth of what is left.
+    private func fits(_ length: UInt64, in quota: UInt64) -> Bool {
+        let used = totalLength
+        guard used + length <= quota else { return false }
+        guard let caller, used + length > quota - quota / 10 else { return true }
+        return self.length(of: caller) + length <= (quota - used) / 8
+    }
+
+    private var totalLength: UInt64 { images.values.reduce(0) { $0 + $1.properties.length } }
+
+    private func length(of owner: String) -> UInt64 {
+        images.values.reduce(0) { $0 + ($1.owner == owner ? $1.properties.length : 0) }
+    }
+
+    // MARK: Expiry
+
+    private func expiry(of image: Image) -> ClusterTime? {
+        image.isComplete ? nil : image.progressAt + limits.uploadExpiry
+    }
+
+    /// When each unfinished upload is removed.
+    var expiries: [(ClusterTime?, TextKey)] { images.map { (expiry(of: $0.value), $0.key) } }
+
+    var nextExpiry: ClusterTime? { images.values.compactMap(expiry).min() }
+
+    mutating func remove(_ id: TextKey) { images[id] = nil }
+
+    // MARK: Queries
+
+    func answer(_ query: ImageQuery, of id: TextKey, at now: ClusterTime) -> ImageAnswer {
+        guard query != .state else {
+            return images[id].map { .state(view($0, at: now)) } ?? .absent
+        }
+        let listed = images.filter { $0.key >= id && $0.value.isComplete == (query == .list) }
+        let page = listed.prefix(limits.imagesPerPage)
+        let next = listed.dropFirst(page.count).first?.key.text
+        guard query == .uploads else {
+            let named = page.map { id, image in
+                NamedImage(
+                    id: id.text, name: image.properties.name, length: image.properties.length,
+                    at: image.properties.at)
+            }
+            return .list(named, next: next)
+        }
+        let uploads = page.map { id, image in
+            NamedUpload(
+                id: id.text, view: view(image, at: now),
+                holders: image.held.filter { $0.value == image.offset }.map(\.key))
+        }
+        return .uploads(uploads, next: next)
+    }
+
+    /// The cluster time that an answer reveals by the time that an upload has left.
+    func time(of answer: ImageAnswer, about id: String, since stamp: ClusterTime) -> ClusterTime? {
+        let views: [(id: String, view: ImageView)] =
+            switch answer {
+            case .state(let view): [(id, view)]
+            case .uploads(let uploads, _): uploads.map { ($0.id, $0.view) }
+            default: []
+            }
+        // An upload with no time left shows only that its expiry has passed.
+        let times = views.compactMap { id, view -> ClusterTime? in
+            guard let left = view.left, let end = images[TextKey(id)].flatMap(expiry) else {
+                return nil
+            }
+            return left > .zero ? end + (.zero - left) : max(end, stamp)
+        }
+        return times.max()
+    }
+
+    private func view(_ image: Image, at now: ClusterTime) -> ImageView {
+        // Clients cache images by this tag, so it must stay the same in every release.
+        var tag = Digest(image.offset)
+        for piece in image.pieces { tag.combine(piece.hash) }
+        return ImageView(
+            image.properties, offset: image.offset, tag: tag.value,
+            left: expiry(of: image).map { $0 > now ? $0 - now : .zero })
+    }
+
+    // MARK: Comparison
+
+    /// The first difference from a node's state, including the totals that it derives; nil if there
+    /// is none.
+    func difference(from actual: Images) -> String? {
+        for (id, image) in images {
+            let expected = (image.pieces, image.lease, image.held)
+            guard let found = actual[id.text],
+                (found.pieces, found.lease, found.holders) == expected
+            else { return "has \(actual[id.text] as Any) as image \(id.text) instead of \(image)" }
+            if let owner = image.owner,
+                !found.isOwned(by: TextKey(owner))
+                    || actual.lengthByOwner[owner] != length(of: owner)
+            {
+                return
+                    "does not charge \(id.text) and no more than \(length(of: owner)) bytes to \(owner)"
+            }
+        }
+        guard actual.coordinator == coordinator, actual.totalLength == totalLength else {
+            return "has \(actual.totalLength) bytes of images under \(actual.coordinator as Any)"
+        }
+        for (voter, count) in actual.missingCounts(among: voters) {
+            let missing = images.values.filter { $0.held[voter] ?? 0 < $0.offset }
+            let expected = missing.count { $0.isComplete || !isOnMajority($0, of: voters) }
+            // Without this voter, some image would be on too few of the others.
+            let others = voters.filter { $0 != voter }
+            let isNeeded = images.values.contains {
+                $0.held[voter] ?? 0 == $0.offset && !isOnMajority($0, of: others)
+            }
+            let isKept = actual.obstacle(toLeaving: voter, others: others) != nil
+            if count != expected || isKept != isNeeded {
+                return "says that \(voter) lacks \(count) images, not \(expected), or is wrong "
+                    + "about whether it may leave"
+            }
+        }
+        return nil
+    }
+
+    private func isOnMajority(_ image: Image, of nodes: [NodeID]) -> Bool {
+        2 * nodes.count { image.held[$0] ?? 0 == image.offset } > nodes.count
+    }
+}

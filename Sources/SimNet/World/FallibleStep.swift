@@ -1,0 +1,129 @@
+/// A rare step that a run may let fail on purpose, as FoundationDB's `BUGGIFY` does. The driver
+/// injects the failures, so the machines have no hooks.
+enum FallibleStep: String, NamedChoice {
+    /// The write of a piece stops halfway, or its sync fails.
+    case imageWrite = "image-write"
+    /// An intact file cannot be read.
+    case imageRead = "image-read"
+    /// A file does not get its readable name.
+    case imageName = "image-name"
+    /// An operation on an image file takes seconds.
+    case imageStall = "image-stall"
+    /// A bit of a complete image flips.
+    case imageRot = "image-rot"
+    /// Files of complete images disappear while the node is down.
+    case imageLoss = "image-loss"
+    /// The process stops during a write of the log, usually one with many operations.
+    case logWrite = "log-write"
+    /// The process stops while it saves a snapshot.
+    case snapshotSave = "snapshot-save"
+    /// The process stops while it removes old segments and snapshots.
+    case compaction
+    /// The link or one of its ends fails during the transfer of a snapshot.
+    case snapshotTransfer = "snapshot-transfer"
+    /// The process stops while it formats or recovers its directory.
+    case recovery
+
+    var name: String { rawValue }
+
+    var concernsImages: Bool {
+        switch self {
+        case .imageWrite, .imageRead, .imageName, .imageStall, .imageRot, .imageLoss: true
+        case .logWrite, .snapshotSave, .compaction, .snapshotTransfer, .recovery: false
+        }
+    }
+}
+
+extension Options {
+    /// Lets a few steps fail in some runs.
+    mutating func drawFailingSteps(from prng: inout Prng) {
+        guard [.swarm, .bytes, .disk, .members].contains(mix) else { return }
+        if prng.chance(1, in: 2), load.focus.isEmpty || load.focus.contains(.images) {
+            failingSteps = FallibleStep.allCases.filter {
+                $0.concernsImages && prng.chance(1, in: 3)
+            }
+            imageFailureChance = 1 << UInt64(prng.int(in: 10..<15))
+        }
+        if prng.chance(1, in: 5) {
+            failingSteps += FallibleStep.allCases.filter {
+                !$0.concernsImages && prng.chance(1, in: 2)
+            }
+        }
+    }
+}
+
+/// Decides when fallible steps fail.
+struct StepFailures: Sendable {
+    var prng: Prng
+    /// No running process is stopped before this time, so that the cluster also gets work done.
+    var quietUntil: Int64 = 0
+
+    fileprivate mutating func drawLoss() -> Loss { prng.chance(1, in: 2) ? .power : .nothing }
+
+    fileprivate mutating func drawDowntime() -> Interval {
+        .milliseconds(Int64(prng.int(in: 10..<600)))
+    }
+}
+
+extension World {
+    /// Decides whether a step fails now, with a chance out of 65,536.
+    mutating func fails(_ step: FallibleStep, chance: UInt64 = 32_768, _ host: Int) -> Bool {
+        guard options.failingSteps.contains(step), phase == .chaos,
+            stepFailures.prng.chance(chance, in: 65_536)
+        else { return false }
+        statistics.count(.stepFailed)
+        note { "\($0.hosts[host].id): \(step.name) fails" }
+        return true
+    }
+
+    /// Like `fails`, but leaves a few seconds between two failures.
+    private mutating func failsAfterPause(_ step: FallibleStep, chance: UInt64, _ host: Int) -> Bool
+    {
+        guard now >= stepFailures.quietUntil, fails(step, chance: chance, host) else {
+            return false
+        }
+        let pause = stepFailures.prng.interval(from: .seconds(1), to: .seconds(10))
+        stepFailures.quietUntil = now + pause.nanoseconds
+        return true
+    }
+
+    /// Sometimes stops a process in the middle of its file operations; true if it did.
+    mutating func stops(_ host: Int, during step: FallibleStep, chance: UInt64 = 32_768) -> Bool {
+        guard failsAfterPause(step, chance: chance, host) else { return false }
+        stopProcess(host)
+        return true
+    }
+
+    private mutating func stopProcess(_ host: Int) {
+        environment.hosts[host].downtime = stepFailures.drawDowntime()
+        crashAndRestart(host, stepFailures.drawLoss())
+    }
+
+    /// An ordinary write has three operations. A vote, a split batch or a new segment has more.
+    mutating func interruptsLogWrite(_ host: Int) -> Bool {
+        let isRare = hosts[host].storage.logOperations.count > 3
+        return stops(host, during: .logWrite, chance: isRare ? 16_384 : 512)
+    }
+
+    /// Sometimes crashes a starting process during these operations; true if it did.
+    mutating func interruptsStart(_ host: Int, during operations: [FileOperation]) -> Bool {
+        guard fails(.recovery, host) else { return false }
+        environment.interruptStart(
+            host, during: operations, stepFailures.drawLoss(),
+            downtime: stepFailures.drawDowntime() / 4)
+        return true
+    }
+
+    /// Sometimes breaks the transfer of a snapshot after one of its chunks has arrived.
+    mutating func interruptTransfer(of message: PeerMessage, _ sender: Int, _ receiver: Int) {
+        guard MessageKind.snapshotChunk.matches(message),
+            failsAfterPause(.snapshotTransfer, chance: 16_384, receiver)
+        else { return }
+        let victim = stepFailures.prng.chance(1, in: 2) ? sender : receiver
+        if environment.hosts[victim].status == .up, stepFailures.prng.chance(1, in: 2) {
+            return stopProcess(victim)
+        }
+        disturb(lasting: .milliseconds(200))
+        closeLink(sender, receiver, detectedWithin: .milliseconds(200))
+    }
+}

@@ -1,0 +1,138 @@
+// Checks on the files of a data directory, after each recovery and compaction.
+extension World {
+    // MARK: Recovery
+
+    /// Checks a directory whose recovery has just completed.
+    mutating func checkRecovery(_ recovered: RecoveryResult, _ host: Int) {
+        let id = hosts[host].id
+        var segments: [UInt64] = []
+        for name in environment.hosts[host].disk.listing {
+            switch DataFile(name: name) {
+            case .temporary: fail(World.leftovers, "\(id) starts and keeps \(name)")
+            case .log(let number): segments.append(number)
+            case .identity, .snapshot, .syncMark, .other: break
+            }
+        }
+        if let first = segments.min(), segments.max() != first + UInt64(segments.count - 1) {
+            fail(World.leftovers, "\(id) starts and keeps segments before a gap: \(segments)")
+        }
+        let powerLosses = environment.hosts[host].powerLosses
+        if recovered.durable.mayLackTail, hosts[host].powerLossesAtCleanStart == powerLosses,
+            !hosts[host].isDamaged, !hosts[host].wasRestored
+        {
+            fail("recovery", "\(id) doubts its log, although only its process has crashed")
+        }
+        hosts[host].powerLossesAtCleanStart = recovered.durable.mayLackTail ? nil : powerLosses
+        if probe == nil, recovered.boot > Boot(1), stepFailures.prng.chance(1, in: 2) {
+            checkDamageIsNoticed(recovered, host)
+        }
+    }
+
+    /// What happens to one file of a copy of the directory.
+    private enum FileDamage: CaseIterable {
+        case unreadable, missing, bitFlipped, shortened, extended
+        /// It has the content of another file of the directory.
+        case swapped
+        /// It has the content of another node's file.
+        case foreign
+        /// The identity file is that of the previous boot.
+        case outdated
+    }
+
+    /// Damages a copy of the directory. Recovery must refuse it, or find the same log.
+    private mutating func checkDamageIsNoticed(_ recovered: RecoveryResult, _ host: Int) {
+        let disk = environment.hosts[host].disk
+        let damage = FileDamage.allCases[stepFailures.prng.int(in: 0..<FileDamage.allCases.count)]
+        let lastSegment = DataFile.logName(recovered.writer.end.segment)
+        let snapshot = recovered.durable.snapshot.map { DataFile.snapshotName($0.point.index) }
+        let any = disk.listing[stepFailures.prng.int(in: 0..<disk.listing.count)]
+        let name =
+            damage == .outdated
+            ? DataFile.identityName
+            : [any, any, lastSegment, snapshot ?? any][stepFailures.prng.int(in: 0..<4)]
+        let content = damaged(name, by: damage, recovered, host)
+        guard content != disk.read(name) else { return }
+        let found = try? DataDirectory.recover(
+            names: disk.listing.filter { damage != .missing || $0 != name }, node: hosts[host].id,
+            machine: MachineBoot(environment.hosts[host].powerLosses)
+        ) { $0 == name ? content : disk.read($0) }
+        guard let found = found?.durable else { return }
+        // Everything that holds data has a checksum, and only the end of the log may be torn.
+        let isVerified =
+            name == DataFile.identityName || name == snapshot
+            || name.hasPrefix("log-") && name != lastSegment
+        let durable = recovered.durable
+        guard
+            isVerified && damage != .missing || found.hardState != durable.hardState
+                || found.end != durable.end
+                || !found.entries.suffix(durable.entries.count).elementsEqual(durable.entries)
+        else { return }
+        fail("recovery", "\(hosts[host].id) would start although \(name) is \(damage)")
+    }
+
+    private mutating func damaged(
+        _ name: String, by damage: FileDamage, _ recovered: RecoveryResult, _ host: Int
+    ) -> [UInt8]? {
+        let disk = environment.hosts[host].disk
+        guard var bytes = disk.read(name), !bytes.isEmpty else { return nil }
+        // Half of the damage is in the header.
+        let span = stepFailures.prng.chance(1, in: 2) ? min(bytes.count, 128) : bytes.count
+        let offset = stepFailures.prng.int(in: 0..<span)
+        switch damage {
+        case .unreadable, .missing: return nil
+        case .bitFlipped: bytes[offset] ^= 1 << UInt8(stepFailures.prng.int(in: 0..<8))
+        case .shortened: bytes.removeLast(bytes.count - offset)
+        case .extended: bytes += bytes.suffix(offset + 1)
+        case .swapped: return disk.read(disk.listing[offset % disk.listing.count])
+        case .foreign: return environment.hosts[(host + 1) % hosts.count].disk.read(name)
+        case .outdated:
+            var identity = recovered.identity
+            identity.boot = Boot(identity.boot.rawValue - 1)
+            return identity.encoded()
+        }
+        return bytes
+    }
+
+    // MARK: Compaction
+
+    /// Remembers, when the log has begun a segment, which indexes the earlier ones can hold.
+    mutating func recordSegmentBound(before write: LogWrite, _ host: Int) {
+        if let segment = hosts[host].storage.logEnd?.segment,
+            segment != hosts[host].storage.segmentBounds.last?.segment
+        {
+            let bound = hosts[host].highestWritten
+            hosts[host].storage.segmentBounds.append((segment, bound))
+        }
+        if let last = write.entries.last?.index, last > hosts[host].highestWritten {
+            hosts[host].highestWritten = last
+        }
+    }
+
+    /// A compaction must remove all snapshots but one, and the segments that `index` covers.
+    mutating func checkCompaction(
+        through index: LogIndex, _ operations: [FileOperation], _ host: Int
+    ) {
+        var removals = operations
+        for case .removal(let queued) in hosts[host].storage.backgroundJobs { removals += queued }
+        var names = environment.hosts[host].disk.listing
+        for case .delete(let name) in removals { names.removeAll { $0 == name } }
+        let snapshots = names.filter { $0.hasPrefix("snapshot-") }
+        if snapshots.count > 1 {
+            fail(World.leftovers, "\(hosts[host].id) compacts its log and keeps \(snapshots)")
+        }
+        guard let needed = hosts[host].storage.segmentBounds.last(where: { $0.bound <= index }),
+            case let covered = DataFile.logName(needed.segment - 1), names.contains(covered)
+        else { return }
+        fail(
+            World.leftovers,
+            "\(hosts[host].id) compacts its log through \(index.rawValue) and keeps \(covered)")
+    }
+}
+
+extension DurableState {
+    /// The last entry of the log, or of the snapshot if no entry follows it.
+    fileprivate var end: SnapshotPoint {
+        entries.last.map { SnapshotPoint(index: $0.index, term: $0.term) } ?? snapshot?.point
+            ?? .zero
+    }
+}

@@ -1,0 +1,99 @@
+import Protocols
+import SimNet
+import Testing
+
+@testable import SimWorld
+
+/// What seeds draw: limits, kinds of faults and clients, and steps that fail.
+@Suite("The options of seeds")
+struct OptionsTests {
+    private static let drawn = (0..<1_500 as Range<UInt64>).map {
+        Options.draw(mix: .swarm, seed: $0, duration: .seconds(60))
+    }
+
+    /// The limits that are not drawn, each with the reason.
+    private static let fixedLimits: [String: String] = [:]
+
+    /// The value of every limit on a node of a run.
+    private func limits(_ options: Options) -> [String: String] {
+        var configuration = NodeConfiguration(
+            id: NodeID(1), members: [NodeID(1)], incarnation: Incarnation(1), boot: Boot(1), seed: 1
+        )
+        options.configure(&configuration, host: 0, isUndersized: true)
+        var values: [String: String] = [:]
+        for group in [configuration.raft, configuration.state, configuration.limits] as [Any] {
+            for (name, value) in Mirror(reflecting: group).children {
+                values["\(type(of: group)).\(name ?? "")"] = "\(value)"
+            }
+        }
+        return values
+    }
+
+    @Test("every limit and timeout of a node takes several values")
+    func limitsVary() {
+        var fixed = limits(Self.drawn[0])
+        for options in Self.drawn where fixed.count > Self.fixedLimits.count {
+            let values = limits(options)
+            fixed = fixed.filter { values[$0.key] == $0.value }
+        }
+        #expect(fixed.keys.sorted() == Self.fixedLimits.keys.sorted())
+    }
+
+    @Test("scenarios can state everything that is drawn")
+    func optionsAreWritten() {
+        for options in Self.drawn {
+            var copy = Options()
+            copy.nodes = options.nodes
+            for field in OptionField.all { field.copy(from: options, to: &copy) }
+            #expect(copy == options.asWritten)
+        }
+    }
+
+    @Test("many seeds have at most two kinds of planned faults, and some have none")
+    func fewFaults() {
+        let kinds = Self.drawn.map { options in Fault.allCases.count { options[$0] > .zero } }
+        #expect(kinds.count { $0 <= 2 } > kinds.count * 2 / 5)
+        #expect(kinds.count { $0 == 0 } > kinds.count / 20)
+        #expect(kinds.count { $0 > 5 } > kinds.count / 5)
+    }
+
+    @Test("each kind of client has seeds of its own", arguments: ClientKind.allCases)
+    func focus(kind: ClientKind) throws {
+        var options = try #require(Self.drawn.first { $0.load.focus == [kind] })
+        options.load.tokens = false
+        let clients = Workload.draw(options, seed: 1)
+        #expect(clients.count >= 2)
+        for client in clients {
+            switch (client, kind) {
+            case (.chat, .chat), (.chat, .guests), (.service, .service), (.images, .images): break
+            default: Issue.record("\(client.statusDescription) in a run of \(kind.name)")
+            }
+        }
+    }
+
+    @Test("each fallible step fails, and the cluster copes", arguments: FallibleStep.allCases)
+    func failingSteps(step: FallibleStep) throws {
+        let scenario = try Scenario.parse(
+            """
+            clients all
+            focus image
+            snapshot-log 1024
+            trailing 0
+            segment 2048
+            failing \(step.name)
+            image-failures 16384
+            8.000 crash node1 for 3s
+            12.000 crash node2 for 3s
+            16.000 crash node3 for 2s
+            """)
+        let failures = (0..<8 as Range<UInt64>).lazy.map { seed in
+            var run = scenario
+            run.seed = seed
+            var world = run.world()
+            let result = world.run()
+            #expect(result.verdict == .held, "seed \(seed)")
+            return result.statistics.faults[Int(Fault.stepFailed.rawValue)]
+        }
+        #expect(failures.contains { $0 > 0 })
+    }
+}
