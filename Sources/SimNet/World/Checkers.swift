@@ -34,6 +34,7 @@ public struct Checkers: Sendable {
     private var modelChecker: ModelChecker?
     /// The world reports all disturbances to it.
     var calm = CalmChecker(CalmChecker.Bounds())
+    private var steps = StepChecker()
     private var answersChecked = 0
     /// What clients and nodes have sent to each other.
     private(set) var messages = MessageCounts()
@@ -73,7 +74,7 @@ public struct Checkers: Sendable {
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
             ("answers", answersChecked),
-        ]
+        ] + steps.exercised
     }
 
     /// How many histories were too hard for their checker to decide.
@@ -146,6 +147,26 @@ public struct Checkers: Sendable {
         try muted.filter(isolation.stepped(id, node.pointer, effects))
         try muted.filter(failover.stepped(id, node.pointer, event, localTime: localTime))
         if memory.isDue() { try muted.filter(memory.check(id, node.pointer)) }
+    }
+
+    /// Steps a node and compares the step with its models. Returns a violation, which the caller
+    /// reports only if no other checker objects: the others name the harm, and this one its cause.
+    @inline(__always)
+    mutating func step(
+        _ node: inout Node, _ id: NodeID, _ event: NodeEvent, at localTime: Instant,
+        into out: inout Outbox<NodeEffect>
+    ) -> Violation? {
+        guard let violation = steps.step(&node, id, event, at: localTime, into: &out) else {
+            return nil
+        }
+        return isMuted(violation.checker) ? nil : violation
+    }
+
+    /// Creates the models of a node that has just started from `durable`.
+    mutating func started(
+        _ node: NodeRef, from durable: DurableState, at localTime: Instant
+    ) {
+        steps.started(node.pointer, from: durable, at: localTime)
     }
 
     /// Checks a node that has just applied entries up to `applied`.
@@ -378,16 +399,11 @@ extension NodeEvent {
 /// It is a separate value because a method of `Checkers` could not run a closure that mutates a
 /// checker without first copying all of them.
 private struct MutedCheckers: Sendable {
-    /// One bit for each position in `Checkers.names`.
-    private let bits: UInt64
+    private let names: [String]
 
-    init(_ names: [String]) { bits = names.reduce(0) { $0 | Self.bit(of: $1) } }
+    init(_ names: [String]) { self.names = names }
 
-    private static func bit(of name: String) -> UInt64 {
-        Checkers.names.firstIndex(of: name).map { 1 << UInt64($0) } ?? 0
-    }
-
-    func contains(_ name: String) -> Bool { bits & Self.bit(of: name) != 0 }
+    func contains(_ name: String) -> Bool { names.contains(name) }
 
     /// Runs a check, muted or not, and rethrows its violation unless its checker is muted.
     @inline(__always)

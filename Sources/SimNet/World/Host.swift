@@ -13,8 +13,8 @@ package struct Host: Sendable {
 
     /// The value of `tickEpoch` when the leftover check began.
     var tickEpochAtLeftoverCheck: UInt32 = 0
-    /// The leftover check found this node clean.
-    var isClean = false
+    /// What the node has held at every leftover check so far; nil before the first.
+    var leftovers: [(name: String, count: Int)]?
     /// The wall-clock time that the node received last.
     var lastWall = WallTime(milliseconds: .min)
     /// True while the effects of a step are being performed. Events that they cause wait in

@@ -16,8 +16,8 @@ extension World {
         push(.checkConverged, after: lifetime + .seconds(2))
     }
 
-    /// Polls each node of the core until it has no leftovers. Fails if it still has some after
-    /// `leftoverCheckSpan`, or ticks too often.
+    /// Polls each node of the core. Fails if it holds the same thing at every poll for
+    /// `leftoverCheckSpan`, or ticks too often. Upkeep holds things too, but only briefly.
     mutating func checkLeftovers() {
         if leftoverCheckStart == 0 {
             leftoverCheckStart = now
@@ -26,13 +26,17 @@ extension World {
             }
         }
         let isOver = now >= leftoverCheckStart + World.leftoverCheckSpan.nanoseconds
-        for host in hosts.indices where environment.hosts[host].isCore && !hosts[host].isClean {
-            let found = leftovers(host)
-            hosts[host].isClean = found.isEmpty
+        for host in hosts.indices
+        where environment.hosts[host].isCore && hosts[host].leftovers?.isEmpty != true {
+            let before = hosts[host].leftovers
+            let found = leftovers(host).filter { held in
+                before?.contains { $0.name == held.name } ?? true
+            }
+            hosts[host].leftovers = found
             guard isOver, let first = found.first else { continue }
             return endLeaving("\(hosts[host].id) still has \(first.count) \(first.name)")
         }
-        guard isOver else { return push(.checkConverged, after: .milliseconds(50)) }
+        guard isOver else { return push(.checkConverged, after: .milliseconds(170)) }
         for host in hosts.indices where environment.hosts[host].isCore {
             let ticks = Int(
                 environment.hosts[host].tickEpoch &- hosts[host].tickEpochAtLeftoverCheck)
@@ -58,7 +62,9 @@ extension World {
 
     /// Everything that a node still holds in memory or on disk although nothing needs it.
     private func leftovers(_ host: Int) -> [(name: String, count: Int)] {
-        var found = nodes[host].resourceCounts.filter { $0.count > 0 }.map {
+        var found = Holdings.of(nodes[host])
+        // The replicated state has data that outlives clients, so its leftovers are named.
+        found += nodes[host].resourceCounts.filter { $0.count > 0 }.map {
             ("\($0.name)", $0.count)
         }
         // Each renewal of a node's session discards the outcome of the previous one. A node outside
@@ -79,7 +85,7 @@ extension World {
         if hasUnfinishedUpload || !environment.hosts.allSatisfy(\.isCore)
             || hosts.contains(where: { !$0.images.lost.isEmpty })
         {
-            found.removeAll { $0.0 == "copies" }
+            found.removeAll { $0.name == "copies" || $0.name.hasPrefix("node.agents.rest.first.") }
         }
         let connected = hosts[host].connected.count { $0 != 0 }
         if connected > 0 { found.append(("connections of the world", connected)) }

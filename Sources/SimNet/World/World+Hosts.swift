@@ -52,6 +52,7 @@ extension World: Driver {
         }
         do throws(Violation) {
             try withUnsafePointer(to: nodes[host]) { (node) throws(Violation) in
+                checkers.started(NodeRef(pointer: node), from: recovered.durable, at: reading)
                 try checkers.restarted(hosts[host].id, NodeRef(pointer: node))
             }
         } catch {
@@ -71,6 +72,8 @@ extension World: Driver {
                 &+ UInt64(hosts[host].id.rawValue >> 16) &* 7_919)
         options.configure(&configuration, host: host, isUndersized: hosts[host].isUndersized)
         configuration.versions = NodeConfiguration.oldestVersion...hosts[host].version
+        // A host moves to another address from time to time.
+        configuration.address = "host\(host):\(identity.boot.rawValue / 4)"
         configuration.hasImages = !hosts[host].images.files.isEmpty
         if let remoteClusters { configuration.federation = remoteClusters.configuration }
         return configuration

@@ -6,6 +6,8 @@ extension World {
             probe?.inputs.append(.event(host, event))
             return
         }
+        // The host may have crashed in the first of several events that arrive together.
+        guard environment.hosts[host].status == .up else { return }
         // Events that an effect causes are deferred until all effects are performed, as in
         // `LiveNode`.
         guard !hosts[host].isStepping else { return hosts[host].deferredEvents.append(event) }
@@ -80,12 +82,13 @@ extension World {
     ) throws(Violation) -> Instant? {
         let world = Instant(nanoseconds: world)
         checkers.willStep(id, event, at: world)
-        node.step(names.toNode(event, id), at: reading, into: &out)
+        let deviation = checkers.step(&node, id, names.toNode(event, id), at: reading, into: &out)
         names.translateToWorld(&out, id)
         try withUnsafePointer(to: &node) { (node) throws(Violation) in
             try checkers.stepped(
                 id, NodeRef(pointer: node), event, out.effects, localTime: reading, at: world)
         }
+        if let deviation { throw deviation }
         return node.deadline
     }
 

@@ -1,5 +1,5 @@
 /// An operator that replaces members whose disks were wiped, and sometimes removes a healthy member
-/// or transfers the leadership.
+/// or transfers the leadership. It also changes its mind, and makes mistakes.
 struct MembershipWorkload: ServiceWorkload {
     private var rows: [MemberRow] = []
     private(set) var isSatisfied = false
@@ -24,6 +24,14 @@ struct MembershipWorkload: ServiceWorkload {
         switch prng.int(in: 0..<40) {
         case 0..<4: return .member(row.id, .lead)
         case 4 where current.count > 2: return .member(row.id, .remove)
+        case 5:
+            // This cancels a removal that is still pending.
+            let leavers = rows.filter { $0.desiredState == .leaves }
+            return leavers.isEmpty
+                ? Self.list : .member(prng.pick(leavers).id, .add(replacing: nil))
+        case 6: return .member(row.id, .add(replacing: row.id))
+        case 7: return .member(NodeID(99), prng.pick([.lead, .remove, .add(replacing: nil)]))
+        case 8: return .member(row.id, .announce(row.incarnation, address: "elsewhere"))
         default: return Self.list
         }
     }
@@ -38,7 +46,9 @@ struct MembershipWorkload: ServiceWorkload {
             self.rows = rows
             isSatisfied = isQuiescing
         case .accepted?, .unknown?: if request.isQuery { return false }
-        case .rows?, .refused?, nil: return false
+        case .refused?:
+            return request.command(to: Members.self) == .add(replacing: NodeID(name: request.key))
+        case .rows?, nil: return false
         }
         return true
     }
