@@ -4,7 +4,8 @@ public final class HTTPRoute: Sendable {
     /// The operation id that client libraries use, such as `lock.renew`.
     public let id: String
     public let method: HTTPMethod
-    /// The path template. `{name}` matches any one segment, which is the key of the resource.
+    /// The path template. `{name}` matches any one segment, which is the key of the resource. A
+    /// second placeholder names an item within it, such as a job.
     public let path: String
     public let summary: String
     /// The query parameters and their descriptions.
@@ -21,6 +22,8 @@ public final class HTTPRoute: Sendable {
     private let segments: [String]
     /// The index of the `{name}` segment.
     private let nameIndex: Int?
+    /// The index of the second placeholder.
+    let itemIndex: Int?
     /// The maximum length of the name in bytes. An ack token is longer, because it contains an
     /// encoded queue name.
     let maxNameBytes: Int
@@ -52,9 +55,12 @@ public final class HTTPRoute: Sendable {
         }
         segments = path.split(separator: "/").map(String.init)
         nameIndex = segments.firstIndex { $0.hasPrefix("{") }
-        precondition(segments.count { $0.hasPrefix("{") } <= 1, "\(path) has several names")
+        let lastIndex = segments.lastIndex { $0.hasPrefix("{") }
+        itemIndex = lastIndex == nameIndex ? nil : lastIndex
+        precondition(segments.count { $0.hasPrefix("{") } <= 2, "\(path) has too many names")
         maxNameBytes = path.hasSuffix("{ack_token}") ? 1_024 : 255
-        queryNames = parameters.map(\.key) + (method == .get ? Self.readParameters : [])
+        let names = parameters.map(\.key)
+        queryNames = names + Self.readParameters.filter { method == .get && !names.contains($0) }
     }
 
     /// Matches path segments against the route. Returns the value of `{name}`, an empty string if
@@ -64,12 +70,14 @@ public final class HTTPRoute: Sendable {
     public func key(in requestSegments: [String]) -> String? {
         let hasSlash =
             requestSegments.count == segments.count + 1 && requestSegments[segments.count].isEmpty
-        let endsInName = nameIndex == segments.count - 1 && firstSegment != "images"
+        let endsInName = (itemIndex ?? nameIndex) == segments.count - 1 && firstSegment != "images"
         guard requestSegments.count == segments.count || hasSlash && !endsInName else { return nil }
         for index in segments.indices
-        where index != nameIndex && segments[index] != requestSegments[index] {
+        where index != nameIndex && index != itemIndex && segments[index] != requestSegments[index]
+        {
             return nil
         }
+        if let itemIndex, requestSegments[itemIndex].isEmpty { return nil }
         guard let nameIndex else { return "" }
         return requestSegments[nameIndex].isEmpty ? nil : requestSegments[nameIndex]
     }
@@ -77,7 +85,9 @@ public final class HTTPRoute: Sendable {
     /// The path that the client meant, assuming that the extra slashes belong to the name; nil if
     /// they cannot.
     func path(ofNameIn requestSegments: [String]) -> String? {
-        guard let index = nameIndex, requestSegments.count > segments.count else { return nil }
+        guard let index = nameIndex, itemIndex == nil, requestSegments.count > segments.count else {
+            return nil
+        }
         let (start, end) = (segments[..<index], segments[(index + 1)...])
         guard requestSegments.starts(with: start),
             requestSegments.suffix(end.count).elementsEqual(end)
@@ -192,7 +202,7 @@ public enum ServiceRoutes {
     /// path and body.
     public static func match(
         _ request: HTTPRequest, _ target: HTTPTarget, _ reader: JSONReader,
-        _ operation: [RequestParameter] = []
+        _ operation: [RequestParameter] = [], at host: (any HTTPHost)? = nil
     ) throws(HTTPProblem) -> (request: ServiceRequest?, allowed: [HTTPMethod]) {
         let routes = candidates(target)
         for (route, edge) in routes where route.method.serves(request.method) {
@@ -204,8 +214,12 @@ public enum ServiceRoutes {
             else {
                 throw .invalid("name", "A name has 1 to 255 bytes and no control characters.")
             }
+            let item = route.itemIndex.map { target.segments[$0] } ?? ""
+            guard item.utf8.count <= TextRules.maximumName, !TextRules.hasASCIIControl(item) else {
+                throw .invalid("id", "An ID has 1 to 255 bytes and no control characters.")
+            }
             var routeRequest = RouteRequest(
-                http: request, target: target, key: key, reader: reader,
+                http: request, target: target, key: key, item: item, reader: reader, host: host,
                 ignoredNames: IgnoredNames())
             try routeRequest.read(operation, of: route)
             let message = try route.request(routeRequest)

@@ -16,6 +16,12 @@ public protocol HTTPHost {
     func methods(at path: [String]) -> [HTTPMethod]
     /// Parses an XML-RPC request.
     func calls(in body: [UInt8]) -> RPCRequest
+    /// The TZif file of a time zone; nil if there is none. The name comes from a client.
+    func timeZoneFile(named name: String) -> [UInt8]?
+}
+
+extension HTTPHost {
+    public func timeZoneFile(named name: String) -> [UInt8]? { nil }
 }
 
 /// Routes and authenticates HTTP requests, and refuses those that no client may make, before
@@ -144,6 +150,10 @@ public enum HTTPRouter {
     ) throws(HTTPProblem) {
         let isCommand: Bool
         switch action {
+        // What needs permission to write is not a read that other clusters may make.
+        case .service(let read) where isRPCPort && read.message.isQuery,
+            .queryNode(.staleRead(let read)) where isRPCPort:
+            isCommand = Services.traits(of: read.message).requiresWriteAccess
         case .backup, .queryNode(.backup): isCommand = true
         case .service(let serviceRequest), .createImage(let serviceRequest, _):
             isCommand = !serviceRequest.message.isQuery
@@ -153,6 +163,7 @@ public enum HTTPRouter {
         if isRPCPort { throw HTTPProblem(.notFound, "No such resource", "Use the HTTP port.") }
         if isCrossOrigin { throw crossOriginProblem }
         if request.isBrowsersGet, action != .queryNode(.backup) {
+            if case .service(let lookup) = action, lookup.message.awaitsJob { return }
             throw HTTPProblem(
                 HTTPStatus(403), "Forbidden",
                 "Any page can make a browser send this GET. POST to /queue/{name}/receive instead.")
@@ -184,7 +195,7 @@ public enum HTTPRouter {
         if request.method == .get, target.segments.count == 1, target.segments[0] == "backup" {
             return .queryNode(.backup)
         }
-        let found = try ServiceRoutes.match(request, target, host.reader)
+        let found = try ServiceRoutes.match(request, target, host.reader, at: host)
         if let serviceRequest = found.request {
             guard serviceRequest.nodeRequest != nil else {
                 return .queryNode(.staleRead(serviceRequest))

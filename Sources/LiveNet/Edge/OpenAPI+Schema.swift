@@ -11,7 +11,10 @@ extension OpenAPI {
         /// The schema of a query parameter or a header field.
         static func parameter(_ name: String) -> String {
             switch name {
-            case "ttl", "wait", "timeout", "delay", "visibility": "{type: number, minimum: 0}"
+            case "ttl", "wait", "timeout", "delay", "visibility", "keep", "time_limit", "backoff":
+                "{type: number, minimum: 0}"
+            case "by": "{type: integer, format: int64}"
+            case "state": "{type: string, enum: [ready, delayed, active, dead, done]}"
             case "priority": "{type: integer, minimum: 0, maximum: 9}"
             case "max": "{type: integer, minimum: 1, maximum: 100}"
             case "attempts", "limit": "{type: integer, minimum: 1}"
@@ -34,8 +37,14 @@ extension OpenAPI {
         /// The schema of a request body with the fields of this example.
         static func request(_ example: String, of route: String) -> String {
             let fields = fields(of: example)
-            let isOptional = optionalBodies.contains(route)
-            return object(fields, required: isOptional ? [] : fields.map(\.name))
+            let required: [String] =
+                switch route {
+                case "queue.ack", "queue.nack", "queue.extend": ["receipt"]
+                case "queue.schedule": ["data"]
+                case "queue.configure": []
+                default: optionalBodies.contains(route) ? [] : fields.map(\.name)
+                }
+            return object(fields, required: required)
         }
 
         /// The schema of a response with the fields of this example.
@@ -44,7 +53,12 @@ extension OpenAPI {
             var required = fields.map(\.name)
             switch route {
             case "queue.send": fields.append(("duplicate", "{type: boolean}"))
+            case "queue.job": fields.append(("result_dropped", "{type: boolean}"))
+            case "cache.increment": fields.append(("ttl", "{type: number}"))
             case "queue.take", "queue.receive":
+                fields += self.fields(
+                    of: #"{"attempts": 5, "group": "", "time_limit": 1, "backoff": 1, "#
+                        + #""schedule": "", "scheduled_at": ""}"#)
                 // With `max`, the messages come as a list. With `ack=auto`, they have no receipt.
                 required = ["status", "queue", "node"]
                 let message = object(
@@ -88,11 +102,19 @@ extension OpenAPI {
         }
 
         private static let nullableString = #"{type: [string, "null"]}"#
+        private static let nullableNumber = #"{type: [number, "null"]}"#
 
         /// Schemas for the fields that have more forms than their example shows.
         private static let overrides: [String: String] = [
             "data": "{}", "message": "{}", "owner": nullableString, "leader": nullableString,
             "released_by": nullableString, "node": nullableString,
+            "result": "{}", "progress": "{}", "error": nullableString, "group": nullableString,
+            "schedule": nullableString, "scheduled_at": nullableString, "cron": nullableString,
+            "timezone": nullableString, "creator": nullableString, "next_run": nullableString,
+            "last_run": nullableString, "last_job": nullableString, "every": nullableNumber,
+            "keep": nullableNumber, "time_limit": nullableNumber, "backoff": nullableNumber,
+            "started_ago": nullableNumber, "finished_ago": nullableNumber, "due_in": nullableNumber,
+            "rate": #"{type: [integer, "null"]}"#, "per": "{type: number}",
             "revoked": "{type: array, items: "
                 + object(
                     [("name", string), ("issued_before", "{type: string, format: date-time}")],

@@ -5,8 +5,12 @@ public struct RouteRequest {
     public let target: HTTPTarget
     /// The name in the path, for example that of a lock.
     public let key: String
+    /// The second name in the path, for example the ID of a job; empty if the route has none.
+    public let item: String
     /// Parses the body.
     public let reader: JSONReader
+    /// The node that received the request, if there is one.
+    let host: (any HTTPHost)?
     /// The unknown names that were ignored.
     let ignoredNames: IgnoredNames
     /// The parameters by their documented names. The client may have sent them in the query or in the body.

@@ -506,6 +506,7 @@ extension ClientConnection: ConversationCodec {
 
 extension ClientConnection: HTTPHost {
     var reader: JSONReader { server.reader }
+    func timeZoneFile(named name: String) -> [UInt8]? { SystemTimeZones.file(named: name) }
     var allowedOrigins: AllowedOrigins { server.settings.pages }
     func access(cachedFor field: String) -> Access? {
         guard let cachedToken, cachedToken.field == field,

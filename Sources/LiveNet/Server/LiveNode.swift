@@ -37,6 +37,7 @@ public final class LiveNode: PeerLinkOwner {
     private var deferredEvents: [NodeEvent] = []
     private var isPerforming = false
     private var wallClockSentAt = Instant.zero
+    private var timeZones = TimeZoneMonitor()
     /// Log writes that are not durable yet, with their start times.
     private var pendingWrites: [(token: PersistToken, since: Instant)] = []
     private var recorder: Recorder?
@@ -309,6 +310,7 @@ public final class LiveNode: PeerLinkOwner {
                 stepWallClock()
                 updatePeerAddresses()
             }
+            for event in timeZones.changes(for: &node, at: now) { step(event) }
             step(.tick)
             checkPools(now)
         }

@@ -10,20 +10,30 @@ enum QueueMetrics {
     static func text(_ list: (String) -> QueueAnswer?) -> String {
         let exported = largestQueues(list).map { (label($0.name), $0.view) }
         var text = ""
-        func gauge(_ name: String, _ help: String, _ value: (QueueView) -> some Numeric) {
-            text += "# HELP parley_queue_\(name) \(help)\n# TYPE parley_queue_\(name) gauge\n"
+        func metric(_ name: String, _ help: String, _ value: (QueueView) -> some Numeric) {
+            let type = name.hasSuffix("_total") ? "counter" : "gauge"
+            text += "# HELP parley_queue_\(name) \(help)\n# TYPE parley_queue_\(name) \(type)\n"
             for (label, view) in exported {
                 text += "parley_queue_\(name){queue=\"\(label)\"} \(value(view))\n"
             }
         }
-        gauge("depth", "Messages ready for delivery.", \.ready)
-        gauge("in_flight", "Messages delivered but not yet acknowledged.", \.taken)
-        gauge("delayed", "Messages whose delay has not ended.", \.delayed)
-        gauge("dead_letters", "Messages that were delivered too often.", \.dead)
-        gauge("waiting_consumers", "Workers that wait for a message.", \.waiting)
-        gauge("oldest_age_seconds", "The age of the oldest message.") {
+        metric("depth", "Messages ready for delivery.", \.ready)
+        metric("in_flight", "Messages delivered but not yet acknowledged.", \.taken)
+        metric("delayed", "Messages whose delay has not ended.", \.delayed)
+        metric("dead_letters", "Messages that were delivered too often.", \.dead)
+        metric("waiting_consumers", "Workers that wait for a message.", \.waiting)
+        metric("oldest_age_seconds", "The age of the oldest message.") {
             Double($0.oldest.milliseconds) / 1_000
         }
+        metric("oldest_ready_age_seconds", "The longest time that a ready message has waited.") {
+            Double($0.oldestReady.milliseconds) / 1_000
+        }
+        metric("done", "Acknowledged messages that are kept.", \.done)
+        metric("paused", "1 while the queue is paused.") { $0.settings.isPaused ? 1 : 0 }
+        metric("schedules", "The schedules of the queue.", \.schedules)
+        metric("sent_total", "Messages that were sent or scheduled.", \.totals.sent)
+        metric("completed_total", "Messages that were acknowledged.", \.totals.completed)
+        metric("failed_total", "Deliveries that failed.", \.totals.failed)
         return text
     }
 

@@ -16,6 +16,10 @@ public struct Cache: TableService {
     public static let number: UInt8 = 5
     public static let name = "cache"
     public static let since: UInt32 = 3
+    /// The first cluster version that supports `increment`.
+    public static let incrementSince: UInt32 = 12
+    /// A command that fails changes nothing.
+    public static let rollsBackSingleCommand = false
     /// Nodes answer queries from their local copy.
     public static let allowsLocalReads = true
     public static let maxValueBytes = 1 << 20
@@ -31,28 +35,31 @@ public struct Cache: TableService {
 
     /// Checks the bounds of the value's size and lifetime.
     public static func isValid(_ command: CacheCommand, for key: String) -> Bool {
-        guard case .put(let bytes, _, let lifetime) = command else { return true }
-        return bytes.count <= maxValueBytes && lifetime ?? maxLifetime <= maxLifetime
-            && lifetime ?? maxLifetime > .zero
+        if case .put(let bytes, _, _) = command, bytes.count > maxValueBytes { return false }
+        return command.life.map { $0 > .zero && $0 <= maxLifetime } ?? true
     }
 
     /// A value must be JSON, and live long enough to be read.
     public static func isAdmissible(_ command: CacheCommand, for key: String) -> Bool {
-        guard case .put(let bytes, _, let lifetime) = command else { return true }
-        return lifetime ?? minLifetime >= minLifetime && JSONSyntax.isValue(bytes)
+        if case .put(let bytes, _, _) = command, !JSONSyntax.isValue(bytes) { return false }
+        return command.life ?? minLifetime >= minLifetime
     }
 
     /// True if the value was written or removed.
     public static func isSuccess(_ answer: CacheAnswer) -> Bool {
         switch answer {
-        case .written, .removed: true
-        case .value, .absent, .changed, .current, .list: false
+        case .written, .removed, .incremented: true
+        case .value, .absent, .changed, .current, .list, .notInteger, .overflow: false
         }
     }
 
-    /// An unconditional `put` always succeeds; everything else depends on the value's version.
+    /// An unconditional `put` always succeeds; everything else depends on the current value.
     public func cannotFail(_ command: CacheCommand, of key: String, isFirst: Bool) -> Bool {
         if case .put(_, nil, _) = command { return true }
+        if case .increment(let amount, _) = command {
+            guard let value = table[TextKey(key)] else { return isFirst }
+            return isFirst && value.integer?.addingReportingOverflow(amount).overflow == false
+        }
         let version = table.values.read(TextKey(key)) { $0.version } ?? 0
         if case .remove = command, version == 0 { return false }
         return isFirst && command.expected ?? version == version
@@ -60,7 +67,11 @@ public struct Cache: TableService {
 
     /// Removals are accepted even when the state is full.
     public static func traits(of command: CacheCommand) -> CommandTraits {
-        if case .put = command { CommandTraits() } else { CommandTraits(growsState: false) }
+        switch command {
+        case .put: CommandTraits()
+        case .remove: CommandTraits(growsState: false)
+        case .increment: CommandTraits(since: incrementSince)
+        }
     }
 
     /// Writes or removes a value, unless its version differs from the expected one.
@@ -83,7 +94,27 @@ public struct Cache: TableService {
             guard version > 0 else { return .done(.absent) }
             table.set(key, nil)
             return .done(.removed(version: entry.fence))
+        case .increment(let amount, let lifetime):
+            guard entry.version >= Cache.incrementSince else { throw .malformed }
+            return .done(increment(key, by: amount, lifetime: lifetime, &entry))
         }
+    }
+
+    private mutating func increment(
+        _ key: TextKey, by amount: Int, lifetime: Interval?, _ entry: inout AppliedEntry
+    ) -> CacheAnswer {
+        let stamp = entry.stamp
+        var (sum, end) = (amount, lifetime.map { stamp + $0 })
+        // An expired value that is not removed yet must not swallow a count of the next window.
+        if let value = table[key], value.end.map({ $0 > stamp }) ?? true {
+            guard let result = value.integer?.addingReportingOverflow(amount) else {
+                return .notInteger
+            }
+            guard !result.overflow else { return .overflow }
+            (sum, end) = (result.partialValue, value.end)
+        }
+        table.set(key, CachedValue(Array(String(sum).utf8), version: entry.fence, end: end))
+        return .incremented(sum, version: entry.fence, life: end.map { $0 - stamp })
     }
 
     public static func isList(_ query: CacheQuery) -> Bool { query == .list }

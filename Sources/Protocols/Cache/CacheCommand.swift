@@ -5,11 +5,21 @@ public enum CacheCommand: Wire {
     case put([UInt8], ifVersion: UInt64?, life: Interval?)
     /// Removes a value; with `ifVersion`, only if it has that version.
     case remove(ifVersion: UInt64?)
+    /// Adds to an integer. A missing value counts as 0, and only then does `life` apply.
+    case increment(by: Int, life: Interval?)
+
+    var life: Interval? {
+        switch self {
+        case .put(_, _, let life), .increment(_, let life): life
+        case .remove: nil
+        }
+    }
 
     /// The version that the value must have.
     var expected: UInt64? {
         switch self {
         case .put(_, let version, _), .remove(let version): version
+        case .increment: nil
         }
     }
 
@@ -18,6 +28,7 @@ public enum CacheCommand: Wire {
         case .put(let value, let version, let life):
             writer.write(kind: 0, version, life, value)
         case .remove(let version): writer.write(kind: 1, version)
+        case .increment(let amount, let life): writer.write(kind: 2, amount, life)
         }
     }
 
@@ -28,6 +39,7 @@ public enum CacheCommand: Wire {
             let life: Interval? = try reader.read()
             self = .put(try reader.read(), ifVersion: version, life: life)
         case 1: self = .remove(ifVersion: try reader.read())
+        case 2: self = .increment(by: try reader.read(), life: try reader.read())
         default: throw .malformed
         }
     }
@@ -59,6 +71,12 @@ public enum CacheAnswer: Wire {
     case current
     /// Keys in order, as of the time `at`. `next` is the first that did not fit.
     case list([CachedKey], next: String?, at: ClusterTime)
+    /// The value is now this integer, and expires after `life`.
+    case incremented(Int, version: UInt64, life: Interval?)
+    /// Nothing was added, because the value is not a 64-bit integer.
+    case notInteger
+    /// Nothing was added, because the sum would not be a 64-bit integer.
+    case overflow
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -69,6 +87,9 @@ public enum CacheAnswer: Wire {
         case .changed(let version): writer.write(kind: 4, version)
         case .current: writer.write(byte: 5)
         case .list(let keys, let next, let time): writer.write(kind: 6, keys, next, time)
+        case .incremented(let sum, let version, let life): writer.write(kind: 7, sum, version, life)
+        case .notInteger: writer.write(byte: 8)
+        case .overflow: writer.write(byte: 9)
         }
     }
 
@@ -81,6 +102,11 @@ public enum CacheAnswer: Wire {
         case 4: self = .changed(version: try reader.read())
         case 5: self = .current
         case 6: self = .list(try reader.read(), next: try reader.read(), at: try reader.read())
+        case 7:
+            self = .incremented(
+                try reader.read(), version: try reader.read(), life: try reader.read())
+        case 8: self = .notInteger
+        case 9: self = .overflow
         default: throw .malformed
         }
     }
@@ -97,6 +123,9 @@ public struct CachedValue: ExpiringValue {
 
     /// Estimated memory use.
     public var weight: Int { 160 + bytes.count }
+
+    /// The value if it is a 64-bit integer, whose text has at most 20 bytes.
+    var integer: Int? { bytes.count <= 20 ? Int(String(decoding: bytes, as: UTF8.self)) : nil }
 
     public init(_ bytes: [UInt8], version: UInt64, end: ClusterTime? = nil) {
         self.bytes = bytes

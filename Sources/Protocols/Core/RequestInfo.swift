@@ -32,6 +32,8 @@ public struct RequestInfo: Equatable, Sendable {
     package var grants: [ServiceMessage] = []
     /// It lists all items of a service.
     package var isList = false
+    /// It is a query that needs permission to write.
+    package var requiresWriteAccess = false
     package var idempotencyKey: String?
 
     package init(

@@ -31,7 +31,7 @@ extension ServiceMessage {
     }
 
     /// Transforms the message, or each command of a batch.
-    fileprivate func mapCommands(
+    func mapCommands(
         _ transform: (ServiceMessage) -> ServiceMessage
     ) -> ServiceMessage {
         guard var batch else { return transform(self) }

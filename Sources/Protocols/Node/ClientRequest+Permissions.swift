@@ -72,7 +72,9 @@ extension RequestInfo {
     /// One permission for each service message.
     var permissions: [Permission] {
         messages.map {
-            Permission(Services.scope(of: $0.service), isList ? nil : $0.key, isWrite: !$0.isQuery)
+            Permission(
+                Services.scope(of: $0.service), isList ? nil : $0.key,
+                isWrite: !$0.isQuery || requiresWriteAccess)
         }
     }
 }

@@ -11,12 +11,16 @@ extension Node {
         _ request: ClientRequest, from connection: ConnectionID, isCaughtUp: Bool = false
     ) {
         guard core.clients.touch(connection, core.now) else { return }
-        let request = request.adapted(to: core)
+        var request = request.adapted(to: core)
         if core.configuration.access != .open {
             core.caller = core.clients.access(of: connection)?.callerKey
         }
         defer { core.caller = nil }
         var info = requestInfo(of: request)
+        if info.since >= Queues.jobsSince, info.validationError == nil {
+            request = adaptingJobs(of: request, info, from: connection)
+            info = requestInfo(of: request)
+        }
         if let caller = core.caller, let key = info.idempotencyKey {
             info.idempotencyKey = IdempotencyKeys.scope(key, to: caller.text)
         }

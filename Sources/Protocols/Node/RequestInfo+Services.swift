@@ -19,6 +19,7 @@ extension RequestInfo {
             maxWait = max(maxWait, traits.maxWait)
             since = max(since, traits.since)
             if traits.isList { isList = true }
+            if traits.requiresWriteAccess { requiresWriteAccess = true }
             if traits.grantsResource { grants.append(message) }
             if traits.maxWait > .zero, growth == .none { growth = .transient }
             // A client-numbered command keeps waiting after the client disconnects.

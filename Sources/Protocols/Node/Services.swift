@@ -20,7 +20,9 @@ public enum Services {
 }
 
 /// The agents of every node, in the order in which they are called.
-typealias Agents = AgentPair<ChatAgent, AgentPair<ImageAgent, MemberAgent>>
+typealias Agents = AgentPair<
+    ChatAgent, AgentPair<ImageAgent, AgentPair<MemberAgent, ScheduleAgent>>
+>
 
 extension ServiceMessage: CustomStringConvertible {
     public var description: String {

@@ -1,435 +1,276 @@
 /// One queue: its messages, and the consumers that wait for one.
 struct Queue: Equatable, Sendable {
-    private(set) var messages = OrderedMap<UInt64, QueuedMessage>()
+    /// All messages that are not acknowledged, including dead letters.
+    var messages = OrderedMap<UInt64, QueuedMessage>()
+    /// The acknowledged messages that are kept.
+    var finished = OrderedMap<UInt64, QueuedMessage>()
     /// By number, in order of arrival.
-    private(set) var consumers = OrderedMap<UInt64, Consumer>()
+    var consumers = OrderedMap<UInt64, Consumer>()
+    /// By number, in order of arrival.
+    var watchers = OrderedMap<UInt64, JobWatcher>()
     /// Recent deduplication keys, each with the message that was sent with it.
-    private var keys = OrderedMap<TextKey, DeduplicationRecord>()
-    /// Estimated memory use.
-    private(set) var byteCount = 0
+    var keys = OrderedMap<TextKey, DeduplicationRecord>()
+    /// By the number of the canceled message.
+    var holds = OrderedMap<UInt64, GroupHold>()
+    var control = QueueControl()
+    /// How many schedules `ScheduleTable` has for this queue.
+    var scheduleCount = 0
 
-    // Indexes, all derived from the three tables above.
-
-    /// The messages that can be received, in order.
-    private var ready = OrderedMap<ReadyKey, Nothing>()
-    private var dead = OrderedMap<UInt64, Nothing>()
-    private var inFlightCount = 0
-    /// When delays, deliveries, waits and deduplication keys expire.
-    private var expiries = OrderedMap<Expiry, Nothing>()
-    /// In-flight messages and waiting consumers, by the ticket of their `receive` command.
-    private var byTicket = OrderedMap<Pair<Ticket, UInt64>, Nothing>()
-
-    /// Higher priorities come first, then older messages.
-    private struct ReadyKey: Comparable, Sendable {
-        let priority: Int
-        let message: UInt64
-
-        static func < (a: ReadyKey, b: ReadyKey) -> Bool {
-            a.priority == b.priority ? a.message < b.message : a.priority > b.priority
-        }
-    }
-
-    private struct Expiry: Comparable, Sendable {
-        let time: ClusterTime
-        /// The number of a message or consumer. For a key, the number of the message sent with it.
-        let number: UInt64
-        let key: TextKey?
-
-        static func < (a: Expiry, b: Expiry) -> Bool {
-            (a.time, a.number, a.key == nil ? 0 : 1) < (b.time, b.number, b.key == nil ? 0 : 1)
-        }
-    }
+    var index = QueueIndex()
+    /// Estimated memory use of the tables.
+    var tableBytes = 0
 
     static func == (a: Queue, b: Queue) -> Bool {
-        a.messages == b.messages && a.consumers == b.consumers && a.keys == b.keys
+        a.messages == b.messages && a.finished == b.finished && a.consumers == b.consumers
+            && a.watchers == b.watchers && a.keys == b.keys && a.holds == b.holds
+            && a.control == b.control && a.scheduleCount == b.scheduleCount
     }
 
-    /// True if the queue can be removed without losing anything, including deduplication keys.
-    var isEmpty: Bool { messages.isEmpty && consumers.isEmpty && keys.isEmpty }
+    /// Estimated memory use.
+    var byteCount: Int { tableBytes + control.throttle.byteCount }
 
-    /// True if a message can be received.
-    var hasReady: Bool { !ready.isEmpty }
+    /// True if the queue has nothing but its totals, not even deduplication keys.
+    var isIdle: Bool {
+        messages.isEmpty && consumers.isEmpty && keys.isEmpty && finished.isEmpty
+            && holds.isEmpty && scheduleCount == 0 && control.throttle.isDefault
+    }
 
-    var deadCount: Int { dead.count }
+    /// True if the queue can be removed without losing anything.
+    var isEmpty: Bool { isIdle && control.totals == QueueTotals() }
 
-    /// When the next delay, delivery, wait or key expires.
-    var nextExpiry: ClusterTime? { expiries.first?.key.time }
-
-    /// The counts reported by `stats`.
-    func view(at stamp: ClusterTime) -> QueueView {
-        var view = QueueView()
-        view.ready = ready.count
-        view.taken = inFlightCount
-        view.dead = dead.count
-        view.delayed = messages.count - ready.count - inFlightCount - dead.count
-        view.waiting = consumers.count
-        view.bytes = byteCount
-        if let oldest = messages.first?.value.sentAt { view.oldest = max(.zero, stamp - oldest) }
-        return view
+    /// When `expire` next has something to do.
+    var nextExpiry: ClusterTime? {
+        earliest(index.expiries.first?.key.time, control.deliverAt ?? control.idleUntil)
     }
 
     // MARK: - Commands
 
     mutating func apply(
-        _ command: QueueCommand, _ entry: inout AppliedEntry, _ numbers: inout UInt64
+        _ command: QueueCommand, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) -> Reply<QueueAnswer> {
+        let answer: QueueAnswer
         switch command {
-        case .send(let new): return .done(send(new, &entry, &numbers))
-        case .receive(let options): return receive(options, &entry, &numbers)
+        case .send(let new): answer = send(new, origin: nil, &entry, &work)
+        case .receive(let options): return receive(options, &entry, &work)
         case .acknowledge(let receipts):
-            guard receipts.allSatisfy(isCurrent) else { return .done(.stale) }
-            for receipt in receipts { remove(receipt.message) }
-            return .done(.acknowledged)
-        case .giveBack(let receipt, let delay):
-            guard isCurrent(receipt) else { return .done(.stale) }
-            requeue(receipt.message, delay: delay, at: entry.stamp)
-            deliver(&entry, &numbers)
-            return .done(.givenBack)
-        case .refund(let receipt, let delay):
-            if isCurrent(receipt) { updateMessage(receipt.message) { $0.deliveries -= 1 } }
-            return apply(.giveBack(receipt, delay: delay), &entry, &numbers)
-        case .extend(let receipt, let time):
-            guard isCurrent(receipt) else { return .done(.stale) }
-            // The worker evidently has this message. Detach it from its ticket, so that it is not
-            // revoked along with other messages that the same batch received.
-            let ticket = entry.version >= 7 ? Ticket.noCommand : entry.ticket
+            guard receipts.allSatisfy(isCurrent) else { return refuse(receipts, &entry, &work) }
+            for receipt in receipts { complete(receipt.message, &entry, &work) }
+            answer = .acknowledged
+        case .complete(let receipt, let result):
+            guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
             updateMessage(receipt.message) { message in
-                message.state = .inFlight(receipt.delivery, ticket, until: entry.stamp + time)
+                message.details.result = result
+                message.details.isResultDropped = result == nil
             }
-            return .done(.extended)
+            complete(receipt.message, &entry, &work)
+            answer = .acknowledged
+        case .giveBack(let receipt, let delay):
+            let failure = JobFailure(delay: delay > .zero ? delay : nil)
+            return apply(.fail(receipt, failure), &entry, &work)
+        case .fail(let receipt, let failure):
+            guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
+            fail(receipt.message, .failed, failure, &entry, &work)
+            answer = .givenBack
+        case .refund(let receipt, let delay):
+            guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
+            refund(receipt.message, delay: delay, entry)
+            answer = .givenBack
+        case .extend(let receipt, let time):
+            guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
+            extend(receipt, by: time, progress: nil, entry)
+            answer = .extended
+        case .report(let receipt, let time, let progress):
+            guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
+            extend(receipt, by: time, progress: progress, entry)
+            answer = .extended
         case .revive:
-            var count = 0
-            while count < Queues.maxWorkPerEntry, let number = dead.first?.key {
-                updateMessage(number) { message in
-                    message.deliveries = 0
-                    message.state = .ready
-                }
-                count += 1
-            }
-            deliver(&entry, &numbers)
-            return .done(.revived(count))
-        case .purge:
-            let count = messages.count
-            var rest = Queue()
-            for (number, consumer) in consumers { rest.add(consumer, number) }
-            self = rest
-            return .done(.purged(count))
+            let numbers = index.dead.prefix(entry.limits.queueWorkPerEntry).map(\.key)
+            for number in numbers { revive(number, &entry, &work) }
+            answer = .revived(numbers.count)
+        case .purge: answer = purge(&entry)
         case .purgeDead:
-            let numbers = dead.prefix(Queues.maxWorkPerEntry).map(\.key)
+            let numbers = index.dead.prefix(entry.limits.queueWorkPerEntry).map(\.key)
             for number in numbers { remove(number) }
-            return .done(.purged(numbers.count))
+            answer = .purged(numbers.count)
+        case .cancelJob(let number): answer = cancelJob(number, &entry, &work)
+        case .retryJob(let number): answer = retryJob(number, &entry, &work)
+        case .awaitJob(let number, let wait): return awaitJob(number, wait: wait, &entry, &work)
+        case .configure(let change):
+            control.throttle.apply(change)
+            answer = .settings(control.throttle.settings)
+        case .schedule, .unschedule, .runSchedule:
+            preconditionFailure("Queues applies the commands for schedules")
         }
+        if Queues.isSuccess(answer) { deliver(&entry, &work) }
+        return .done(answer)
     }
 
-    private mutating func send(
-        _ new: NewMessage, _ entry: inout AppliedEntry, _ numbers: inout UInt64
+    mutating func send(
+        _ new: NewMessage, origin: JobOrigin?, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) -> QueueAnswer {
         let key = TextKey(new.key)
         if !new.key.isEmpty, let sent = keys[key] { return .sent(sent.message, isRepeated: true) }
         guard messages.count < new.limit else { return .full(messages.count) }
-        let number = entry.increment(&numbers)
-        var message = QueuedMessage(new, at: entry.stamp)
-        if new.delay > .zero { message.state = .delayed(until: entry.stamp + new.delay) }
+        let number = entry.increment(&work.lastNumber)
+        var message = QueuedMessage(new, origin: origin, at: entry.stamp)
+        if let group = message.group { join(group, &message, as: number) }
         add(message, number)
         if !new.key.isEmpty {
-            addKey(
-                key,
-                DeduplicationRecord(
-                    message: number, expiresAt: entry.stamp + Queues.deduplicationWindow))
+            let end = entry.stamp + entry.limits.deduplicationWindow
+            addKey(key, DeduplicationRecord(message: number, expiresAt: end))
         }
-        deliver(&entry, &numbers)
+        if entry.hasJobs { control.totals.sent &+= 1 }
         return .sent(number, isRepeated: false)
     }
 
     private mutating func receive(
-        _ options: ReceiveOptions, _ entry: inout AppliedEntry, _ numbers: inout UInt64
+        _ options: ReceiveOptions, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) -> Reply<QueueAnswer> {
-        let found = takeMessages(options, for: entry.ticket, &entry, &numbers)
-        if !found.isEmpty { return .done(.received(found)) }
+        // With a rate limit, consumers may wait although messages are ready. They come first.
+        if consumers.isEmpty {
+            let found = takeMessages(options, for: entry.ticket, &entry, &work)
+            if !found.isEmpty { return .done(.received(found)) }
+        }
         guard options.wait > .zero else { return .done(.empty) }
         let consumer = Consumer(
             options: options, ticket: entry.ticket, expiresAt: entry.stamp + options.wait)
-        add(consumer, entry.increment(&numbers))
+        add(consumer, entry.increment(&work.lastNumber))
         return .waiting
     }
 
-    /// Takes the next ready messages, up to the requested count and the size limit of an answer.
+    /// Takes the next ready messages, up to the requested count, the rate limit and the size limit
+    /// of an answer.
     private mutating func takeMessages(
         _ options: ReceiveOptions, for ticket: Ticket, _ entry: inout AppliedEntry,
-        _ numbers: inout UInt64
+        _ work: inout QueueWork
     ) -> [Delivery] {
+        let (stamp, hasJobs) = (entry.stamp, entry.hasJobs)
+        let count = min(options.count, control.throttle.allowance(at: stamp))
         var found: [Delivery] = []
         var bytes = 0
-        while found.count < options.count, bytes < Queues.maxAnswerBytes, let key = ready.first?.key
-        {
-            let delivery = entry.increment(&numbers)
-            updateMessage(key.message) { message in
+        while found.count < count, bytes < Queues.maxAnswerBytes, let number = index.next {
+            let receipt = QueueReceipt(message: number, delivery: entry.increment(&work.lastNumber))
+            updateMessage(number) { message in
                 message.deliveries += 1
-                message.state = .inFlight(delivery, ticket, until: entry.stamp + options.visibility)
-                found.append(
-                    Delivery(
-                        receipt: QueueReceipt(message: key.message, delivery: delivery),
-                        count: message.deliveries, body: options.isFinal ? message.body : nil))
+                if hasJobs { message.startedAt = stamp }
+                message.lease(receipt.delivery, to: ticket, until: stamp + options.visibility)
+                var delivery = Delivery(receipt: receipt, count: Int(message.deliveries), body: nil)
+                if options.isFinal { delivery.body = message.body }
+                if options.isFinal, hasJobs { delivery.details = message.deliveryDetails }
+                found.append(delivery)
                 bytes += message.body.count
             }
-            if options.isFinal { remove(key.message) }
+            if options.isFinal { complete(number, &entry, &work) }
         }
+        control.throttle.recordDeliveries(found.count, at: stamp)
         return found
     }
 
     /// Delivers messages to waiting consumers, in order of arrival.
-    private mutating func deliver(_ entry: inout AppliedEntry, _ numbers: inout UInt64) {
-        while !ready.isEmpty, let (number, consumer) = consumers.first {
+    mutating func deliver(_ entry: inout AppliedEntry, _ work: inout QueueWork) {
+        while index.hasNext, work.deliveries > 0, let (number, consumer) = consumers.first,
+            control.throttle.allowance(at: entry.stamp) > 0
+        {
             removeConsumer(number)
-            let found = takeMessages(consumer.options, for: consumer.ticket, &entry, &numbers)
+            let found = takeMessages(consumer.options, for: consumer.ticket, &entry, &work)
+            work.deliveries -= found.count
             entry.settle(consumer.ticket, QueueAnswer.received(found))
         }
     }
 
     /// True if the receipt is for the latest delivery and its visibility timeout has not expired.
     func isCurrent(_ receipt: QueueReceipt) -> Bool {
-        guard case .inFlight(receipt.delivery, _, _)? = messages[receipt.message]?.state else {
+        guard case .inFlight(receipt.delivery, _, _)? = state(of: receipt.message) else {
             return false
         }
         return true
     }
 
-    /// Makes the message available again, immediately or after the delay. A message that has used
-    /// its last attempt becomes a dead letter.
-    private mutating func requeue(_ number: UInt64, delay: Interval, at stamp: ClusterTime) {
+    private mutating func extend(
+        _ receipt: QueueReceipt, by time: Interval, progress: [UInt8]?,
+        _ entry: borrowing AppliedEntry
+    ) {
+        // The worker evidently has this message. Detach it from its ticket, so that it is not
+        // revoked along with other messages that the same batch received.
+        let ticket = entry.version >= 7 ? Ticket.noCommand : entry.ticket
+        let end = entry.stamp + time
+        updateMessage(receipt.message) { message in
+            message.lease(receipt.delivery, to: ticket, until: end)
+            if let progress { message.details.progress = progress }
+        }
+    }
+
+    /// Ends a delivery without counting it as an attempt.
+    private mutating func refund(_ number: UInt64, delay: Interval, _ entry: borrowing AppliedEntry)
+    {
+        let state = QueuedMessage.State.ready(after: delay, entry)
         updateMessage(number) { message in
-            message.state =
-                message.deliveries >= message.attempts
-                ? .dead : delay > .zero ? .delayed(until: stamp + delay) : .ready
+            message.deliveries -= 1
+            message.state = state
         }
     }
 
     // MARK: - Cancellation and expiry
 
-    /// Undoes a `receive` whose client disconnected before the answer: ends its wait, and requeues
+    /// Undoes a command whose client disconnected before the answer: ends its wait, and requeues
     /// its messages without counting the delivery.
-    mutating func cancel(_ ticket: Ticket, _ entry: inout AppliedEntry, _ numbers: inout UInt64) {
-        for number in byTicket.secondKeys(of: ticket, from: 0) {
+    mutating func cancel(_ ticket: Ticket, _ entry: inout AppliedEntry, _ work: inout QueueWork) {
+        for number in index.byTicket.secondKeys(of: ticket, from: 0) {
             if consumers.contains(number) {
                 removeConsumer(number)
+            } else if watchers.contains(number) {
+                removeWatcher(number)
             } else {
-                updateMessage(number) { message in
-                    message.deliveries -= 1
-                    message.state = .ready
-                }
+                refund(number, delay: .zero, entry)
             }
         }
-        deliver(&entry, &numbers)
+        deliver(&entry, &work)
     }
 
-    /// Expires up to `budget` delays, deliveries, waits and keys that are due.
-    mutating func expire(
-        _ entry: inout AppliedEntry, _ numbers: inout UInt64, _ budget: inout Int
+    /// Handles what is due, as far as `work` allows.
+    mutating func expire(_ entry: inout AppliedEntry, _ work: inout QueueWork) {
+        if let end = control.idleUntil, end <= entry.stamp {
+            work.expiries -= 1
+            control.totals = QueueTotals()
+        }
+        deliver(&entry, &work)
+        while work.expiries > 0, let expiry = index.expiries.first?.key, expiry.time <= entry.stamp
+        {
+            work.expiries -= 1
+            if let key = expiry.key { removeKey(key) } else { expire(expiry.number, &entry, &work) }
+            deliver(&entry, &work)
+        }
+    }
+
+    private mutating func expire(
+        _ number: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) {
-        while budget > 0, let expiry = expiries.first?.key, expiry.time <= entry.stamp {
-            budget -= 1
-            if let key = expiry.key {
-                removeKey(key)
-            } else if let consumer = consumers[expiry.number] {
-                removeConsumer(expiry.number)
-                entry.settle(consumer.ticket, QueueAnswer.empty)
-            } else if case .delayed? = messages[expiry.number]?.state {
-                updateMessage(expiry.number) { $0.state = .ready }
-            } else {
-                requeue(expiry.number, delay: .zero, at: entry.stamp)
-            }
-            deliver(&entry, &numbers)
+        if let consumer = consumers[number] {
+            removeConsumer(number)
+            entry.settle(consumer.ticket, QueueAnswer.empty)
+        } else if let watcher = watchers[number] {
+            removeWatcher(number)
+            let job = message(watcher.message)?.view(watcher.message)
+            entry.settle(
+                watcher.ticket, job.map { QueueAnswer.job($0, at: entry.stamp) } ?? .notFound)
+        } else if holds.contains(number) {
+            releaseHold(number, &entry, &work)
+        } else if case .delayed? = state(of: number) {
+            let state = QueuedMessage.State.ready(entry)
+            updateMessage(number) { $0.state = state }
+        } else if case .inFlight(_, _, let end)? = state(of: number) {
+            let isTimedOut = messages.read(number) { $0.deadline == end } == true
+            fail(number, isTimedOut ? .timedOut : .expired, JobFailure(), &entry, &work)
+        } else {
+            removeFinished(number)
         }
     }
 
-    // MARK: - Tables
-
-    mutating func add(_ message: QueuedMessage, _ number: UInt64) {
-        messages[number] = message
-        byteCount += QueuedMessage.overheadBytes + message.body.count
-        index(message, number, isPresent: true)
-    }
-
-    private mutating func remove(_ number: UInt64) {
-        guard let message = messages.removeValue(forKey: number) else { return }
-        byteCount -= QueuedMessage.overheadBytes + message.body.count
-        index(message, number, isPresent: false)
-    }
-
-    private mutating func updateMessage(_ number: UInt64, _ change: (inout QueuedMessage) -> Void) {
-        guard let before = messages[number] else { return }
-        index(before, number, isPresent: false)
-        messages.update(number, change)
-        if let after = messages[number] { index(after, number, isPresent: true) }
-    }
-
-    private mutating func index(_ message: QueuedMessage, _ number: UInt64, isPresent: Bool) {
-        let mark: Nothing? = isPresent ? Nothing() : nil
-        switch message.state {
-        case .ready: ready[ReadyKey(priority: message.priority, message: number)] = mark
-        case .delayed(let end): expiries[Expiry(time: end, number: number, key: nil)] = mark
-        case .inFlight(_, let ticket, let end):
-            expiries[Expiry(time: end, number: number, key: nil)] = mark
-            byTicket[Pair(ticket, number)] = mark
-            inFlightCount += isPresent ? 1 : -1
-        case .dead: dead[number] = mark
-        }
-    }
-
-    mutating func add(_ consumer: Consumer, _ number: UInt64) {
-        consumers[number] = consumer
-        byteCount += Consumer.overheadBytes
-        expiries[Expiry(time: consumer.expiresAt, number: number, key: nil)] = Nothing()
-        byTicket[Pair(consumer.ticket, number)] = Nothing()
-    }
-
-    private mutating func removeConsumer(_ number: UInt64) {
-        guard let consumer = consumers.removeValue(forKey: number) else { return }
-        byteCount -= Consumer.overheadBytes
-        expiries.removeValue(forKey: Expiry(time: consumer.expiresAt, number: number, key: nil))
-        byTicket.removeValue(forKey: Pair(consumer.ticket, number))
-    }
-
-    mutating func addKey(_ key: TextKey, _ sent: DeduplicationRecord) {
-        keys[key] = sent
-        byteCount += DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count
-        expiries[Expiry(time: sent.expiresAt, number: sent.message, key: key)] = Nothing()
-    }
-
-    private mutating func removeKey(_ key: TextKey) {
-        guard let sent = keys.removeValue(forKey: key) else { return }
-        byteCount -= DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count
-        expiries.removeValue(forKey: Expiry(time: sent.expiresAt, number: sent.message, key: key))
-    }
-
-    // MARK: - Queries
-
-    /// The dead letters starting at `first`, as many as fit in one answer.
-    func deadLetters(from first: UInt64) -> QueueAnswer {
-        var found: [Delivery] = []
-        var bytes = 0
-        for (number, _) in dead.elements(from: first) {
-            guard found.count < 100, bytes < Queues.maxAnswerBytes else {
-                return .dead(found, next: number)
-            }
-            guard let message = messages[number] else { continue }
-            found.append(
-                Delivery(
-                    receipt: QueueReceipt(message: number, delivery: 0), count: message.deliveries,
-                    body: message.body))
-            bytes += message.body.count
-        }
-        return .dead(found, next: nil)
-    }
-
-    /// Iterators over the three tables, for a snapshot.
-    var parts: QueueParts {
-        QueueParts(
-            messages: messages.makeIterator(), consumers: consumers.makeIterator(),
-            keys: keys.makeIterator())
-    }
-}
-
-/// The part of a queue that is still to be written to a snapshot.
-struct QueueParts: Sendable {
-    var messages: OrderedMap<UInt64, QueuedMessage>.Iterator
-    var consumers: OrderedMap<UInt64, Consumer>.Iterator
-    var keys: OrderedMap<TextKey, DeduplicationRecord>.Iterator
-}
-
-/// A message in a queue.
-struct QueuedMessage: Wire {
-    let body: [UInt8]
-    let priority: Int
-    let attempts: Int
-    let sentAt: ClusterTime
-    var deliveries = 0
-    var state = State.ready
-
-    /// Estimated memory use in bytes, without the body.
-    static let overheadBytes = 300
-
-    enum State: Wire {
-        case ready
-        case delayed(until: ClusterTime)
-        /// The delivery number and the command that received it; `noCommand` once the worker has
-        /// extended the visibility timeout.
-        case inFlight(UInt64, Ticket, until: ClusterTime)
-        case dead
-
-        func write(to writer: inout ByteWriter) {
-            switch self {
-            case .ready: writer.write(byte: 0)
-            case .delayed(let end): writer.write(kind: 1, end)
-            case .inFlight(let delivery, let ticket, let end):
-                writer.write(kind: 2, delivery, ticket, end)
-            case .dead: writer.write(byte: 3)
-            }
-        }
-
-        init(from reader: inout ByteReader) throws(DecodeError) {
-            switch try reader.byte() {
-            case 0: self = .ready
-            case 1: self = .delayed(until: try reader.read())
-            case 2: self = .inFlight(try reader.read(), try reader.read(), until: try reader.read())
-            case 3: self = .dead
-            default: throw .malformed
-            }
-        }
-    }
-
-    init(_ new: NewMessage, at stamp: ClusterTime) {
-        body = new.body
-        priority = new.priority
-        attempts = new.attempts
-        sentAt = stamp
-    }
-
-    func write(to writer: inout ByteWriter) {
-        writer.write(fields: body, priority, attempts, sentAt, deliveries, state)
-    }
-
-    init(from reader: inout ByteReader) throws(DecodeError) {
-        body = try reader.read()
-        priority = try reader.read()
-        attempts = try reader.read()
-        sentAt = try reader.read()
-        deliveries = try reader.read()
-        state = try reader.read()
-    }
-}
-
-/// A client that waits for a message.
-struct Consumer {
-    let options: ReceiveOptions
-    let ticket: Ticket
-    let expiresAt: ClusterTime
-
-    static let overheadBytes = 300
-}
-
-extension Consumer: Wire {
-    func write(to writer: inout ByteWriter) { writer.write(fields: options, ticket, expiresAt) }
-
-    init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            options: try reader.read(), ticket: try reader.read(), expiresAt: try reader.read())
-    }
-}
-
-/// The message that was sent with a deduplication key. Until `end`, another message with the same
-/// key is a duplicate.
-struct DeduplicationRecord {
-    let message: UInt64
-    let expiresAt: ClusterTime
-
-    static let overheadBytes = 200
-}
-
-extension DeduplicationRecord: Wire {
-    func write(to writer: inout ByteWriter) { writer.write(fields: message, expiresAt) }
-
-    init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(message: try reader.read(), expiresAt: try reader.read())
+    /// Must follow every change.
+    mutating func updateTimers(_ entry: borrowing AppliedEntry) {
+        let (stamp, idleLife) = (entry.stamp, entry.limits.idleQueueLife)
+        let isBacklogged = !consumers.isEmpty && index.hasNext
+        control.deliverAt = isBacklogged ? control.throttle.nextOpening(from: stamp) : nil
+        control.idleUntil = isIdle && !isEmpty ? control.idleUntil ?? stamp + idleLife : nil
     }
 }

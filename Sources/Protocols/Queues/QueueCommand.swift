@@ -6,7 +6,8 @@ public enum QueueCommand: Wire {
     case receive(ReceiveOptions)
     /// Removes messages that were processed. If any receipt is stale, none is removed.
     case acknowledge([QueueReceipt])
-    /// Makes a received message available again after the delay.
+    /// Makes a received message available again after the delay or, if that is zero, after its
+    /// backoff.
     case giveBack(QueueReceipt, delay: Interval)
     /// Resets the visibility timeout of a delivery, counted from now.
     case extend(QueueReceipt, Interval)
@@ -16,8 +17,50 @@ public enum QueueCommand: Wire {
     case purge
     /// Removes up to 1,000 dead letters.
     case purgeDead
-    /// Like `giveBack`, but the delivery does not count as an attempt.
+    /// Like `giveBack`, but the delivery does not count as an attempt, and there is no backoff.
     case refund(QueueReceipt, delay: Interval)
+    /// Like `acknowledge`, with a result; nil if the worker's result was dropped.
+    case complete(QueueReceipt, result: [UInt8]?)
+    /// Like `giveBack`, with details.
+    case fail(QueueReceipt, JobFailure)
+    /// Like `extend`, and replaces the job's progress.
+    case report(QueueReceipt, Interval, progress: [UInt8])
+    /// Removes one job, whatever its state.
+    case cancelJob(UInt64)
+    /// Requeues one dead letter.
+    case retryJob(UInt64)
+    /// Looks a job up as soon as it has ended, or after `wait`.
+    case awaitJob(UInt64, wait: Interval)
+    /// Pauses or resumes the queue, or changes its rate limit.
+    case configure(QueueSettingsChange)
+    /// Creates or replaces a schedule. The node that receives the request sets `firstRun` and
+    /// `creator`.
+    indirect case schedule(
+        String, ScheduleDefinition, firstRun: WallTime? = nil, creator: ScheduleCreator? = nil)
+    /// Removes a schedule. Its jobs stay.
+    case unschedule(String)
+    /// Decides due times of a schedule. Only the leader proposes this.
+    case runSchedule(String, ScheduleRun)
+
+    /// The first byte of the commands from `complete` on.
+    static let firstJobKind: UInt8 = 9
+
+    /// The command without what a node may add or drop. A result, an error or progress are dropped
+    /// entirely, which gives the command that older cluster versions know.
+    public var plain: QueueCommand {
+        switch self {
+        case .complete(let receipt, _): return .acknowledge([receipt])
+        case .fail(let receipt, let failure):
+            return .giveBack(receipt, delay: failure.delay ?? .zero)
+        case .report(let receipt, let time, _): return .extend(receipt, time)
+        case .schedule(let id, var definition, _, _):
+            definition.timing = definition.timing.withoutZoneRules
+            return .schedule(id, definition)
+        case .send, .receive, .acknowledge, .giveBack, .extend, .revive, .purge, .purgeDead,
+            .refund, .cancelJob, .retryJob, .awaitJob, .configure, .unschedule, .runSchedule:
+            return self
+        }
+    }
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -30,6 +73,18 @@ public enum QueueCommand: Wire {
         case .purge: writer.write(byte: 6)
         case .purgeDead: writer.write(byte: 7)
         case .refund(let receipt, let delay): writer.write(kind: 8, receipt, delay)
+        case .complete(let receipt, let result): writer.write(kind: 9, receipt, result)
+        case .fail(let receipt, let failure): writer.write(kind: 10, receipt, failure)
+        case .report(let receipt, let time, let progress):
+            writer.write(kind: 11, receipt, time, progress)
+        case .cancelJob(let id): writer.write(kind: 12, id)
+        case .retryJob(let id): writer.write(kind: 13, id)
+        case .awaitJob(let id, let wait): writer.write(kind: 14, id, wait)
+        case .configure(let change): writer.write(kind: 15, change)
+        case .schedule(let id, let definition, let firstRun, let creator):
+            writer.write(kind: 16, id, definition, firstRun, creator)
+        case .unschedule(let id): writer.write(kind: 17, id)
+        case .runSchedule(let id, let run): writer.write(kind: 18, id, run)
         }
     }
 
@@ -44,6 +99,19 @@ public enum QueueCommand: Wire {
         case 6: self = .purge
         case 7: self = .purgeDead
         case 8: self = .refund(try reader.read(), delay: try reader.read())
+        case 9: self = .complete(try reader.read(), result: try reader.read())
+        case 10: self = .fail(try reader.read(), try reader.read())
+        case 11: self = .report(try reader.read(), try reader.read(), progress: try reader.read())
+        case 12: self = .cancelJob(try reader.read())
+        case 13: self = .retryJob(try reader.read())
+        case 14: self = .awaitJob(try reader.read(), wait: try reader.read())
+        case 15: self = .configure(try reader.read())
+        case 16:
+            self = .schedule(
+                try reader.read(), try reader.read(), firstRun: try reader.read(),
+                creator: try reader.read())
+        case 17: self = .unschedule(try reader.read())
+        case 18: self = .runSchedule(try reader.read(), try reader.read())
         default: throw .malformed
         }
     }
@@ -63,16 +131,35 @@ public struct NewMessage: Wire {
     /// The deduplication key, or empty. Another message with the same key within five minutes is
     /// not added.
     public var key = ""
+    public var options = JobOptions()
+
+    /// Takes the place of the priority to signal that options follow. Without them, a message is
+    /// encoded as in older cluster versions.
+    private static let optionsMarker = -64
 
     public init(_ body: [UInt8]) { self.body = body }
 
+    var isValid: Bool {
+        Queues.priorities.contains(priority) && Queues.attempts.contains(attempts)
+            && (1...Queues.maxLength).contains(limit) && body.count <= Queues.maxAnswerBytes
+            && (.zero...Queues.maxDelay).contains(delay)
+            && key.utf8.count <= TextRules.maximumName && options.isValid
+    }
+
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: body, priority, delay, attempts, limit, key)
+        writer.write(body)
+        if !options.isDefault { writer.write(fields: Self.optionsMarker, options) }
+        writer.write(fields: priority, delay, attempts, limit, key)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         body = try reader.read()
         priority = try reader.read()
+        if priority == Self.optionsMarker {
+            options = try reader.read()
+            guard !options.isDefault else { throw .malformed }
+            priority = try reader.read()
+        }
         delay = try reader.read()
         attempts = try reader.read()
         limit = try reader.read()
@@ -133,12 +220,26 @@ public enum QueueQuery: Wire {
     case list
     /// Dead letters, starting at this message.
     case dead(from: UInt64)
+    /// One job.
+    case job(UInt64)
+    /// Up to `limit` jobs in this state whose IDs are greater than `after`.
+    case jobs(JobState, after: UInt64, limit: Int)
+    case settings
+    /// One schedule.
+    case schedule(String)
+    /// The schedules whose IDs sort after this one.
+    case schedules(after: String)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .state: writer.write(byte: 0)
         case .list: writer.write(byte: 1)
         case .dead(let message): writer.write(kind: 2, message)
+        case .job(let id): writer.write(kind: 3, id)
+        case .jobs(let state, let after, let limit): writer.write(kind: 4, state, after, limit)
+        case .settings: writer.write(byte: 5)
+        case .schedule(let id): writer.write(kind: 6, id)
+        case .schedules(let after): writer.write(kind: 7, after)
         }
     }
 
@@ -147,155 +248,13 @@ public enum QueueQuery: Wire {
         case 0: self = .state
         case 1: self = .list
         case 2: self = .dead(from: try reader.read())
+        case 3: self = .job(try reader.read())
+        case 4: self = .jobs(try reader.read(), after: try reader.read(), limit: try reader.read())
+        case 5: self = .settings
+        case 6: self = .schedule(try reader.read())
+        case 7: self = .schedules(after: try reader.read())
         default: throw .malformed
         }
-    }
-}
-
-/// The result of a command or a query.
-public enum QueueAnswer: Wire {
-    /// The message is in the queue. If `isRepeated`, nothing was added, and the number is that of
-    /// an earlier message with the same key.
-    case sent(UInt64, isRepeated: Bool)
-    /// The message was rejected because the queue has reached the sender's `limit`.
-    case full(Int)
-    /// The client holds these messages until their visibility timeout expires.
-    case received([Delivery])
-    /// There is no message to receive.
-    case empty
-    /// The messages were removed.
-    case acknowledged
-    /// The message can be received again, now or after the delay.
-    case givenBack
-    /// The visibility timeout was extended.
-    case extended
-    /// The visibility timeout has expired or the message was removed. Another worker may have it.
-    case stale
-    /// This many dead letters were requeued.
-    case revived(Int)
-    /// This many messages were removed.
-    case purged(Int)
-    /// The size of the queue.
-    case state(QueueView)
-    /// Queues in order of their names. `next` is the first that did not fit.
-    case list([NamedQueue], next: String?)
-    /// Dead letters. `next` is the first that did not fit.
-    case dead([Delivery], next: UInt64?)
-
-    public func write(to writer: inout ByteWriter) {
-        switch self {
-        case .sent(let message, let isRepeated): writer.write(kind: 0, message, isRepeated)
-        case .full(let count): writer.write(kind: 1, count)
-        case .received(let messages): writer.write(kind: 2, messages)
-        case .empty: writer.write(byte: 3)
-        case .acknowledged: writer.write(byte: 4)
-        case .givenBack: writer.write(byte: 5)
-        case .extended: writer.write(byte: 6)
-        case .stale: writer.write(byte: 7)
-        case .revived(let count): writer.write(kind: 8, count)
-        case .purged(let count): writer.write(kind: 9, count)
-        case .state(let view): writer.write(kind: 10, view)
-        case .list(let queues, let next): writer.write(kind: 11, queues, next)
-        case .dead(let messages, let next): writer.write(kind: 12, messages, next)
-        }
-    }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        switch try reader.byte() {
-        case 0: self = .sent(try reader.read(), isRepeated: try reader.read())
-        case 1: self = .full(try reader.read())
-        case 2: self = .received(try reader.read())
-        case 3: self = .empty
-        case 4: self = .acknowledged
-        case 5: self = .givenBack
-        case 6: self = .extended
-        case 7: self = .stale
-        case 8: self = .revived(try reader.read())
-        case 9: self = .purged(try reader.read())
-        case 10: self = .state(try reader.read())
-        case 11: self = .list(try reader.read(), next: try reader.read())
-        case 12: self = .dead(try reader.read(), next: try reader.read())
-        default: throw .malformed
-        }
-    }
-}
-
-/// A message as a worker receives it.
-public struct Delivery {
-    public var receipt: QueueReceipt
-    /// How often the message has been delivered, including this delivery.
-    public var count: Int
-    /// Nil in the answers that sessions store, to save memory. `Queues.complete` fills it in when
-    /// the client is answered.
-    public var body: [UInt8]?
-
-    public init(receipt: QueueReceipt, count: Int, body: [UInt8]?) {
-        self.receipt = receipt
-        self.count = count
-        self.body = body
-    }
-}
-
-extension Delivery: Wire {
-    public func write(to writer: inout ByteWriter) { writer.write(fields: receipt, count, body) }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(receipt: try reader.read(), count: try reader.read(), body: try reader.read())
-    }
-}
-
-/// The size of a queue.
-public struct QueueView {
-    /// Messages that can be received now.
-    public var ready = 0
-    /// Messages whose delay has not passed.
-    public var delayed = 0
-    /// Messages that were delivered and not yet acknowledged.
-    public var taken = 0
-    /// Dead letters.
-    public var dead = 0
-    /// Clients that wait for a message.
-    public var waiting = 0
-    /// How long the oldest message has been in the queue.
-    public var oldest = Interval.zero
-    /// Estimated memory use.
-    public var bytes = 0
-
-    public init() {}
-}
-
-extension QueueView: Wire {
-    public func write(to writer: inout ByteWriter) {
-        writer.write(fields: ready, delayed, taken, dead, waiting, oldest, bytes)
-    }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        ready = try reader.read()
-        delayed = try reader.read()
-        taken = try reader.read()
-        dead = try reader.read()
-        waiting = try reader.read()
-        oldest = try reader.read()
-        bytes = try reader.read()
-    }
-}
-
-/// A queue in a list.
-public struct NamedQueue {
-    public var name: String
-    public var view: QueueView
-
-    public init(name: String, view: QueueView) {
-        self.name = name
-        self.view = view
-    }
-}
-
-extension NamedQueue: Wire {
-    public func write(to writer: inout ByteWriter) { writer.write(fields: name, view) }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(name: try reader.read(), view: try reader.read())
     }
 }
 

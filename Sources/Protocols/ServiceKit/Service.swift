@@ -69,6 +69,8 @@ public protocol Service: ServiceBytes {
     /// Whether the query lists all items. Its key is then not a name, but may be where the list
     /// starts.
     static func isList(_ query: Query) -> Bool
+    /// Whether the query shows data that permission to read does not cover. Defaults to false.
+    static func requiresWriteAccess(_ query: Query) -> Bool
     /// False for a command that no correct client sends. Such a command never reaches the log.
     static func isValid(_ command: Command, for key: String) -> Bool
     /// False for a valid command that clients may not send, over any transport. Unlike `isValid`,
@@ -85,6 +87,12 @@ public protocol Service: ServiceBytes {
     /// True if a later command of a batch can undo an earlier one for the same key, as a release
     /// undoes a lock. The earlier answer is then returned unchanged, without `finalize`.
     static var canUndoInBatch: Bool { get }
+    /// False if a command that is alone in its batch, as one with an idempotency key is, needs no
+    /// rollback when it fails. It then acts as it does outside a batch. Defaults to true.
+    static var rollsBackSingleCommand: Bool { get }
+    /// The command without the parts that depend on the node that received it. A retry with the
+    /// same idempotency key must have the same identity.
+    static func identity(of command: ServiceMessage) -> ServiceMessage
     /// By default a command may grow the state and is answered immediately.
     static func traits(of command: Command) -> CommandTraits
 
@@ -105,6 +113,9 @@ extension Service {
     public static var scope: String { name }
     public static var allowsLocalReads: Bool { false }
     public static var canUndoInBatch: Bool { false }
+    public static var rollsBackSingleCommand: Bool { true }
+    public static func identity(of command: ServiceMessage) -> ServiceMessage { command }
+    public static func requiresWriteAccess(_ query: Query) -> Bool { false }
     public mutating func configure(_ limits: StateLimits) {}
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         answer
@@ -138,10 +149,15 @@ public struct CommandTraits: Equatable, Sendable {
     public var since: UInt32 = 1
     /// The request lists all items of the service.
     package var isList = false
+    /// The command has data that is stored if there is room, and that the node drops otherwise.
+    package var growsIfRoom = false
+    /// See `Service.requiresWriteAccess`.
+    package var requiresWriteAccess = false
 
     package init(
         isValid: Bool = true, grantsResource: Bool = false, growsState: Bool = true,
-        maxWait: Interval = Interval.zero, since: UInt32 = 1, isList: Bool = false
+        maxWait: Interval = Interval.zero, since: UInt32 = 1, isList: Bool = false,
+        growsIfRoom: Bool = false
     ) {
         self.isValid = isValid
         self.grantsResource = grantsResource
@@ -149,6 +165,7 @@ public struct CommandTraits: Equatable, Sendable {
         self.maxWait = maxWait
         self.since = since
         self.isList = isList
+        self.growsIfRoom = growsIfRoom
     }
 }
 

@@ -31,9 +31,10 @@ extension Service {
         let before = entry.isMetered ? byteCount : 0
         let reply = try apply(decoded, to: command.key, &entry)
         if entry.isMetered {
+            let traits = Self.traits(of: decoded)
             entry.meter(
                 byteCount - before, of: Self.number, keys: [TextKey(command.key)],
-                isTransient: !Self.traits(of: decoded).growsState)
+                isTransient: !traits.growsState && !traits.growsIfRoom)
         }
         switch reply {
         case .done(let answer): return .done(answer.encoded(), isSuccess: Self.isSuccess(answer))
@@ -60,6 +61,7 @@ extension Service {
             var traits = CommandTraits(
                 isValid: query != nil && (hasKey || request.key.isEmpty), growsState: false)
             traits.isList = query.map(isList) ?? true
+            traits.requiresWriteAccess = query.map(requiresWriteAccess) ?? false
             return traits
         }
         guard let command = request.command(to: Self.self) else {

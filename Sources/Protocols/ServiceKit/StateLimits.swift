@@ -27,6 +27,15 @@ public struct StateLimits: Equatable, Sendable {
     public var outcomesPerSession = 32_768
     /// The maximum number of client sessions. Opening another evicts the least recently used.
     public var clientSessions = 10_000
+    /// The maximum number of things in queues that one entry expires, of dead letters that it
+    /// revives or removes, and of messages that it hands to waiting consumers. At least 1.
+    public var queueWorkPerEntry = 1_000
+    /// How long a queue remembers a deduplication key.
+    public var deduplicationWindow = Interval.seconds(300)
+    /// How long an empty queue keeps its totals.
+    public var idleQueueLife = Interval.seconds(60)
+    /// How late a due time of a schedule may be before it counts as missed.
+    public var scheduleGrace = Interval.seconds(10)
     /// The maximum number of items of one service that one entry expires. Later entries expire the
     /// rest.
     public var expiriesPerEntry = 1_000

@@ -32,6 +32,7 @@ extension Digest {
             result.digest(into: &self)
         case .transfer(let target): combine(13, target ?? NodeID(0))
         case .found: combine(94)
+        case .timeZone(let name, _): combine(name)
         case .access(let connection, let access, let lasts):
             combine(95, connection)
             combine(access?.caller ?? "")

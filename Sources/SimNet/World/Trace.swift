@@ -25,6 +25,7 @@ package enum Trace {
         case .called(let id, let result): "answer to \(id.rawValue): \(result)"
         case .transfer(let target): "transfer to \(target.map { "\($0)" } ?? "the best")"
         case .found: "found a cluster"
+        case .timeZone(let name, _): "rules of time zone \(name)"
         }
     }
 

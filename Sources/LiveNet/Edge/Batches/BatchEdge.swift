@@ -92,7 +92,9 @@ public enum BatchEdge: ServiceEdge {
             method: method, target: path, body: parts["body"]?.value ?? [])
         let found: ServiceRequest?
         do throws(HTTPProblem) {
-            found = try ServiceRoutes.match(request, target, batchRequest.reader, others).request
+            found = try ServiceRoutes.match(
+                request, target, batchRequest.reader, others, at: batchRequest.host
+            ).request
         } catch {
             throw invalid(error.detail)
         }

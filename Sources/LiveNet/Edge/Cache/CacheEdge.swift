@@ -50,6 +50,24 @@ public enum CacheEdge: ServiceEdge {
             body: .ignored
         ) { ServiceMessage(Cache.self, $0.key, query: CacheQuery.invalidation) },
         HTTPRoute(
+            "cache.increment", .post, "/cache/{key}/increment",
+            "Add to an integer; a missing value counts as 0",
+            [
+                "by": "the amount, which may be negative; 1 if missing",
+                "ttl": "if this creates the value, it ends after so many seconds; never if missing",
+            ],
+            responses: [
+                HTTPResponseSpec(
+                    200, "the new value", #"{"key": "visits", "data": 3, "version": 17}"#,
+                    fields: ["ETag"]),
+                HTTPResponseSpec(409, "the value is not an integer, or the sum would overflow"),
+            ]
+        ) { request throws(HTTPProblem) in
+            try request.expectNoBody()
+            let amount = try request.number("by", 1, Int.min...Int.max)
+            return .cache(request.key, .increment(by: amount, life: try lifetime(request)))
+        },
+        HTTPRoute(
             "cache.list", .get, "/cache", "All keys, without their values",
             ["after": "begin with this key"]
         ) {
@@ -65,6 +83,10 @@ public enum CacheEdge: ServiceEdge {
                 body: Array("{\"data\":".utf8) + value + Array("}".utf8)
             ).ifVersion(version)
         case .remove(let version)?: HTTPRequest(.delete, "cache", message.key).ifVersion(version)
+        case .increment(let amount, let lifetime)?:
+            HTTPRequest(
+                .post, "cache", message.key, "increment",
+                query: ["by": "\(amount)", "ttl": lifetime.map(secondsText)])
         case nil where message.body == CacheQuery.list.encoded():
             HTTPRequest(.get, "cache", query: ["after": message.key.unlessEmpty])
         case nil: HTTPRequest(.get, "cache", message.key)
@@ -80,11 +102,13 @@ public enum CacheEdge: ServiceEdge {
         guard value.count <= Cache.maxValueBytes else {
             throw HTTPProblem(HTTPStatus(413), "Too large", "A value has at most 1 MiB.")
         }
-        let lifetime: Interval? =
-            request["ttl"] == nil
-            ? nil : try request.seconds("ttl", .zero, Cache.minLifetime...Cache.maxLifetime)
+        let lifetime = try lifetime(request)
         return .cache(
             request.key, .put(value, ifVersion: try request.expectedVersion(), life: lifetime))
+    }
+
+    private static func lifetime(_ request: RouteRequest) throws(HTTPProblem) -> Interval? {
+        try request.seconds("ttl", .zero, Cache.minLifetime...Cache.maxLifetime).unlessZero
     }
 
     /// The value, the result of a change, or 412 with the current version.
@@ -140,6 +164,18 @@ public enum CacheEdge: ServiceEdge {
                 }
                 $0.field("next", next)
             }
+        case .incremented(let sum, let version, let lifetime)?:
+            return .json {
+                $0.field("key", key)
+                $0.field("data", sum)
+                $0.field("version", version)
+                if let lifetime { $0.field("ttl", seconds: lifetime) }
+            }.tagged(version)
+        case .notInteger?:
+            return HTTPProblem(.conflict, "Not an integer", "\(key) is not a 64-bit integer.")
+                .response
+        case .overflow?:
+            return HTTPProblem(.conflict, "Overflow", "The sum would not fit in 64 bits.").response
         case nil: return HTTPProblem(.outcomeUnknown).response
         }
     }

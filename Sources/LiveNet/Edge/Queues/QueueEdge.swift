@@ -9,7 +9,9 @@ public enum QueueEdge: ServiceEdge {
     public static var service: UInt8 { Queues.number }
     public static var name: String { "queue" }
 
-    public static let routes = [
+    public static let routes = messageRoutes + jobRoutes + scheduleRoutes
+
+    private static let messageRoutes = [
         HTTPRoute(
             "queue.send", .post, "/queue/{name}", "Send a message, any JSON object",
             [
@@ -18,6 +20,11 @@ public enum QueueEdge: ServiceEdge {
                 "dedup": "a second message with the same text here is not put in for 5 minutes",
                 "attempts": "after so many deliveries it is a dead letter; 5 if missing",
                 "limit": "refuse it if the queue has so many messages; 1000000 if missing",
+                "keep": "once acknowledged, it stays for so many seconds; 0 if missing",
+                "time_limit": "a delivery fails after so many seconds, even if it is extended",
+                "backoff":
+                    "seconds to wait after the first failure, doubled after each further one",
+                "group": "the messages of a group are delivered one at a time, in order",
             ], body: .data(#"{"data": "hello"}"#),
             responses: [
                 HTTPResponseSpec(
@@ -46,31 +53,21 @@ public enum QueueEdge: ServiceEdge {
             request: receive),
         HTTPRoute(
             "queue.ack", .post, "/queue/{name}/ack", "The work on a message is done",
-            body: receiptExample,
-            responses: receiptResponses
-        ) { request throws(HTTPProblem) in .queue(request.key, .acknowledge([try receipt(request)]))
-        },
+            body: .object(#"{"receipt": "8-9", "result": {"width": 640}}"#),
+            responses: receiptResponses, request: acknowledge),
         HTTPRoute(
             "queue.nack", .post, "/queue/{name}/nack", "Give a message back",
             [
-                "delay": "nobody can take it for so many seconds; 0 if missing",
+                "delay": "nobody can take it for so many seconds; its backoff if missing",
                 "refund": "true: this delivery does not count as an attempt",
             ],
-            body: receiptExample, responses: receiptResponses
-        ) { request throws(HTTPProblem) in
-            let delay = try request.seconds("delay", .zero, .zero...Queues.maxDelay)
-            let (receipt, isRefunded) = (try receipt(request), try request.flag("refund"))
-            return .queue(
-                request.key,
-                isRefunded ? .refund(receipt, delay: delay) : .giveBack(receipt, delay: delay))
-        },
+            body: .object(#"{"receipt": "8-9", "error": "no such file", "final": false}"#),
+            responses: receiptResponses, request: giveBack),
         HTTPRoute(
             "queue.extend", .post, "/queue/{name}/extend", "Keep a message for longer",
-            ["visibility": "seconds from now on; 30 if missing"], body: receiptExample,
-            responses: receiptResponses
-        ) { request throws(HTTPProblem) in
-            .queue(request.key, .extend(try receipt(request), try visibility(request)))
-        },
+            ["visibility": "seconds from now on; 30 if missing"],
+            body: .object(#"{"receipt": "8-9", "progress": {"done": 3}}"#),
+            responses: receiptResponses, request: extend),
         HTTPRoute("queue.stats", .get, "/queue/{name}/stats", "How much is in a queue") {
             .queues(.state, $0.key)
         },
@@ -112,7 +109,6 @@ public enum QueueEdge: ServiceEdge {
         },
     ]
 
-    private static let receiptExample = HTTPBody.object(#"{"receipt": "8-9"}"#)
     private static let receiptResponses = [
         HTTPResponseSpec(200, "done", #"{"status": "message acknowledged", "queue": "jobs"}"#),
         HTTPResponseSpec(409, "the message is not yours any more"),
@@ -140,8 +136,8 @@ public enum QueueEdge: ServiceEdge {
         }
         var message = NewMessage(request.http.body)
         message.delay = try request.seconds("delay", .zero, .zero...Queues.maxDelay)
-        message.priority = try request.number("priority", 0, 0...9)
-        message.attempts = try request.number("attempts", message.attempts, 1...1_000)
+        message.priority = try request.number("priority", 0, Queues.priorities)
+        message.attempts = try request.number("attempts", message.attempts, Queues.attempts)
         message.limit = try request.number("limit", message.limit, 1...Queues.maxLength)
         if let key = request["dedup"] {
             guard (1...TextRules.maximumName).contains(key.utf8.count) else {
@@ -150,6 +146,7 @@ public enum QueueEdge: ServiceEdge {
             }
             message.key = key
         }
+        if !request.parameters.isEmpty { message.options = try jobOptions(request) }
         return .queue(request.key, .send(message))
     }
 
@@ -168,12 +165,12 @@ public enum QueueEdge: ServiceEdge {
         return .queue(request.key, .receive(options))
     }
 
-    private static func visibility(_ request: RouteRequest) throws(HTTPProblem) -> Interval {
+    static func visibility(_ request: RouteRequest) throws(HTTPProblem) -> Interval {
         try request.seconds(
             "visibility", .seconds(30), Queues.minVisibility...Queues.maxDelay)
     }
 
-    private static func receipt(_ request: RouteRequest) throws(HTTPProblem) -> QueueReceipt {
+    static func receipt(_ request: RouteRequest) throws(HTTPProblem) -> QueueReceipt {
         try request.parseObject("{\"receipt\": \"...\"}")
         guard let text = request.reader.string("receipt"), let receipt = QueueReceipt(text[...])
         else {
@@ -182,59 +179,6 @@ public enum QueueEdge: ServiceEdge {
                 "Send {\"receipt\": \"...\"} with the receipt that came with the message.")
         }
         return receipt
-    }
-
-    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
-        let name = message.key
-        func receiptRequest(
-            _ receipts: [QueueReceipt], _ action: String, _ field: String, _ time: Interval?
-        )
-            -> HTTPRequest?
-        {
-            guard receipts.count == 1 else { return nil }
-            return HTTPRequest(
-                .post, "queue", name, action, query: [field: time.map(secondsText)],
-                body: Array("{\"receipt\":\"\(receipts[0].text)\"}".utf8))
-        }
-        switch message.command(to: Queues.self) {
-        case .send(let new)?:
-            return HTTPRequest(
-                .post, "queue", name,
-                query: [
-                    "delay": secondsText(new.delay), "priority": "\(new.priority)",
-                    "dedup": new.key.unlessEmpty, "attempts": "\(new.attempts)",
-                    "limit": "\(new.limit)",
-                ], body: new.body)
-        case .receive(let options)?:
-            return HTTPRequest(
-                .post, "queue", name, "receive",
-                query: [
-                    "wait": secondsText(options.wait),
-                    "visibility": secondsText(options.visibility),
-                    "max": "\(options.count)", "ack": options.isFinal ? "auto" : nil,
-                ])
-        case .acknowledge(let receipts)?: return receiptRequest(receipts, "ack", "", nil)
-        case .giveBack(let receipt, let delay)?:
-            return receiptRequest([receipt], "nack", "delay", delay)
-        case .refund(let receipt, let delay)?:
-            return HTTPRequest(
-                .post, "queue", name, "nack",
-                query: ["delay": secondsText(delay), "refund": "true"],
-                body: Array("{\"receipt\":\"\(receipt.text)\"}".utf8))
-        case .extend(let receipt, let time)?:
-            return receiptRequest([receipt], "extend", "visibility", time)
-        case .purge?: return HTTPRequest(.delete, "queue", name)
-        case .purgeDead?: return HTTPRequest(.delete, "queue", name, "dead")
-        case .revive?: return HTTPRequest(.post, "queue", name, "dead", "requeue")
-        case nil: break
-        }
-        switch try? QueueQuery(decoding: message.body) {
-        case .state?: return HTTPRequest(.get, "queue", name, "stats")
-        case .dead(let first)?:
-            return HTTPRequest(.get, "queue", name, "dead", query: ["after": "\(first)"])
-        case .list?: return HTTPRequest(.get, "queues", query: ["after": name.unlessEmpty])
-        case nil: return nil
-        }
     }
 
     // MARK: Answers
@@ -276,7 +220,8 @@ public enum QueueEdge: ServiceEdge {
         case .stale?:
             return HTTPProblem(
                 .conflict, "Stale receipt",
-                "The message is not yours any more: its visibility timeout expired, or it was acknowledged."
+                "The message is not yours any more: its visibility timeout or time limit expired, or it was "
+                    + "acknowledged or canceled."
             ).response
         case .revived(let count)?: return done("messages sent again") { $0.field("count", count) }
         case .purged(let count)?:
@@ -303,12 +248,82 @@ public enum QueueEdge: ServiceEdge {
                 $0.field("messages", objects: messages) { $0.fields(of: $1, in: name) }
                 $0.field("next", next.map { "\($0)" })
             }
+        case let other?: return jobResponse(other, in: name, to: context.request)
         case nil: return HTTPProblem(.outcomeUnknown).response
+        }
+    }
+
+    /// The responses about single jobs, schedules and settings.
+    private static func jobResponse(
+        _ answer: QueueAnswer, in name: String, to request: ServiceMessage
+    ) -> HTTPResponse {
+        let (kind, id) = request.queueItem
+        func done(_ status: String, _ state: JobState? = nil) -> HTTPResponse {
+            .json {
+                $0.field("status", status)
+                $0.field("id", id)
+                if let state { $0.field("state", state.name) }
+                $0.field("queue", name)
+            }
+        }
+        switch answer {
+        case .job(let job, let now): return .json { $0.fields(of: job, in: name, at: now) }
+        case .jobs(let jobs, let next, let now):
+            return .json {
+                $0.field("queue", name)
+                $0.field("messages", objects: jobs) { $0.fields(of: $1, in: name, at: now) }
+                $0.field("next", next.map { "\($0)" })
+            }
+        case .notFound:
+            return HTTPProblem(.notFound, "No such \(kind)", "\(name) has no \(kind) \(id).")
+                .response
+        case .canceled(let state): return done("message canceled", state)
+        case .retried: return done("message sent again")
+        case .notDead(let state):
+            return HTTPProblem(.conflict, "Not a dead letter", "Job \(id) is \(state.name).")
+                .response
+        case .settings(let settings):
+            return .json {
+                $0.field("queue", name)
+                $0.fields(of: settings)
+            }
+        case .schedule(let schedule): return .json { $0.fields(of: schedule, in: name) }
+        case .schedules(let schedules, let next):
+            return .json {
+                $0.field("queue", name)
+                $0.field("schedules", objects: schedules) { $0.fields(of: $1, in: name) }
+                $0.field("next", next)
+            }
+        case .unscheduled: return done("schedule deleted")
+        case .tooMany where kind == "job":
+            let detail = "\(Queues.maxWatchersPerJob) requests already wait for job \(id)."
+            return HTTPProblem(HTTPStatus(429), "Too many waits", detail).response
+        case .tooMany:
+            let detail = "A cluster has up to \(Queues.maxSchedules), shared by all callers."
+            return HTTPProblem(HTTPStatus(429), "Too many schedules", detail).response
+        default: return HTTPProblem(.outcomeUnknown).response
         }
     }
 }
 
 extension ServiceMessage {
+    /// The job or schedule that a command or query names.
+    fileprivate var queueItem: (kind: String, id: String) {
+        switch (command(to: Queues.self), isQuery ? try? QueueQuery(decoding: body) : nil) {
+        case (.cancelJob(let id)?, _), (.retryJob(let id)?, _), (.awaitJob(let id, _)?, _),
+            (_, .job(let id)?):
+            ("job", "\(id)")
+        case (.schedule(let id, _, _, _)?, _), (.unschedule(let id)?, _), (_, .schedule(let id)?):
+            ("schedule", id)
+        default: ("", "")
+        }
+    }
+
+    /// True for a lookup that waits. It goes through the log, but changes no job.
+    var awaitsJob: Bool {
+        if case .awaitJob? = command(to: Queues.self) { true } else { false }
+    }
+
     /// True for a receive command that requests a single message.
     fileprivate var receivesOne: Bool {
         if case .receive(let options)? = command(to: Queues.self) {
@@ -334,14 +349,14 @@ extension QueueReceipt {
 
 extension JSONWriter {
     fileprivate mutating func fields(of message: Delivery, in queue: String) {
-        key("message")
-        if let body = message.body { stored(body) } else { null() }
+        field("message", stored: message.body)
         field("id", "\(message.receipt.message)")
         if message.receipt.delivery > 0 {
             field("receipt", message.receipt.text)
             field("ack_token", "\(message.receipt.text)-\(tokenPart(queue))")
         }
         field("deliveries", message.count)
+        if let details = message.details { fields(of: details) }
     }
 
     fileprivate mutating func fields(of view: QueueView) {
@@ -352,6 +367,13 @@ extension JSONWriter {
         field("waiting_consumers", view.waiting)
         field("oldest_age", seconds: view.oldest)
         field("bytes", view.bytes)
+        field("oldest_ready_age", seconds: view.oldestReady)
+        field("done", view.done)
+        fields(of: view.settings)
+        field("schedules", view.schedules)
+        field("sent_total", view.totals.sent)
+        field("completed_total", view.totals.completed)
+        field("failed_total", view.totals.failed)
     }
 }
 

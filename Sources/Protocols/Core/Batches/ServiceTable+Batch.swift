@@ -27,15 +27,16 @@ extension ServiceTable {
     mutating func apply(_ batch: Batch, _ entry: inout AppliedEntry) -> BatchAnswer {
         let commands = batch.commands
         guard let key = batch.key else { return apply(commands, &entry) }
+        let identities = commands.map { type(of: $0.service)?.identity(of: $0) ?? $0 }
         if let stored = change(
-            IdempotencyKeys.self, { $0.answer(to: commands, forKey: key, entry) }),
+            IdempotencyKeys.self, { $0.answer(to: identities, forKey: key, entry) }),
             let stored
         {
             return stored
         }
         let answer = apply(commands, &entry)
         if case .done = answer {
-            change(IdempotencyKeys.self) { $0.store(answer, to: commands, forKey: key, &entry) }
+            change(IdempotencyKeys.self) { $0.store(answer, to: identities, forKey: key, &entry) }
         }
         return answer
     }
@@ -43,8 +44,10 @@ extension ServiceTable {
     private mutating func apply(
         _ commands: [ServiceMessage], _ entry: inout AppliedEntry
     ) -> BatchAnswer {
+        let isSingle =
+            commands.count == 1 && type(of: commands[0].service)?.rollsBackSingleCommand == false
         // The state is a value, so restoring this copy rolls everything back.
-        let before = cannotFail(commands) ? nil : self
+        let before = isSingle || cannotFail(commands, version: entry.version) ? nil : self
         let effects = entry.effects.count
         let settled = entry.settled.count
         let stateChanges = entry.stateChanges.count
@@ -62,6 +65,7 @@ extension ServiceTable {
                 failure = .refused(at: index, error)
             }
             guard let failure else { continue }
+            if isSingle { return failure }
             guard let before else {
                 preconditionFailure("\(command) failed although cannotFail was true")
             }
@@ -74,8 +78,11 @@ extension ServiceTable {
         return .done(answers)
     }
 
-    private func cannotFail(_ commands: [ServiceMessage]) -> Bool {
-        guard commands.count <= Batch.maximumCount else { return false }
+    private func cannotFail(_ commands: [ServiceMessage], version: UInt32) -> Bool {
+        guard commands.count <= Batch.maximumCount,
+            version >= NodeConfiguration.newestVersion
+                || commands.allSatisfy({ traits(of: $0).since <= version })
+        else { return false }
         var seen = OrderedMap<ServiceKey, Nothing>()
         for command in commands {
             let seenCount = seen.count

@@ -74,6 +74,7 @@ extension StateLimits: FieldGroup {
             \.lateAnswerLife, \.lateAnswerBytes, \.lateAnswerTotalBytes,
             \.uploadExpiry,
             \.imagesPerPage,
+            \.queueWorkPerEntry, \.deduplicationWindow, \.idleQueueLife, \.scheduleGrace,
         ]
     }
 }

@@ -37,6 +37,9 @@ public enum NodeEvent: Equatable, Sendable {
     /// The operator bootstraps a new cluster with only this node; ignored if it already has a
     /// cluster.
     case found
+    /// This machine's TZif file for a time zone that a schedule uses. Without this event, a
+    /// schedule follows the rules with which it was defined.
+    indirect case timeZone(String, tzif: [UInt8])
 }
 
 /// An action that a node asks its driver to perform.

@@ -43,6 +43,7 @@ extension NodeEvent: Wire {
         case .found: writer.write(kind: 16)
         case .access(let connection, let access, let lasts):
             writer.write(kind: 17, connection, access, lasts)
+        case .timeZone(let name, let file): writer.write(kind: 18, name, file)
         }
     }
 
@@ -69,6 +70,7 @@ extension NodeEvent: Wire {
         case 17:
             self = .access(
                 try reader.read(), try reader.read(), lasts: try reader.read())
+        case 18: self = .timeZone(try reader.read(), tzif: try reader.read())
         default: throw .malformed
         }
     }

@@ -146,6 +146,7 @@ struct QueueModel: Sendable {
             let count = queue.messages.count { $0.state == .dead }
             queue.messages.removeAll { $0.state == .dead }
             return .done(.purged(count))
+        default: return .refused(.notFound)
         }
     }
 
@@ -303,6 +304,7 @@ struct QueueModel: Sendable {
                     body: $0.content.body)
             }
             return .dead(deadLetters, next: dead.count > 100 ? dead[100].number : nil)
+        default: return .notFound
         }
     }
 

@@ -163,6 +163,7 @@ struct ServiceModel: Sendable {
             guard current > 0 else { return .refused(.absent) }
             cache[key] = nil
             return .done(.removed(version: entry.fence))
+        case .increment: return .refused(.notInteger)
         }
     }
 

@@ -96,7 +96,7 @@ struct CacheChecker: RequestChecker {
             try check(version > pending.knownVersion, "removed as version \(version)")
             keyState.lastRemoval = max(keyState.lastRemoval, version)
             keyState.knownVersion = max(keyState.knownVersion, version)
-        case .current, .list: break
+        case .current, .list, .incremented, .notInteger, .overflow: break
         }
         keys[pending.key] = keyState
     }
@@ -106,7 +106,7 @@ extension CacheCommand {
     /// True if the command removes the value, immediately or through expiry.
     fileprivate var removesValue: Bool {
         switch self {
-        case .put(_, _, let life): life != nil
+        case .put(_, _, let life), .increment(_, let life): life != nil
         case .remove: true
         }
     }

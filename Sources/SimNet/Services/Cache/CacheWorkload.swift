@@ -126,7 +126,7 @@ struct CacheWorkload: ServiceWorkload {
             switch command {
             case .put(_, let expected?, _), .remove(let expected?):
                 guard expected != current else { return false }
-            case .put, .remove: return false
+            case .put, .remove, .increment: return false
             }
             version = current
         default: return false

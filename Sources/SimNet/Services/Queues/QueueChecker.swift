@@ -76,7 +76,7 @@ struct QueueChecker: RequestChecker {
             }
             pendingPurges[queue, default: 0] += 1
             lastPurge[queue] = .distantFuture
-        case .revive: break
+        default: break
         }
     }
 

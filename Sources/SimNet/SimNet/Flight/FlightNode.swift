@@ -73,7 +73,7 @@ public struct FlightNode: Sendable {
             guard let index = snapshots.firstIndex(where: { $0.token == token }) else { return }
             snapshot = snapshots.remove(at: index).snapshot
         case .tick, .peer, .request, .backlog, .drain, .transfer, .called, .imageFile, .found,
-            .access:
+            .access, .timeZone:
             break
         }
     }

@@ -1,0 +1,114 @@
+/// Encodes commands and queries as HTTP requests, for clients.
+extension QueueEdge {
+    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
+        if let command = message.command(to: Queues.self) {
+            return httpRequest(for: command, message.key)
+        }
+        return (try? QueueQuery(decoding: message.body)).map { httpRequest(for: $0, message.key) }
+    }
+
+    private static func httpRequest(for command: QueueCommand, _ name: String) -> HTTPRequest? {
+        switch command {
+        case .send(let new): return httpRequest(for: new, name)
+        case .receive(let options):
+            return HTTPRequest(
+                .post, "queue", name, "receive",
+                query: [
+                    "wait": secondsText(options.wait),
+                    "visibility": secondsText(options.visibility),
+                    "max": "\(options.count)", "ack": options.isFinal ? "auto" : nil,
+                ])
+        case .acknowledge, .complete, .giveBack, .refund, .fail, .extend, .report:
+            return workerRequest(for: command, name)
+        case .purge: return HTTPRequest(.delete, "queue", name)
+        case .purgeDead: return HTTPRequest(.delete, "queue", name, "dead")
+        case .revive: return HTTPRequest(.post, "queue", name, "dead", "requeue")
+        case .cancelJob(let id): return HTTPRequest(.delete, "queue", name, "messages", "\(id)")
+        case .retryJob(let id):
+            return HTTPRequest(.post, "queue", name, "messages", "\(id)", "retry")
+        case .awaitJob(let id, let wait):
+            return HTTPRequest(
+                .get, "queue", name, "messages", "\(id)", query: ["wait": secondsText(wait)])
+        case .configure(let change):
+            let body = JSONWriter.object {
+                if let isPaused = change.isPaused { $0.field("paused", isPaused) }
+                if let rate = change.rate { $0.field("rate", rate == 0 ? nil : rate) }
+                if let per = change.per { $0.field("per", seconds: per) }
+            }
+            return HTTPRequest(.put, "queue", name, "settings", body: body)
+        case .schedule(let id, let definition, _, _):
+            let body = JSONWriter.object { $0.fields(of: definition) }
+            return HTTPRequest(.put, "queue", name, "schedules", id, body: body)
+        case .unschedule(let id): return HTTPRequest(.delete, "queue", name, "schedules", id)
+        case .runSchedule: return nil
+        }
+    }
+
+    private static func httpRequest(for new: NewMessage, _ name: String) -> HTTPRequest {
+        HTTPRequest(
+            .post, "queue", name,
+            query: [
+                "delay": secondsText(new.delay), "priority": "\(new.priority)",
+                "dedup": new.key.unlessEmpty, "attempts": "\(new.attempts)",
+                "limit": "\(new.limit)", "keep": new.options.keep.unlessZero.map(secondsText),
+                "time_limit": new.options.timeLimit.unlessZero.map(secondsText),
+                "backoff": new.options.backoff.unlessZero.map(secondsText),
+                "group": new.options.group.unlessEmpty,
+            ], body: new.body)
+    }
+
+    /// The request for a command with one receipt; nil for all others.
+    private static func workerRequest(for command: QueueCommand, _ name: String) -> HTTPRequest? {
+        func request(
+            _ action: String, _ receipt: QueueReceipt,
+            _ query: KeyValuePairs<String, String?> = [:],
+            more: (inout JSONWriter) -> Void = { _ in }
+        ) -> HTTPRequest {
+            let body = JSONWriter.object {
+                $0.field("receipt", receipt.text)
+                more(&$0)
+            }
+            return HTTPRequest(.post, "queue", name, action, query: query, body: body)
+        }
+        switch command {
+        case .acknowledge(let receipts) where receipts.count == 1:
+            return request("ack", receipts[0])
+        case .complete(let receipt, let result?):
+            return request("ack", receipt) { $0.field("result", stored: result) }
+        case .giveBack(let receipt, let delay):
+            return request("nack", receipt, ["delay": delay.unlessZero.map(secondsText)])
+        case .refund(let receipt, let delay):
+            return request("nack", receipt, ["delay": secondsText(delay), "refund": "true"])
+        case .fail(let receipt, let failure):
+            return request("nack", receipt, ["delay": failure.delay.map(secondsText)]) {
+                if let error = failure.error { $0.field("error", error) }
+                if failure.isFinal { $0.field("final", true) }
+            }
+        case .extend(let receipt, let time):
+            return request("extend", receipt, ["visibility": secondsText(time)])
+        case .report(let receipt, let time, let progress):
+            return request("extend", receipt, ["visibility": secondsText(time)]) {
+                $0.field("progress", stored: progress)
+            }
+        default: return nil
+        }
+    }
+
+    private static func httpRequest(for query: QueueQuery, _ name: String) -> HTTPRequest {
+        switch query {
+        case .state: HTTPRequest(.get, "queue", name, "stats")
+        case .dead(let first):
+            HTTPRequest(.get, "queue", name, "dead", query: ["after": "\(first)"])
+        case .list: HTTPRequest(.get, "queues", query: ["after": name.unlessEmpty])
+        case .job(let id): HTTPRequest(.get, "queue", name, "messages", "\(id)")
+        case .jobs(let state, let after, let limit):
+            HTTPRequest(
+                .get, "queue", name, "messages",
+                query: ["state": state.name, "after": "\(after)", "limit": "\(limit)"])
+        case .settings: HTTPRequest(.get, "queue", name, "settings")
+        case .schedule(let id): HTTPRequest(.get, "queue", name, "schedules", id)
+        case .schedules(let after):
+            HTTPRequest(.get, "queue", name, "schedules", query: ["after": after.unlessEmpty])
+        }
+    }
+}

@@ -1,0 +1,201 @@
+/// A five-field cron expression, as in crontab(5): minute, hour, day of month, month, day of week.
+///
+/// ```
+/// 0 3 * * *             every day at 03:00
+/// */15 9-17 * * mon-fri every quarter of an hour from 09:00 to 17:45, on weekdays
+/// 0 0 1,15 * fri        on the 1st and the 15th, and also on Fridays
+/// ```
+public struct CronExpression: Equatable, Sendable {
+    /// Why an expression is refused.
+    public struct ParseError: Error, Equatable, Sendable {
+        /// The field that is wrong, such as `day of month`; `cron` for the whole expression.
+        public let field: String
+        public let reason: String
+    }
+
+    /// The values that a field matches.
+    private struct Values: Equatable, Sendable {
+        var bits: UInt64 = 0
+
+        func contains(_ value: Int) -> Bool { bits >> UInt64(value) & 1 == 1 }
+    }
+
+    private let minutes: Values
+    private let hours: Values
+    private let days: Values
+    private let months: Values
+    /// Sunday is 0.
+    private let weekdays: Values
+    /// Neither day field starts with `*`, so a day has to match only one of them.
+    private let matchesEitherDay: Bool
+
+    private static let aliases: KeyValuePairs = [
+        "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *",
+        "@weekly": "0 0 * * 0", "@daily": "0 0 * * *", "@midnight": "0 0 * * *",
+        "@hourly": "0 * * * *",
+    ]
+    private static let monthNames = "jan feb mar apr may jun jul aug sep oct nov dec"
+    private static let weekdayNames = "sun mon tue wed thu fri sat"
+    /// February 29 falls on a given weekday at least once in 40 years.
+    private static let searchSeconds = 41 * 366 * Gregorian.daySeconds
+
+    // MARK: Parsing
+
+    /// Throws if the expression is malformed, or if no date matches it.
+    public init(_ text: String) throws(ParseError) {
+        guard text.utf8.count <= TextRules.maximumName, text.utf8.allSatisfy({ $0 < 0x80 }) else {
+            throw ParseError(field: "cron", reason: "it must be at most 255 ASCII characters")
+        }
+        var fields = text.lowercased().split { $0 == " " || $0 == "\t" }
+        if fields.count == 1, let alias = Self.aliases.first(where: { $0.key == fields[0] }) {
+            fields = alias.value.split(separator: " ")
+        }
+        guard fields.count == 5 else {
+            throw ParseError(
+                field: "cron",
+                reason: "it needs five fields (minute, hour, day of month, month, day of week) "
+                    + "or a name such as @daily")
+        }
+        minutes = try Self.parse(fields[0], "minute", 0...59)
+        hours = try Self.parse(fields[1], "hour", 0...23)
+        days = try Self.parse(fields[2], "day of month", 1...31)
+        months = try Self.parse(fields[3], "month", 1...12, names: Self.monthNames)
+        // Both 0 and 7 are Sunday.
+        let bits = try Self.parse(fields[4], "day of week", 0...7, names: Self.weekdayNames).bits
+        weekdays = Values(bits: (bits | bits >> 7) & 0x7F)
+        matchesEitherDay = fields[2].first != "*" && fields[4].first != "*"
+        let firstDay = days.bits.trailingZeroBitCount
+        let hasDate = (1...12).contains { [months] in
+            months.contains($0) && firstDay <= Gregorian.length(ofMonth: $0, in: 2000)
+        }
+        guard hasDate || matchesEitherDay else {
+            throw ParseError(field: "day of month", reason: "none of the months has such a day")
+        }
+    }
+
+    /// Parses a list of `*`, values and ranges, each with an optional step.
+    private static func parse(
+        _ text: Substring, _ field: String, _ range: ClosedRange<Int>, names: String = ""
+    ) throws(ParseError) -> Values {
+        func value(_ text: Substring) throws(ParseError) -> Int {
+            let named = names.split(separator: " ").firstIndex(of: text)
+            guard let value = named.map({ $0 + range.lowerBound }) ?? decimal(text),
+                range.contains(value)
+            else {
+                throw ParseError(
+                    field: field,
+                    reason: "'\(text)' is not a value from \(range.lowerBound) to "
+                        + "\(range.upperBound)")
+            }
+            return value
+        }
+        var values = Values()
+        for item in text.split(separator: ",", omittingEmptySubsequences: false) {
+            let parts = item.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+            guard let step = parts.count == 1 ? 1 : decimal(parts[1]),
+                (1...range.count).contains(step)
+            else {
+                throw ParseError(
+                    field: field, reason: "the step of '\(item)' is not from 1 to \(range.count)")
+            }
+            var (first, last) = (range.lowerBound, range.upperBound)
+            if parts[0] != "*" {
+                let ends = parts[0].split(
+                    separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
+                first = try value(ends[0])
+                // A single value with a step, as in 5/15, runs to the end of the range.
+                if ends.count == 2 || parts.count == 1 { last = try value(ends[ends.count - 1]) }
+                if first > 0, ends.count == 2, ends[1] == "sun" { last = 7 }
+            }
+            guard first <= last else {
+                throw ParseError(field: field, reason: "the range '\(item)' runs backward")
+            }
+            for value in stride(from: first, through: last, by: step) { values.bits |= 1 << value }
+        }
+        return values
+    }
+
+    private static func decimal(_ text: Substring) -> Int? {
+        text.utf8.allSatisfy { (0x30...0x39).contains($0) } ? Int(text) : nil
+    }
+
+    // MARK: Due times
+
+    /// The first time after `time` that matches in this zone. `time` must be in
+    /// `ScheduleTiming.times`.
+    ///
+    /// Local times that a change of the clocks skips are due once, at the change. Those that it
+    /// repeats are due the first time. An expression for every hour follows the clock instead, so
+    /// that its rhythm stays the same.
+    func next(after time: WallTime, in zone: TimeZoneRules) -> WallTime? {
+        let followsClock = hours.bits == 1 << 24 - 1
+        var start = Int(time.milliseconds / 1_000) + 1
+        let horizon = start + Self.searchSeconds
+        while start < horizon {
+            let period = zone.period(containing: start)
+            let end = min(period.end ?? horizon, horizon)
+            var localStart = start + period.offset
+            if !followsClock, let change = period.start {
+                // What the clocks would show at the change if it did not happen.
+                let unchanged = change + zone.period(containing: change - 1).offset
+                if start == change, firstMatch(from: unchanged, before: localStart) != nil {
+                    return WallTime(milliseconds: Int64(change) * 1_000)
+                }
+                localStart = max(localStart, unchanged)
+            }
+            if let match = firstMatch(from: localStart, before: end + period.offset) {
+                return WallTime(milliseconds: Int64(match - period.offset) * 1_000)
+            }
+            start = end
+        }
+        return nil
+    }
+
+    /// The first matching local time in a range. Local times count seconds since 1970.
+    private func firstMatch(from start: Int, before end: Int) -> Int? {
+        var time = (max(start, 0) + 59) / 60 * 60
+        while time < end {
+            let (day, second) = time.quotientAndRemainder(dividingBy: Gregorian.daySeconds)
+            if !matches(day: day) {
+                time += Gregorian.daySeconds - second
+            } else if !hours.contains(second / 3_600) {
+                time += 3_600 - second % 3_600
+            } else if !minutes.contains(second / 60 % 60) {
+                time += 60
+            } else {
+                return time
+            }
+        }
+        return nil
+    }
+
+    private func matches(day: Int) -> Bool {
+        let date = CivilTime(WallTime(milliseconds: Int64(day * Gregorian.daySeconds) * 1_000))
+        guard months.contains(date.month) else { return false }
+        let isDay = days.contains(date.day)
+        let isWeekday = weekdays.contains(Gregorian.weekday(ofDay: day))
+        return matchesEitherDay ? isDay || isWeekday : isDay && isWeekday
+    }
+}
+
+/// Calendar arithmetic. Days are counted from January 1, 1970.
+enum Gregorian {
+    static let daySeconds = 86_400
+
+    static func isLeap(_ year: Int) -> Bool {
+        year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
+    }
+
+    static func length(ofMonth month: Int, in year: Int) -> Int {
+        month == 2 ? (isLeap(year) ? 29 : 28) : 30 + (month + month / 8) % 2
+    }
+
+    static func firstDay(ofMonth month: Int, in year: Int) -> Int {
+        let years = year - 1
+        let newYear = 365 * years + years / 4 - years / 100 + years / 400 - 719_162
+        return (1..<month).reduce(newYear) { $0 + length(ofMonth: $1, in: year) }
+    }
+
+    /// Sunday is 0. Day 0 was a Thursday.
+    static func weekday(ofDay day: Int) -> Int { (day % 7 + 11) % 7 }
+}

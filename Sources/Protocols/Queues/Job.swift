@@ -1,0 +1,227 @@
+/// The optional behavior of a job. Anything but the default needs `Queues.jobsSince`.
+public struct JobOptions: Wire {
+    /// How long the job stays after its acknowledgment, with its result.
+    public var keep = Interval.zero
+    /// The maximum duration of one delivery, however often it is extended; zero for none.
+    public var timeLimit = Interval.zero
+    /// The delay after the first failed attempt. It doubles with each further one.
+    public var backoff = Interval.zero
+    /// The jobs of a group are delivered one at a time, in order. Empty for none.
+    public var group = ""
+
+    public init() {}
+
+    public var isDefault: Bool {
+        keep == .zero && timeLimit == .zero && backoff == .zero && group.isEmpty
+    }
+
+    var isValid: Bool {
+        (.zero...Queues.maxKeep).contains(keep) && (.zero...Queues.maxDelay).contains(timeLimit)
+            && (.zero...Queues.maxDelay).contains(backoff)
+            && group.utf8.count <= TextRules.maximumName
+    }
+
+    /// The delay after a failed attempt, which is counted from 1.
+    func delay(afterAttempt attempt: Int) -> Interval {
+        var (delay, doublings) = (backoff, attempt - 1)
+        while doublings > 0, delay > .zero, delay < Queues.maxBackoff {
+            delay = min(delay * 2, Queues.maxBackoff)
+            doublings -= 1
+        }
+        return delay
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: keep, timeLimit, backoff, group)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        keep = try reader.read()
+        timeLimit = try reader.read()
+        backoff = try reader.read()
+        group = try reader.read()
+    }
+}
+
+/// The schedule that created a job, and the due time that the job stands for.
+public struct JobOrigin: Wire {
+    public var schedule: String
+    public var due: WallTime
+
+    public init(schedule: String, due: WallTime) {
+        self.schedule = schedule
+        self.due = due
+    }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: schedule, due) }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(schedule: try reader.read(), due: try reader.read())
+    }
+}
+
+/// What a worker learns about a job besides its body.
+public struct DeliveryDetails: Wire {
+    /// The maximum number of deliveries.
+    public var attempts: Int
+    public var options: JobOptions
+    public var origin: JobOrigin?
+
+    public init(attempts: Int, options: JobOptions = JobOptions(), origin: JobOrigin? = nil) {
+        self.attempts = attempts
+        self.options = options
+        self.origin = origin
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: attempts, options, origin)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            attempts: try reader.read(), options: try reader.read(), origin: try reader.read())
+    }
+}
+
+/// A worker's report that a delivery failed.
+public struct JobFailure: Wire {
+    /// When to deliver the job again; nil to use its backoff.
+    public var delay: Interval?
+    public var error: String?
+    /// Makes the job a dead letter, even if it has attempts left.
+    public var isFinal: Bool
+
+    public init(delay: Interval? = nil, error: String? = nil, isFinal: Bool = false) {
+        self.delay = delay
+        self.error = error
+        self.isFinal = isFinal
+    }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: delay, error, isFinal) }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(delay: try reader.read(), error: try reader.read(), isFinal: try reader.read())
+    }
+}
+
+/// An entry in a job's history.
+public struct FailedDelivery: Wire {
+    /// How a delivery failed.
+    public enum Reason: UInt8, WireCase {
+        /// The worker gave the job back.
+        case failed = 0
+        /// The visibility timeout expired.
+        case expired = 1
+        /// The job's time limit was reached.
+        case timedOut = 2
+    }
+
+    /// Which delivery it was, from 1.
+    public var attempt: Int
+    public var at: ClusterTime
+    public var reason: Reason
+    /// The error that the worker reported.
+    public var reportedError: String?
+
+    public init(attempt: Int, at: ClusterTime, reason: Reason, reportedError: String? = nil) {
+        self.attempt = attempt
+        self.at = at
+        self.reason = reason
+        self.reportedError = reportedError
+    }
+
+    /// The error that clients see.
+    public var error: String? {
+        switch reason {
+        case .failed: reportedError
+        case .expired: "lease expired"
+        case .timedOut: "time limit exceeded"
+        }
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: attempt, at, reason, reportedError)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            attempt: try reader.read(), at: try reader.read(), reason: try reader.read(),
+            reportedError: try reader.read())
+    }
+}
+
+/// The state of a job, as clients see it.
+public enum JobState: UInt8, WireCase, CaseIterable {
+    /// It waits for a worker, or for the earlier jobs of its group.
+    case ready = 0
+    case delayed = 1
+    /// A worker holds it.
+    case active = 2
+    case dead = 3
+    case done = 4
+    /// It was canceled or purged. Only a lookup that was waiting for the job sees this.
+    case canceled = 5
+}
+
+/// A job, as a lookup or a list shows it.
+public struct JobView: Wire {
+    public var id: UInt64
+    public var state: JobState
+    /// Nil in the answers that sessions store. `Queues.finalize` fills it in if the job still
+    /// exists.
+    public var body: [UInt8]?
+    public var deliveries = 0
+    public var attempts = 0
+    public var priority = 0
+    /// Empty for none.
+    public var group = ""
+    public var origin: JobOrigin?
+    public var sentAt: ClusterTime
+    /// When the latest delivery began.
+    public var startedAt: ClusterTime?
+    /// When it became done or dead.
+    public var finishedAt: ClusterTime?
+    /// When its delay, its visibility timeout or `keep` ends.
+    public var dueAt: ClusterTime?
+    public var progress: [UInt8]?
+    public var result: [UInt8]?
+    /// The worker sent a result that was too large, or the state was full.
+    public var isResultDropped = false
+    /// The latest failed deliveries, oldest first.
+    public var history: [FailedDelivery] = []
+
+    public init(id: UInt64, state: JobState, sentAt: ClusterTime) {
+        self.id = id
+        self.state = state
+        self.sentAt = sentAt
+    }
+
+    /// The latest error in the history.
+    public var error: String? { history.last { $0.error != nil }?.error }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: id, state, body, deliveries, attempts, priority, group, origin)
+        writer.write(
+            fields: sentAt, startedAt, finishedAt, dueAt, progress, result, isResultDropped, history
+        )
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        id = try reader.read()
+        state = try reader.read()
+        body = try reader.read()
+        deliveries = try reader.read()
+        attempts = try reader.read()
+        priority = try reader.read()
+        group = try reader.read()
+        origin = try reader.read()
+        sentAt = try reader.read()
+        startedAt = try reader.read()
+        finishedAt = try reader.read()
+        dueAt = try reader.read()
+        progress = try reader.read()
+        result = try reader.read()
+        isResultDropped = try reader.read()
+        history = try reader.read()
+    }
+}

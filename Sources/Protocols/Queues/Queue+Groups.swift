@@ -1,0 +1,49 @@
+/// Groups: only the first unfinished job of a group has a turn in the line for workers.
+///
+/// ```
+/// sent: a1 a2 a3 b1 x     line: a1 b1 x
+/// a1 is acknowledged      line: b1 x a2      a2 gets a new number as its turn, behind all others
+/// ```
+extension Queue {
+    /// Puts a message at the end of its group. `order` must be a new number.
+    func join(_ group: TextKey, _ message: inout QueuedMessage, as order: UInt64) {
+        message.details.order = order
+        message.details.turn = index.first(of: group) == nil ? order : nil
+    }
+
+    /// Gives the first job of a group its turn, unless it has one or is behind a hold.
+    mutating func advance(_ group: TextKey?, _ entry: inout AppliedEntry, _ work: inout QueueWork) {
+        guard let group, let number = index.first(of: group),
+            messages.read(number, { $0.details.turn == nil }) == true
+        else { return }
+        let turn = entry.increment(&work.lastNumber)
+        updateMessage(number) { $0.details.turn = turn }
+    }
+
+    /// Keeps the group of a removed message blocked, if a worker holds the message.
+    mutating func holdGroup(of message: QueuedMessage, _ number: UInt64) {
+        guard let group = message.group, case .inFlight(let delivery, _, let end) = message.state
+        else { return }
+        let hold = GroupHold(
+            group: group.text, order: message.details.order, delivery: delivery, expiresAt: end)
+        add(hold, number)
+    }
+
+    mutating func releaseHold(
+        _ number: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) {
+        advance(removeHold(number).map { TextKey($0.group) }, &entry, &work)
+    }
+
+    /// Answers a command with a stale receipt. The answer tells the worker of a canceled job to
+    /// stop, so its group may continue.
+    mutating func refuse(
+        _ receipts: [QueueReceipt], _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) -> Reply<QueueAnswer> {
+        for receipt in receipts where holds[receipt.message]?.delivery == receipt.delivery {
+            releaseHold(receipt.message, &entry, &work)
+            deliver(&entry, &work)
+        }
+        return .done(.stale)
+    }
+}

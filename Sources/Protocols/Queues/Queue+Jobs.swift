@@ -1,0 +1,134 @@
+/// How jobs end, and the lookups that wait for that.
+extension Queue {
+    /// Ends an acknowledged message.
+    mutating func complete(_ number: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork) {
+        guard var message = remove(number), entry.hasJobs else { return }
+        control.totals.completed &+= 1
+        guard message.hasDetails || !watchers.isEmpty else { return }
+        let keep = message.details.options.keep
+        message.state = .done(until: entry.stamp + keep)
+        message.details.finishedAt = entry.stamp
+        if keep > .zero { add(message, number) }
+        advance(message.group, &entry, &work)
+        notifyWatchers(of: number, &entry) {
+            var job = message.view(number)
+            if keep == .zero { job.dueAt = nil }
+            return job
+        }
+    }
+
+    /// Ends a failed delivery. The message becomes available again after the delay, or a dead
+    /// letter if it has used its last attempt.
+    mutating func fail(
+        _ number: UInt64, _ reason: FailedDelivery.Reason, _ failure: JobFailure,
+        _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) {
+        var deadLetter: QueuedMessage?
+        updateMessage(number) { message in
+            let attempt = Int(message.deliveries)
+            if entry.hasJobs {
+                message.details.record(
+                    FailedDelivery(
+                        attempt: attempt, at: entry.stamp, reason: reason,
+                        reportedError: failure.error))
+            }
+            guard failure.isFinal || message.deliveries >= message.attempts else {
+                let delay = failure.delay ?? message.details.options.delay(afterAttempt: attempt)
+                message.state = .ready(after: delay, entry)
+                return
+            }
+            message.state = .dead
+            if entry.hasJobs { message.details.finishedAt = entry.stamp }
+            deadLetter = message
+        }
+        if entry.hasJobs { control.totals.failed &+= 1 }
+        guard let deadLetter else { return }
+        advance(deadLetter.group, &entry, &work)
+        notifyWatchers(of: number, &entry) { deadLetter.view(number) }
+    }
+
+    /// Gives a dead letter all its attempts again. It joins the end of its group.
+    mutating func revive(_ number: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork) {
+        guard var message = messages[number] else { return }
+        message.deliveries = 0
+        message.state = .ready(entry)
+        if message.hasDetails { message.details.finishedAt = nil }
+        if let group = message.group {
+            join(group, &message, as: entry.increment(&work.lastNumber))
+        }
+        updateMessage(number) { $0 = message }
+    }
+
+    mutating func retryJob(
+        _ number: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) -> QueueAnswer {
+        guard let state = message(number)?.jobState else { return .notFound }
+        guard state == .dead else { return .notDead(state) }
+        revive(number, &entry, &work)
+        return .retried
+    }
+
+    mutating func cancelJob(
+        _ number: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) -> QueueAnswer {
+        guard let message = remove(number) ?? removeFinished(number) else { return .notFound }
+        holdGroup(of: message, number)
+        advance(message.group, &entry, &work)
+        notifyWatchers(of: number, &entry) { message.view(number).canceled }
+        return .canceled(message.jobState)
+    }
+
+    /// Removes all messages and deduplication keys.
+    mutating func purge(_ entry: inout AppliedEntry) -> QueueAnswer {
+        var rest = Queue()
+        (rest.control, rest.scheduleCount) = (control, scheduleCount)
+        for (number, consumer) in consumers { rest.add(consumer, number) }
+        for (number, hold) in holds { rest.add(hold, number) }
+        for (number, _) in index.active where !index.groups.isEmpty {
+            if let message = messages[number] { rest.holdGroup(of: message, number) }
+        }
+        for (_, watcher) in watchers {
+            guard let job = messages[watcher.message]?.view(watcher.message) else { continue }
+            entry.settle(watcher.ticket, QueueAnswer.job(job.canceled, at: entry.stamp))
+        }
+        // Whoever purges a queue expects it to be gone.
+        if rest.isIdle { rest.control.totals = QueueTotals() }
+        defer { self = rest }
+        return .purged(messages.count + finished.count)
+    }
+
+    // MARK: - Waiting lookups
+
+    mutating func awaitJob(
+        _ number: UInt64, wait: Interval, _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) -> Reply<QueueAnswer> {
+        guard let message = message(number) else { return .done(.notFound) }
+        if message.jobState == .done || message.jobState == .dead {
+            return .done(.job(message.view(number), at: entry.stamp))
+        }
+        guard index.watchers.secondKeys(of: number, from: 0).count < Queues.maxWatchersPerJob else {
+            return .done(.tooMany)
+        }
+        let watcher = JobWatcher(
+            message: number, ticket: entry.ticket, expiresAt: entry.stamp + wait)
+        add(watcher, entry.increment(&work.lastNumber))
+        return .waiting
+    }
+
+    private mutating func notifyWatchers(
+        of message: UInt64, _ entry: inout AppliedEntry, _ job: () -> JobView
+    ) {
+        for number in index.watchers.secondKeys(of: message, from: 0) {
+            guard let watcher = removeWatcher(number) else { continue }
+            entry.settle(watcher.ticket, QueueAnswer.job(job(), at: entry.stamp))
+        }
+    }
+}
+
+extension JobView {
+    fileprivate var canceled: JobView {
+        var job = self
+        (job.state, job.dueAt) = (.canceled, nil)
+        return job
+    }
+}

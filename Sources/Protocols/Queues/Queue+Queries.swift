@@ -1,0 +1,86 @@
+extension Queue {
+    /// The counts reported by `stats`.
+    func view(at stamp: ClusterTime) -> QueueView {
+        var view = QueueView()
+        view.ready = index.readyCount
+        view.taken = index.active.count
+        view.dead = index.dead.count
+        view.delayed = index.delayed.count
+        view.done = finished.count
+        view.waiting = consumers.count
+        view.schedules = scheduleCount
+        view.bytes = byteCount
+        view.settings = control.throttle.settings
+        view.totals = control.totals
+        if let oldest = messages.first?.value.sentAt { view.oldest = max(.zero, stamp - oldest) }
+        let readySince = index.readySince { number in messages.read(number) { $0.sentAt } }
+        if let readySince { view.oldestReady = max(.zero, stamp - readySince) }
+        return view
+    }
+
+    /// The dead letters starting at `first`, as many as fit in one answer.
+    func deadLetters(from first: UInt64) -> QueueAnswer {
+        var found: [Delivery] = []
+        var bytes = 0
+        for (number, _) in index.dead.elements(from: first) {
+            guard found.count < Queues.maxPageCount, bytes < Queues.maxAnswerBytes else {
+                return .dead(found, next: number)
+            }
+            guard let message = messages[number] else { continue }
+            found.append(
+                Delivery(
+                    receipt: QueueReceipt(message: number, delivery: 0),
+                    count: Int(message.deliveries), body: message.body))
+            bytes += message.body.count
+        }
+        return .dead(found, next: nil)
+    }
+
+    /// A job with its body.
+    func job(_ number: UInt64) -> JobView? {
+        guard let message = message(number) else { return nil }
+        var job = message.view(number)
+        job.body = message.body
+        return job
+    }
+
+    /// One page of the jobs in a state.
+    func jobs(_ state: JobState, after: UInt64, limit: Int, at stamp: ClusterTime) -> QueueAnswer {
+        let limit = min(max(limit, 1), Queues.maxPageCount)
+        var page: [JobView] = []
+        var bytes = 0
+        for number in after == .max ? [] : numbers(state, from: after + 1, count: limit + 1) {
+            guard page.count < limit, bytes < Queues.maxAnswerBytes else {
+                return .jobs(page, next: page.last?.id, at: stamp)
+            }
+            guard let message = message(number) else { continue }
+            page.append(message.view(number))
+            page[page.count - 1].body = message.body
+            bytes += message.byteCount
+        }
+        return .jobs(page, next: nil, at: stamp)
+    }
+
+    private func numbers(_ state: JobState, from first: UInt64, count: Int) -> [UInt64] {
+        switch state {
+        case .ready: index.ready(from: first, count: count)
+        case .delayed: index.delayed.elements(from: first).prefix(count).map(\.key)
+        case .active: index.active.elements(from: first).prefix(count).map(\.key)
+        case .dead: index.dead.elements(from: first).prefix(count).map(\.key)
+        case .done: finished.elements(from: first).prefix(count).map(\.key)
+        case .canceled: []
+        }
+    }
+
+    /// Fills in a stored delivery; nil if the client no longer holds the message.
+    func finalize(_ delivery: Delivery) -> Delivery? {
+        messages.read(delivery.receipt.message) { message -> Delivery? in
+            guard case .inFlight(delivery.receipt.delivery, _, _) = message.state else {
+                return nil
+            }
+            var delivery = delivery
+            (delivery.body, delivery.details) = (message.body, message.deliveryDetails)
+            return delivery
+        } ?? nil
+    }
+}

@@ -1,0 +1,125 @@
+/// The indexes of one queue. They are derived from its tables, and are not part of snapshots.
+struct QueueIndex: Sendable {
+    /// A place in the line for workers. Higher priorities come first, then lower positions.
+    private struct Turn: Comparable, Sendable {
+        let priority: Int16
+        let position: UInt64
+
+        static func < (a: Turn, b: Turn) -> Bool {
+            a.priority == b.priority ? a.position < b.position : a.priority > b.priority
+        }
+    }
+
+    struct Expiry: Comparable, Sendable {
+        let time: ClusterTime
+        /// The number of a message, consumer or watcher. For a key, the number of the message sent
+        /// with it.
+        let number: UInt64
+        var key: TextKey?
+
+        static func < (a: Expiry, b: Expiry) -> Bool {
+            (a.time, a.number, a.key == nil ? 0 : 1) < (b.time, b.number, b.key == nil ? 0 : 1)
+        }
+    }
+
+    /// The messages without a group that have been ready since they were sent; the position is the
+    /// message's number. Within a priority, the order of delivery, of IDs and of age is the same,
+    /// so the most common messages need only this one index.
+    private var fresh = OrderedMap<Turn, Nothing>()
+    /// All other ready messages, by ID and by the time since when they are ready.
+    private var otherReady = OrderedMap<UInt64, Nothing>()
+    private var otherReadyTimes = OrderedMap<Pair<ClusterTime, UInt64>, Nothing>()
+    /// Those of them that do not wait behind another job of their group.
+    private var otherTurns = OrderedMap<Turn, UInt64>()
+
+    private(set) var delayed = OrderedMap<UInt64, Nothing>()
+    private(set) var active = OrderedMap<UInt64, Nothing>()
+    private(set) var dead = OrderedMap<UInt64, Nothing>()
+    /// The numbers of the unfinished messages and the holds, by group and `JobDetails.order`.
+    var groups = OrderedMap<Pair<TextKey, UInt64>, UInt64>()
+    var expiries = OrderedMap<Expiry, Nothing>()
+    /// In-flight messages, consumers and watchers, by the ticket of their command.
+    var byTicket = OrderedMap<Pair<Ticket, UInt64>, Nothing>()
+    /// The watchers of each message.
+    var watchers = OrderedMap<Pair<UInt64, UInt64>, Nothing>()
+
+    var readyCount: Int { fresh.count + otherReady.count }
+
+    /// True if a message can be delivered, apart from the queue's settings.
+    var hasNext: Bool { !fresh.isEmpty || !otherTurns.isEmpty }
+
+    /// The message to deliver next.
+    var next: UInt64? {
+        guard let (turn, number) = otherTurns.first else { return fresh.first?.key.position }
+        guard let first = fresh.first?.key, first < turn else { return number }
+        return first.position
+    }
+
+    /// The first message or hold of a group.
+    func first(of group: TextKey) -> UInt64? {
+        var members = groups.elements(from: Pair(group, 0))
+        return members.next().flatMap { $0.key.first == group ? $0.value : nil }
+    }
+
+    mutating func set(_ message: borrowing QueuedMessage, _ number: UInt64, isPresent: Bool) {
+        let mark: Nothing? = isPresent ? Nothing() : nil
+        let group = message.group
+        switch message.state {
+        case .ready where group == nil:
+            fresh[Turn(priority: message.priority, position: number)] = mark
+        case .ready: setReady(message, number, since: message.sentAt, isPresent: isPresent)
+        case .requeued(let start): setReady(message, number, since: start, isPresent: isPresent)
+        case .delayed(let end):
+            expiries[Expiry(time: end, number: number)] = mark
+            delayed[number] = mark
+        case .inFlight(_, let ticket, let end):
+            expiries[Expiry(time: end, number: number)] = mark
+            byTicket[Pair(ticket, number)] = mark
+            active[number] = mark
+        case .dead:
+            dead[number] = mark
+            return
+        case .done(let end):
+            expiries[Expiry(time: end, number: number)] = mark
+            return
+        }
+        if let group { groups[Pair(group, message.details.order)] = isPresent ? number : nil }
+    }
+
+    private mutating func setReady(
+        _ message: borrowing QueuedMessage, _ number: UInt64, since start: ClusterTime,
+        isPresent: Bool
+    ) {
+        otherReady[number] = isPresent ? Nothing() : nil
+        otherReadyTimes[Pair(start, number)] = isPresent ? Nothing() : nil
+        guard let position = message.group == nil ? number : message.details.turn else { return }
+        otherTurns[Turn(priority: message.priority, position: position)] = isPresent ? number : nil
+    }
+
+    // MARK: Queries
+
+    /// The first `count` ready messages from number `first` on, in order of their numbers.
+    func ready(from first: UInt64, count: Int) -> [UInt64] {
+        var numbers = otherReady.elements(from: first).prefix(count).map(\.key)
+        for priority in Queues.priorities {
+            let start = Turn(priority: Int16(priority), position: first)
+            for (turn, _) in fresh.elements(from: start).prefix(count) {
+                guard turn.priority == start.priority else { break }
+                numbers.append(turn.position)
+            }
+        }
+        return Array(numbers.sorted().prefix(count))
+    }
+
+    /// Since when the message that has been ready the longest has been ready.
+    func readySince(sentAt: (UInt64) -> ClusterTime?) -> ClusterTime? {
+        var oldest = otherReadyTimes.first?.key.first
+        var first = fresh.first?.key
+        while let turn = first {
+            oldest = earliest(oldest, sentAt(turn.position))
+            var lower = fresh.elements(from: Turn(priority: turn.priority - 1, position: 0))
+            first = lower.next()?.key
+        }
+        return oldest
+    }
+}

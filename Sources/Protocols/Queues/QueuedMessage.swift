@@ -1,0 +1,224 @@
+/// A message in a queue.
+///
+/// A queue may hold a million of them, so the counts are narrow and rarely used fields are stored
+/// out of line.
+struct QueuedMessage: Equatable, Sendable {
+    let body: [UInt8]
+    let sentAt: ClusterTime
+    /// At most one element; empty for a plain message that has never failed.
+    private var boxedDetails: [JobDetails] = []
+    /// When the latest delivery began. Not recorded before `Queues.jobsSince`.
+    var startedAt: ClusterTime?
+    let priority: Int16
+    let attempts: Int16
+    var deliveries: Int16 = 0
+    var state = State.ready
+
+    /// Estimated memory use in bytes, without the body. It includes the history without its errors,
+    /// so that failures cannot grow a full state.
+    static let overheadBytes = 300
+
+    enum State: Wire {
+        /// Ready since it was sent. Before `Queues.jobsSince`, every ready message has this state.
+        case ready
+        case delayed(until: ClusterTime)
+        /// The delivery number and the command that received it; `noCommand` once the worker has
+        /// extended the visibility timeout.
+        case inFlight(UInt64, Ticket, until: ClusterTime)
+        case dead
+        /// Ready after a delay or a delivery.
+        case requeued(since: ClusterTime)
+        case done(until: ClusterTime)
+
+        /// The state of a message that becomes ready with this entry, after the delay.
+        static func ready(after delay: Interval = .zero, _ entry: borrowing AppliedEntry) -> State {
+            if delay > .zero { return .delayed(until: entry.stamp + delay) }
+            return entry.hasJobs ? .requeued(since: entry.stamp) : .ready
+        }
+
+        func write(to writer: inout ByteWriter) {
+            switch self {
+            case .ready: writer.write(byte: 0)
+            case .delayed(let end): writer.write(kind: 1, end)
+            case .inFlight(let delivery, let ticket, let end):
+                writer.write(kind: 2, delivery, ticket, end)
+            case .dead: writer.write(byte: 3)
+            case .requeued(let start): writer.write(kind: 4, start)
+            case .done(let end): writer.write(kind: 5, end)
+            }
+        }
+
+        init(from reader: inout ByteReader) throws(DecodeError) {
+            switch try reader.byte() {
+            case 0: self = .ready
+            case 1: self = .delayed(until: try reader.read())
+            case 2: self = .inFlight(try reader.read(), try reader.read(), until: try reader.read())
+            case 3: self = .dead
+            case 4: self = .requeued(since: try reader.read())
+            case 5: self = .done(until: try reader.read())
+            default: throw .malformed
+            }
+        }
+    }
+
+    /// The message must be valid.
+    init(_ new: NewMessage, origin: JobOrigin?, at stamp: ClusterTime) {
+        body = new.body
+        priority = Int16(new.priority)
+        attempts = Int16(new.attempts)
+        sentAt = stamp
+        if new.delay > .zero { state = .delayed(until: stamp + new.delay) }
+        if !new.options.isDefault || origin != nil {
+            boxedDetails = [JobDetails(options: new.options, origin: origin)]
+        }
+    }
+
+    var hasDetails: Bool { !boxedDetails.isEmpty }
+
+    var details: JobDetails {
+        get { boxedDetails.first ?? JobDetails() }
+        _modify {
+            if boxedDetails.isEmpty { boxedDetails = [JobDetails()] }
+            yield &boxedDetails[0]
+        }
+    }
+
+    /// Nil if the message belongs to no group.
+    var group: TextKey? {
+        guard hasDetails, !boxedDetails[0].options.group.isEmpty else { return nil }
+        return TextKey(boxedDetails[0].options.group)
+    }
+
+    /// Estimated memory use.
+    var byteCount: Int {
+        Self.overheadBytes + body.count + (hasDetails ? boxedDetails[0].byteCount : 0)
+    }
+
+    /// When the latest delivery reaches the job's time limit; nil if there is none.
+    var deadline: ClusterTime? {
+        guard hasDetails, boxedDetails[0].options.timeLimit > .zero else { return nil }
+        return startedAt.map { $0 + boxedDetails[0].options.timeLimit }
+    }
+
+    /// Hides the message until `end`, or until its time limit if that comes first.
+    mutating func lease(_ delivery: UInt64, to ticket: Ticket, until end: ClusterTime) {
+        state = .inFlight(delivery, ticket, until: min(end, deadline ?? end))
+    }
+
+    var deliveryDetails: DeliveryDetails {
+        guard let details = boxedDetails.first else {
+            return DeliveryDetails(attempts: Int(attempts))
+        }
+        return DeliveryDetails(
+            attempts: Int(attempts), options: details.options, origin: details.origin)
+    }
+
+    var jobState: JobState {
+        switch state {
+        case .ready, .requeued: .ready
+        case .delayed: .delayed
+        case .inFlight: .active
+        case .dead: .dead
+        case .done: .done
+        }
+    }
+
+    /// The job without its body.
+    func view(_ number: UInt64) -> JobView {
+        var view = JobView(id: number, state: jobState, sentAt: sentAt)
+        view.deliveries = Int(deliveries)
+        view.attempts = Int(attempts)
+        view.priority = Int(priority)
+        view.startedAt = startedAt
+        switch state {
+        case .delayed(let end), .inFlight(_, _, let end), .done(let end): view.dueAt = end
+        case .ready, .requeued, .dead: break
+        }
+        guard let details = boxedDetails.first else { return view }
+        view.group = details.options.group
+        view.origin = details.origin
+        view.finishedAt = details.finishedAt
+        view.progress = details.progress
+        view.result = details.result
+        view.isResultDropped = details.isResultDropped
+        view.history = details.history
+        return view
+    }
+
+    // MARK: Snapshots
+
+    /// True if the encoding of older cluster versions would lose something.
+    var isExtended: Bool { startedAt != nil || hasDetails }
+
+    func write(to writer: inout ByteWriter) {
+        writer.write(fields: body, Int(priority), Int(attempts), sentAt, Int(deliveries), state)
+        if isExtended { writer.write(fields: startedAt, boxedDetails.first) }
+    }
+
+    init(from reader: inout ByteReader, isExtended: Bool) throws(DecodeError) {
+        func count(_ value: Int, in range: ClosedRange<Int>) throws(DecodeError) -> Int16 {
+            guard range.contains(value) else { throw .malformed }
+            return Int16(value)
+        }
+        body = try reader.read()
+        priority = try count(reader.read(), in: Queues.priorities)
+        attempts = try count(reader.read(), in: Queues.attempts)
+        sentAt = try reader.read()
+        deliveries = try count(reader.read(), in: 0...Queues.attempts.upperBound)
+        state = try reader.read()
+        guard isExtended else { return }
+        startedAt = try reader.read()
+        if let details = try JobDetails?(from: &reader) { boxedDetails = [details] }
+        guard self.isExtended else { throw .malformed }
+    }
+}
+
+/// The fields of a message that most messages do not need.
+struct JobDetails {
+    var options = JobOptions()
+    var origin: JobOrigin?
+    /// Sorts the jobs of a group: the job's own number, or a later one if it was a dead letter.
+    var order: UInt64 = 0
+    /// The place of a group's first job in the line for workers; nil for the jobs behind it.
+    var turn: UInt64?
+    var finishedAt: ClusterTime?
+    var progress: [UInt8]?
+    var result: [UInt8]?
+    var isResultDropped = false
+    var history: [FailedDelivery] = []
+
+    /// Charged for a job with options or an origin, when it is sent.
+    static let overheadBytes = 200
+
+    var byteCount: Int {
+        let fixed = options.isDefault && origin == nil ? 0 : Self.overheadBytes
+        let names = 2 * options.group.utf8.count + (origin?.schedule.utf8.count ?? 0)
+        let errors = history.reduce(0) { $0 + ($1.reportedError?.utf8.count ?? 0) }
+        return fixed + names + errors + (progress?.count ?? 0) + (result?.count ?? 0)
+    }
+
+    mutating func record(_ failure: FailedDelivery) {
+        history.append(failure)
+        if history.count > Queues.maxHistory { history.removeFirst() }
+    }
+}
+
+extension JobDetails: Wire {
+    func write(to writer: inout ByteWriter) {
+        writer.write(fields: options, origin, order, turn, finishedAt)
+        writer.write(fields: progress, result, isResultDropped, history)
+    }
+
+    init(from reader: inout ByteReader) throws(DecodeError) {
+        options = try reader.read()
+        origin = try reader.read()
+        order = try reader.read()
+        turn = try reader.read()
+        finishedAt = try reader.read()
+        progress = try reader.read()
+        result = try reader.read()
+        isResultDropped = try reader.read()
+        history = try reader.values(limit: Queues.maxHistory)
+        guard options.isValid else { throw .malformed }
+    }
+}

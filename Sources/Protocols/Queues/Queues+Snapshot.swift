@@ -1,0 +1,160 @@
+extension Queues {
+    /// The first byte of a part. Those from `extendedMessage` on need `jobsSince`.
+    private enum PartKind: UInt8 {
+        case lastNumber = 1
+        case message, consumer, key, extendedMessage, watcher, hold, control, schedule
+    }
+
+    /// Writes one item at a time: those of the queues in order of their names, then the schedules.
+    public struct Parts: SnapshotParts {
+        fileprivate var lastNumber: UInt64?
+        fileprivate var queues: OrderedMap<TextKey, Queue>.Iterator
+        fileprivate var schedules: OrderedMap<ScheduleKey, JobSchedule>.Iterator
+        fileprivate var name = ""
+        fileprivate var queue = QueueParts(Queue())
+
+        public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+            if let number = lastNumber.take() {
+                writer.item { $0.write(kind: PartKind.lastNumber.rawValue, number) }
+                return true
+            }
+            while !writeNextOfQueue(to: &writer) {
+                guard let (next, nextQueue) = queues.next() else {
+                    guard let (key, schedule) = schedules.next() else { return false }
+                    name = key.first.text
+                    write(.schedule, to: &writer) { schedule.write(to: &$0) }
+                    break
+                }
+                (name, queue) = (next.text, QueueParts(nextQueue))
+            }
+            return true
+        }
+
+        private mutating func writeNextOfQueue(to writer: inout SnapshotWriter) -> Bool {
+            if let (number, message) = queue.messages.next() ?? queue.finished.next() {
+                write(message.isExtended ? .extendedMessage : .message, to: &writer) {
+                    $0.write(number)
+                    message.write(to: &$0)
+                }
+            } else if let (number, consumer) = queue.consumers.next() {
+                write(.consumer, to: &writer) { $0.write(fields: number, consumer) }
+            } else if let (key, sent) = queue.keys.next() {
+                write(.key, to: &writer) { $0.write(fields: key.text, sent) }
+            } else if let (number, watcher) = queue.watchers.next() {
+                write(.watcher, to: &writer) { $0.write(fields: number, watcher) }
+            } else if let (number, hold) = queue.holds.next() {
+                write(.hold, to: &writer) { $0.write(fields: number, hold) }
+            } else if let control = queue.control.take() {
+                write(.control, to: &writer) { control.write(to: &$0) }
+            } else {
+                return false
+            }
+            return true
+        }
+
+        private func write(
+            _ kind: PartKind, to writer: inout SnapshotWriter, _ fields: (inout ByteWriter) -> Void
+        ) {
+            writer.item { stream in
+                stream.write(kind: kind.rawValue, name)
+                fields(&stream)
+            }
+        }
+    }
+
+    /// Produces no parts if no queue was ever used.
+    public func makeParts() -> Parts {
+        Parts(
+            lastNumber: lastNumber > 0 ? lastNumber : nil, queues: table.makeIterator(),
+            schedules: schedules.all.makeIterator())
+    }
+
+    /// Appends one item; throws if it is out of order.
+    public mutating func restore(
+        _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
+    ) throws(DecodeError) {
+        guard let kind = PartKind(rawValue: kind) else { throw .malformed }
+        if kind == .lastNumber {
+            lastNumber = try reader.stream.read()
+            return
+        }
+        let name = TextKey(try reader.stream.read())
+        guard kind == .schedule || (table.last?.key ?? name) <= name else { throw .malformed }
+        switch kind {
+        case .message, .extendedMessage:
+            let number: UInt64 = try reader.stream.read()
+            let message = try QueuedMessage(from: &reader.stream, isExtended: kind != .message)
+            let isDone = message.jobState == .done
+            try append(number, to: name, after: { (isDone ? $0.finished : $0.messages).last?.key })
+            {
+                $0.add(message, number)
+            }
+        case .consumer:
+            let number: UInt64 = try reader.stream.read()
+            let consumer: Consumer = try reader.stream.read()
+            try append(number, to: name, after: { $0.consumers.last?.key }) {
+                $0.add(consumer, number)
+            }
+        case .watcher:
+            let number: UInt64 = try reader.stream.read()
+            let watcher: JobWatcher = try reader.stream.read()
+            try append(number, to: name, after: { $0.watchers.last?.key }) {
+                $0.add(watcher, number)
+            }
+        case .hold:
+            let number: UInt64 = try reader.stream.read()
+            let hold: GroupHold = try reader.stream.read()
+            try append(number, to: name, after: { $0.holds.last?.key }) { $0.add(hold, number) }
+        case .key:
+            let key = TextKey(try reader.stream.read())
+            let sent: DeduplicationRecord = try reader.stream.read()
+            update(name) { $0.addKey(key, sent) }
+        case .control:
+            let control: QueueControl = try reader.stream.read()
+            update(name) { $0.control = control }
+        case .schedule:
+            let schedule: JobSchedule = try reader.stream.read()
+            let key = Pair(name, TextKey(schedule.id))
+            if let last = schedules.all.last, last.key >= key { throw .malformed }
+            schedules.set(key, schedule)
+            update(name) { $0.scheduleCount += 1 }
+        case .lastNumber: break
+        }
+    }
+
+    /// Adds an item whose number must be in use, and greater than the last one of its table.
+    private mutating func append(
+        _ number: UInt64, to name: TextKey, after last: (inout Queue) -> UInt64?,
+        _ add: (inout Queue) -> Void
+    ) throws(DecodeError) {
+        guard number <= lastNumber else { throw .malformed }
+        let isInOrder = update(name) { queue in
+            guard (last(&queue) ?? 0) < number else { return false }
+            add(&queue)
+            return true
+        }
+        guard isInOrder else { throw .malformed }
+    }
+}
+
+/// The part of a queue that is still to be written to a snapshot.
+private struct QueueParts: Sendable {
+    var messages: OrderedMap<UInt64, QueuedMessage>.Iterator
+    var finished: OrderedMap<UInt64, QueuedMessage>.Iterator
+    var consumers: OrderedMap<UInt64, Consumer>.Iterator
+    var keys: OrderedMap<TextKey, DeduplicationRecord>.Iterator
+    var watchers: OrderedMap<UInt64, JobWatcher>.Iterator
+    var holds: OrderedMap<UInt64, GroupHold>.Iterator
+    /// Nil if it has its initial value, or is written.
+    var control: QueueControl?
+
+    init(_ queue: Queue) {
+        messages = queue.messages.makeIterator()
+        finished = queue.finished.makeIterator()
+        consumers = queue.consumers.makeIterator()
+        keys = queue.keys.makeIterator()
+        watchers = queue.watchers.makeIterator()
+        holds = queue.holds.makeIterator()
+        control = queue.control == QueueControl() ? nil : queue.control
+    }
+}

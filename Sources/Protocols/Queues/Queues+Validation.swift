@@ -1,0 +1,128 @@
+/// What is known about a command before it is applied.
+extension Queues {
+    /// Checks the bounds of times, counts and sizes.
+    public static func isValid(_ command: QueueCommand, for name: String) -> Bool {
+        func isTime(_ time: Interval, _ limit: Interval) -> Bool { time >= .zero && time <= limit }
+        return switch command {
+        case .send(let message): message.isValid
+        case .receive(let options):
+            (1...maxMessagesPerCommand).contains(options.count) && isTime(options.wait, maxWait)
+                && options.visibility > .zero && isTime(options.visibility, maxDelay)
+        case .acknowledge(let receipts):
+            receipts.count == 1
+                || (2...maxMessagesPerCommand).contains(receipts.count)
+                    && Set(receipts).count == receipts.count
+        case .giveBack(_, let delay), .refund(_, let delay): isTime(delay, maxDelay)
+        case .extend(_, let time): time > .zero && isTime(time, maxDelay)
+        case .complete(_, let result): (result?.count ?? 0) <= maxResultBytes
+        case .fail(_, let failure):
+            isTime(failure.delay ?? .zero, maxDelay)
+                && (failure.error?.utf8.count ?? 0) <= maxErrorBytes
+        case .report(_, let time, let progress):
+            time > .zero && isTime(time, maxDelay) && progress.count <= maxProgressBytes
+        case .awaitJob(_, let wait): wait > .zero && isTime(wait, maxWait)
+        case .configure(let change): change.isValid
+        case .schedule(let id, let definition, let firstRun, _):
+            TextRules.hasValidNameLength(id) && definition.isValid
+                && firstRun.map(ScheduleTiming.times.contains) ?? true
+        case .unschedule(let id): TextRules.hasValidNameLength(id)
+        case .runSchedule(_, let run): run.isValid
+        case .revive, .purge, .purgeDead, .cancelJob, .retryJob: true
+        }
+    }
+
+    /// A message must be a JSON object, and a visibility timeout long enough for the delivery to
+    /// reach the worker. Only the leader runs schedules.
+    public static func isAdmissible(_ command: QueueCommand, for name: String) -> Bool {
+        switch command {
+        case .send(let message): return JSONSyntax.isObject(message.body)
+        case .receive(let options): return options.visibility >= minVisibility
+        case .extend(_, let time): return time >= minVisibility
+        case .complete(_, let result): return result.map(JSONSyntax.isValue) ?? true
+        case .report(_, let time, let progress):
+            return time >= minVisibility && JSONSyntax.isValue(progress)
+        case .schedule(let id, let definition, _, _):
+            if case .cron(let text, _) = definition.timing, (try? CronExpression(text)) == nil {
+                return false
+            }
+            return !TextRules.hasASCIIControl(id) && JSONSyntax.isObject(definition.body)
+        case .runSchedule: return false
+        case .acknowledge, .giveBack, .refund, .revive, .purge, .purgeDead, .fail, .cancelJob,
+            .retryJob, .awaitJob, .configure, .unschedule:
+            return true
+        }
+    }
+
+    /// False if the command had no effect, for example because there was no message.
+    public static func isSuccess(_ answer: QueueAnswer) -> Bool {
+        switch answer {
+        case .sent, .received, .acknowledged, .givenBack, .extended, .revived, .purged, .canceled,
+            .retried, .settings, .schedule, .unscheduled, .ran:
+            true
+        case .full, .empty, .stale, .state, .list, .dead, .job, .jobs, .notFound, .notDead,
+            .schedules, .tooMany:
+            false
+        }
+    }
+
+    /// True if there is room for a full batch, the receipts are current, a message is ready, or the
+    /// job or schedule exists, depending on the command.
+    public func cannotFail(_ command: QueueCommand, of name: String, isFirst: Bool) -> Bool {
+        let name = TextKey(name)
+        func holds(_ condition: (borrowing Queue) -> Bool) -> Bool {
+            isFirst && table.read(name, condition) == true
+        }
+        switch command {
+        case .send(let new):
+            let count = table.read(name) { $0.messages.count } ?? 0
+            return count + CommandLimits.batchCount <= new.limit
+        case .acknowledge(let receipts): return holds { receipts.allSatisfy($0.isCurrent) }
+        case .giveBack(let receipt, _), .refund(let receipt, _), .extend(let receipt, _),
+            .complete(let receipt, _), .fail(let receipt, _), .report(let receipt, _, _):
+            return holds { $0.isCurrent(receipt) }
+        case .receive:
+            // The time is unknown here, so all recorded deliveries count against the rate.
+            return holds {
+                $0.index.hasNext && $0.consumers.isEmpty
+                    && $0.control.throttle.allowance(at: .zero) > 0
+            }
+        case .cancelJob(let number): return holds { $0.message(number) != nil }
+        case .retryJob(let number): return holds { $0.index.dead.contains(number) }
+        case .schedule:
+            let count = schedules.all.count + CommandLimits.batchCount
+            return count <= Reserve.start(limit: Self.maxSchedules)
+        case .unschedule(let id): return isFirst && schedules.all.contains(Pair(name, TextKey(id)))
+        case .revive, .purge, .purgeDead, .configure: return true
+        case .awaitJob, .runSchedule: return false
+        }
+    }
+
+    /// A delivery is revoked if the client disconnects before receiving it. Workers need no space,
+    /// so queues can be drained while the state is full.
+    public static func traits(of command: QueueCommand) -> CommandTraits {
+        switch command {
+        case .send(let new): CommandTraits(since: new.options.isDefault ? 1 : jobsSince)
+        case .receive(let options):
+            CommandTraits(grantsResource: true, growsState: false, maxWait: options.wait)
+        case .acknowledge, .giveBack, .extend, .revive, .purge: CommandTraits(growsState: false)
+        case .purgeDead: CommandTraits(growsState: false, since: purgeDeadSince)
+        case .refund: CommandTraits(growsState: false, since: refundSince)
+        case .complete, .fail, .report:
+            CommandTraits(growsState: false, since: jobsSince, growsIfRoom: true)
+        case .cancelJob, .retryJob, .unschedule: CommandTraits(growsState: false, since: jobsSince)
+        // The grant is the place among the watchers, which ends with the client's connection.
+        case .awaitJob(_, let wait):
+            CommandTraits(grantsResource: true, growsState: false, maxWait: wait, since: jobsSince)
+        case .configure(let change): CommandTraits(growsState: !change.isReset, since: jobsSince)
+        case .schedule, .runSchedule: CommandTraits(since: jobsSince)
+        }
+    }
+
+    /// See `QueueCommand.plain`.
+    public static func identity(of request: ServiceMessage) -> ServiceMessage {
+        guard (request.body.first ?? 0) >= QueueCommand.firstJobKind,
+            let command = request.command(to: Queues.self)
+        else { return request }
+        return .queue(request.key, command.plain)
+    }
+}
