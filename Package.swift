@@ -98,7 +98,9 @@ let modules: [Target] = [
     pure("SimClients", "SimNet/Clients", uses: "SimKit"),
     pure("SimServices", "SimNet/Services", uses: "SimKit", inlines: false),
     pure("SimModels", "SimNet/Models", uses: "SimKit", inlines: false),
-    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels Protocols"),
+    pure("SimAccess", "SimNet/Access", uses: "SimKit", inlines: false),
+    pure("SimEdge", "SimNet/Edge", uses: "SimCore ParleyEdge", inlines: false),
+    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels SimAccess SimEdge Protocols"),
     pure("SimNet", "SimNet/SimNet", uses: "SimWorld SimExplore"),
 
     live("LiveCodecs", "LiveNet/Codecs", uses: "ParleyWeb CJSON COpenSSL CZlib"),

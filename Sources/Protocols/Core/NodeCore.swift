@@ -219,7 +219,8 @@ struct WallReading: Equatable, Sendable {
     var time = WallTime(milliseconds: 0)
     var at = Instant.zero
 
+    /// Between steps `now` is zero, which gives the last reading.
     func read(_ now: Instant) -> WallTime {
-        WallTime(milliseconds: time.milliseconds + (now - at).milliseconds)
+        WallTime(milliseconds: time.milliseconds + (max(now, at) - at).milliseconds)
     }
 }

@@ -120,12 +120,27 @@ extension Node {
         return true
     }
 
+    /// Judges again the commands that have waited for the node's session. They were admitted against
+    /// an old state, which may lack a revocation or the data that has filled it since. The clients
+    /// of doubtful commands are told to retry.
+    mutating func reviewEarlyCommands() {
+        guard core.configuration.access == .closed else { return }
+        let isNearlyFull = core.needsLedger(adding: 0)
+        for (number, pending) in core.requests.commands where !pending.mayHaveHappened {
+            guard let client = pending.client else { continue }
+            if isNearlyFull || !core.clients.isOpen(client) || core.hasLostAccess(client) {
+                abandon(number)
+            }
+        }
+    }
+
     /// If the wall clock has jumped, the token deadlines are recomputed.
     mutating func onWallClock(_ reading: WallTime) {
         let shift = reading.milliseconds - core.wallTime.milliseconds
         core.setWallTime(reading)
         guard abs(shift) > 1_000 else { return }
-        for connection in core.callers.longLived {
+        // The time that a client has to present its first token does not depend on the wall clock.
+        for connection in core.callers.longLived where core.clients.access(of: connection) != nil {
             core.callers.setTokenDeadline(connection, until: core.now)
         }
         for connection in core.callers.shortLived {

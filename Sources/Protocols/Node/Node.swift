@@ -180,6 +180,7 @@ public struct Node: Machine {
             if node == configuration.id, boot == configuration.boot {
                 core.session = opened
                 core.calibrateClock()
+                reviewEarlyCommands()
                 core.proposePending(before: core.now)
             }
         case .nodeSessionEnded(_, let ended):
@@ -259,6 +260,7 @@ public struct Node: Machine {
         let restored = core.state.openSession(
             of: core.configuration.id, boot: core.configuration.boot)
         if core.session != nil, core.session != restored { loseSession() }
+        if core.session == nil, restored != nil { reviewEarlyCommands() }
         core.session = restored
         if restored != nil { core.calibrateClock() }
         // The state has the outcomes of requests decided within the snapshot. Propose the rest

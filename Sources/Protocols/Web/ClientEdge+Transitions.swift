@@ -116,7 +116,10 @@ extension ClientEdge.State {
                 keepsAlive: request.keepsAlive, lastReceivedAt: context.now)
             out.emit(.request(request))
             guard responding.parser.isStreaming else { return .responding(responding) }
-            if request.fields.contains(token: "100-continue", in: "expect") {
+            // An HTTP/1.0 client would take an interim response for the final one.
+            if request.version == .http11,
+                request.fields.contains(token: "100-continue", in: "expect")
+            {
                 out.emit(.write(HTTPResponse(.continue).encoded(keepsAlive: true)))
             }
             return readBody(responding, context, &out)
@@ -230,8 +233,8 @@ extension ClientEdge.State {
         _ responding: consuming ClientEdge.Responding, _ context: Context, _ out: inout Effects
     ) -> Self {
         guard responding.keepsAlive else {
-            return responding.parser.bufferedBytes == 0
-                ? disconnect(&out) : linger(context, &out)
+            let isSending = responding.parser.isStreaming || responding.parser.bufferedBytes > 0
+            return isSending ? linger(context, &out) : disconnect(&out)
         }
         let timeout =
             responding.parser.isIdle

@@ -325,6 +325,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         case .unauthenticated where Services.traits(of: current.request).maxWait > .zero:
             // If the token expired during the wait, the effect is the same as a disconnect.
             onFailure(.outcomeUnknown)
+        case .forbidden where options.isIrregular: onFailure(.unavailable)
         case .unavailable, .overloaded, .stateFull, .rateLimited, .unauthenticated:
             // This attempt had no effect. If the same holds for all attempts, the operation
             // definitely failed.

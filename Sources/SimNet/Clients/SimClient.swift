@@ -62,14 +62,14 @@ public enum SimClient: Equatable, Sendable {
         }
     }
 
-    /// True if the client numbers its requests in a session, which requires an unrestricted token.
-    package var usesSession: Bool {
-        if case .service(let client) = self { client.options.usesSession } else { false }
-    }
-
     /// True if the client adds and removes members.
     package var changesMembers: Bool {
         if case .service(let client) = self { client.service == Members.number } else { false }
+    }
+
+    /// True if the client copes with a token that does not allow its request.
+    package var toleratesForbidden: Bool {
+        if case .service(let client) = self { client.options.isIrregular } else { false }
     }
 
     private var machine: any ClientMachine {

@@ -5,7 +5,7 @@ package enum Stream {
     case options, undersized, host(Int), ticks(Int), disk(Int), faultDetails(Int)
     case path(Int), link(Int), client(Int), clientLink(Int), load
     case plannedFault(UInt32), fault(Fault), stumbles, finalPhase, afterBranch, presence
-    case clusters, cluster(Int), calls(Int), cuts, tinyLimits, access
+    case clusters, cluster(Int), calls(Int), cuts, tinyLimits, access, fuzzers
 
     package func prng(_ seed: UInt64) -> Prng {
         let (kind, number): (UInt64, UInt64) =
@@ -36,6 +36,7 @@ package enum Stream {
             case .cuts: (24, 0)
             case .tinyLimits: (25, 0)
             case .access: (26, 0)
+            case .fuzzers: (40, 0)
             }
         // Seeds and numbers are small and close together. Two rounds of mixing make their streams
         // independent.

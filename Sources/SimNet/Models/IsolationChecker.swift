@@ -1,9 +1,7 @@
-/// Authenticated callers do not interfere with each other, and an expired or revoked token grants
-/// nothing.
+/// Authenticated callers do not interfere with each other.
 ///
 /// - Idempotency keys are scoped to their caller: a key that only others have used counts as
 ///   unused.
-/// - A blocking request does not succeed once its token has expired or was revoked.
 /// - A full state still accepts the commands that an operator or worker needs to free space.
 /// - The modest caller is served while the greedy one is refused.
 package struct IsolationChecker: Checker {
@@ -17,19 +15,19 @@ package struct IsolationChecker: Checker {
         var request: ClientRequest?
     }
 
-    private struct NodeView: Sendable {
-        var wall = WallTime(milliseconds: 0)
-        /// The revocations before the current step.
-        var revocations = Revocations()
-    }
-
-    private var nodes = PerNode(NodeView())
     private var connections = PerConnection(Connection())
     /// False until a client presents a token, so that the checker costs nothing in other runs.
     private var isActive = false
     /// The requests that each caller has sent under each key.
     private var keys: [[String]: [[ServiceMessage]]] = [:]
     private var wasGreedyRefused = false
+    /// The largest state that any node has had.
+    private var largestState = 0
+    /// The greedy caller has just sent a request.
+    private var isGreedyStep = false
+    /// It has reached a node that did not know how full the state was, or that has restarted and so
+    /// forgotten its share. It may then have taken the reserve.
+    private var mayHaveTakenReserve = false
 
     package init() {}
 
@@ -41,13 +39,13 @@ package struct IsolationChecker: Checker {
 
     private mutating func record(_ id: NodeID, _ event: NodeEvent) {
         switch event {
-        case .wallClock(let time): nodes.update(id) { $0.wall = time }
         case .access(let connection, let access, _):
             connections.update(id, connection) { $0 = Connection(access: access) }
         case .disconnected(let connection): connections.remove(id, connection)
         case .request(let connection, let request):
             guard let access = connections[id, connection].access else { return }
             connections.update(id, connection) { $0.request = request }
+            isGreedyStep = access.user == SimUsers.greedyUser
             guard case .service(let message, _) = request, let batch = message.batch,
                 let key = batch.key, keys[[access.caller, key]]?.contains(batch.commands) != true
             else { return }
@@ -57,8 +55,8 @@ package struct IsolationChecker: Checker {
     }
 
     package mutating func crashed(_ id: NodeID) {
-        nodes[id] = NodeView()
         connections.removeAll(of: id)
+        if wasGreedyRefused { mayHaveTakenReserve = true }
     }
 
     package mutating func stepped(
@@ -66,8 +64,11 @@ package struct IsolationChecker: Checker {
     ) throws(Violation) {
         // Runs that continue from a recording use the recorded nodes' settings, which may be open.
         guard isActive, node.pointee.configuration.access == .closed else { return }
-        let revocations = node.pointee.state.services.state(of: Revocations.self) ?? Revocations()
-        defer { nodes.update(id) { $0.revocations = revocations } }
+        if exchange(&isGreedyStep, with: false) {
+            let used = node.pointee.state.byteCount
+            largestState = max(largestState, used)
+            if used + 100_000 < largestState { mayHaveTakenReserve = true }
+        }
         for case .reply(let connection, let message) in effects {
             let known = connections[id, connection]
             guard let access = known.access, let request = known.request else { continue }
@@ -75,19 +76,14 @@ package struct IsolationChecker: Checker {
             case .answered(let answer):
                 try checkKey(answer, request, access)
                 if wasGreedyRefused, access.user == SimUsers.modestUser { exercised += 1 }
-                guard request.maxWait > .zero else { continue }
-                exercised += 1
-                let isRevoked =
-                    nodes[id].revocations.isRevoked(access) && revocations.isRevoked(access)
-                try Self.require(
-                    !isRevoked && !access.isExpired(at: nodes[id].wall),
-                    "\(id) answers \(request) of \(access.caller), whose token has ended: \(answer)"
-                )
             case .serviceFailed(_, _, .stateFull):
                 exercised += 1
                 if access.user == SimUsers.greedyUser { wasGreedyRefused = true }
+                let limit = node.pointee.configuration.limits.stateBytes
+                let isExhausted =
+                    mayHaveTakenReserve && node.pointee.state.byteCount > limit - limit / 64
                 try Self.require(
-                    access.user != SimUsers.modestUser && !request.isRecovery,
+                    (access.user != SimUsers.modestUser || isExhausted) && !request.isRecovery,
                     "\(id) refuses \(request) of \(access.caller), because others filled the state")
             default: break
             }

@@ -82,8 +82,12 @@ struct RevocationWorkload: ServiceWorkload {
         if let oldest = revoked.first, isQuiescing || prng.chance(2, in: 3) {
             return ServiceMessage(Revocations.self, oldest, command: RevocationCommand.allow)
         }
+        if prng.chance(1, in: 8) { return ServiceMessage(Revocations.self, "", query: Nothing()) }
         if !revoked.contains(caller) { revoked.append(caller) }
-        return ServiceMessage(Revocations.self, caller, command: RevocationCommand.revoke)
+        // The tokens of clients have no issue time, so both commands revoke them.
+        let command: RevocationCommand =
+            prng.chance(1, in: 4) ? .revokeIssued(before: WallTime(milliseconds: 0)) : .revoke
+        return ServiceMessage(Revocations.self, caller, command: command)
     }
 
     mutating func accept(
@@ -91,6 +95,9 @@ struct RevocationWorkload: ServiceWorkload {
     ) -> Bool {
         if request.command(to: Revocations.self) == RevocationCommand.allow {
             revoked.removeAll { $0 == request.key }
+        }
+        if case .names(let names, _)? = answer.answer(of: Revocations.self) {
+            return request.isQuery && names.allSatisfy(revoked.contains)
         }
         return [.done, .absent].contains(answer.answer(of: Revocations.self))
     }

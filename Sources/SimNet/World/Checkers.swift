@@ -27,6 +27,7 @@ public struct Checkers: Sendable {
     private var expiry = ExpiryChecker()
     private var presence: PresenceChecker
     private var readiness = ReadinessChecker()
+    private var access = AccessChecker()
     private var isolation = IsolationChecker()
     private var failover = FailoverChecker()
     private var deletion = DeletionChecker()
@@ -54,7 +55,7 @@ public struct Checkers: Sendable {
     public static let names =
         Checkers().nonServiceCounts.map(\.name) + [
             "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
-            "convergence", "liveness", "endless", World.leftovers, World.accessCheck,
+            "convergence", "liveness", "endless", World.leftovers,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
     func isMuted(_ name: String) -> Bool { muted.contains(name) }
@@ -69,7 +70,7 @@ public struct Checkers: Sendable {
         let first: [any Checker] = [
             electionSafety, termAndVote, leaderAppendOnly, logMatching, leaderCompleteness,
             stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
-            freshReads, copyAge, expiry, presence, calm, readiness, isolation, failover,
+            freshReads, copyAge, expiry, presence, calm, readiness, access, isolation, failover,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
@@ -144,6 +145,7 @@ public struct Checkers: Sendable {
         }
         try muted.filter(modelChecker?.stepped(id, node.pointer, event, effects, at: worldTime))
         try muted.filter(readiness.stepped(id, node.pointer, event, localTime: localTime))
+        try muted.filter(access.stepped(id, node.pointer, event, effects, at: localTime))
         try muted.filter(isolation.stepped(id, node.pointer, effects))
         try muted.filter(failover.stepped(id, node.pointer, event, localTime: localTime))
         if memory.isDue() { try muted.filter(memory.check(id, node.pointer)) }
@@ -227,6 +229,7 @@ public struct Checkers: Sendable {
         copyAge.crashed(id)
         presence.crashed(id)
         readiness.crashed(id)
+        access.crashed(id)
         isolation.crashed(id)
         failover.crashed(id)
         deletion.crashed(id)

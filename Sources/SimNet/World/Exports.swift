@@ -1,4 +1,6 @@
 @_exported import Protocols
+@_exported import SimAccess
 @_exported import SimClients
+@_exported import SimEdge
 @_exported import SimModels
 @_exported import SimServices

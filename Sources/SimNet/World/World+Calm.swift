@@ -108,7 +108,7 @@ extension Options {
         if limits.rateLimit | limits.callerRate | limits.callerConnections > 0 {
             bounds.allowedErrors.append(.rateLimited)
         }
-        if load.tokens { bounds.allowedErrors.append(.unauthenticated) }
+        if load.tokens { bounds.allowedErrors += [.unauthenticated, .forbidden] }
         bounds.requestTimeout = limits.requestTimeout
         if bounds.maxWait >= limits.requestTimeout {
             bounds.allowedErrors += [.unavailable, .outcomeUnknown]

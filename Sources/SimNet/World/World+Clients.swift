@@ -27,8 +27,8 @@ package struct ClientLink: Sendable {
     var http: HTTPClientEnd?
     /// HTTP bytes that arrived while the client was not reading.
     var unread: [UInt8] = []
-    /// What the client's token allows; nil if the cluster requires no tokens.
-    var access: Access?
+    /// Each request comes with a token of its own, as over HTTP.
+    var hasTokenPerRequest = false
     /// The client takes no part in the run.
     package var isMuted = false
     /// The random stream of this connection.
@@ -71,8 +71,9 @@ extension World {
         case .clientRequest:
             let request = requests.take(event.payload)
             if isConnected {
+                presentToken(for: request, on: connection, host)
                 deliver(host, .request(connection, request))
-                tryUnauthorized(request, of: client, host)
+                probeAccess(request, of: client, host)
             }
         case .clientBytes:
             let bytes = segments.take(event.payload)
@@ -124,7 +125,6 @@ extension World {
         guard hosts[host].connected[client] == connection.generation,
             clientLinks[client].epoch == connection.generation
         else { return }
-        checkDelivery(message, to: client, host)
         if clientLinks[client].webSocket != nil {
             sendMessageBytes(client, message)
             return

@@ -198,7 +198,9 @@ extension World: Driver {
         case .wallSecond: onWallSecond(host, event)
         case .clientOpened, .clientMessage, .serverBytes, .clientClosed, .clientWake, .clientDrain:
             onClientEvent(event)
-        case .liveness: beginSettling()
+        case .liveness:
+            runFuzzers()
+            if verdict == nil { beginSettling() }
         case .checkConverged: checkConverged()
         case .peerMessage, .peerBytes, .persisted, .snapshotSaved, .clientConnect, .clientRequest,
             .clientBytes, .clientGone, .backlog, .edgeTick, .wallClock, .drain, .transfer,

@@ -109,6 +109,35 @@ struct ConversationTests {
             driver.receiveRequest("GET /value") == [.sendRequest(.service(value, request: nil))])
     }
 
+    @Test("a response that precedes the end of a streamed body does not reset the connection")
+    func earlyResponse() {
+        var edge = ClientEdge(kind: .http, limits: Self.streaming, at: .zero)
+        var out = Outbox<EdgeEffect>()
+        let head = "PATCH / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n"
+        edge.step(.received(Array(head.utf8)), at: .zero, into: &out)
+        out.removeAll()
+        edge.step(.respond(HTTPResponse(.conflict)), at: .zero, into: &out)
+        #expect(
+            out.effects == [.write(HTTPResponse(.conflict).encoded(keepsAlive: false)), .endOutput])
+    }
+
+    @Test("an HTTP/1.0 upload gets no interim response (RFC 9110, 10.1.1)")
+    func expectationInHTTP10() {
+        var edge = ClientEdge(kind: .http, limits: Self.streaming, at: .zero)
+        var out = Outbox<EdgeEffect>()
+        let head = "PATCH / HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n"
+        edge.step(.received(Array(head.utf8)), at: .zero, into: &out)
+        let fields: HTTPFields = ["Expect": "100-continue", "Content-Length": "9"]
+        let request = HTTPRequest(method: .patch, version: .http10, target: "/", fields: fields)
+        #expect(out.effects == [.request(request)])
+    }
+
+    private static var streaming: EdgeLimits {
+        var limits = EdgeLimits()
+        limits.http.streamsPatches = true
+        return limits
+    }
+
     @Test("an inquiry is answered when the node replies, and the next request waits for it")
     func inquiry() {
         var driver = Driver()

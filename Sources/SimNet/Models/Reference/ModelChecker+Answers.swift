@@ -289,8 +289,9 @@ extension ModelChecker {
             } ?? false
         // A token may expire just before its connection closes. No client exceeds its token's
         // permissions.
-        case (.unauthenticated, _): return node.pointee.configuration.access == .closed
-        case (.forbidden, _): return false
+        // `AccessChecker` judges these.
+        case (.unauthenticated, _), (.forbidden, _):
+            return node.pointee.configuration.access == .closed
         case (.majorityAtRisk, .service(let message, _)): return message.service == Members.number
         case (.nameTaken, _), (.notMember, _), (.roomNotFound, _), (.unauthorized, _),
             (.invalidState, _), (.deletionFailed, _), (.majorityAtRisk, _):

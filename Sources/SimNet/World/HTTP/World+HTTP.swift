@@ -19,7 +19,7 @@ extension World {
             return
         }
         if options.load.tokens {
-            let access = drawAccess(client, clientLinks[client].host)
+            let access = drawAccess(for: request, client, clientLinks[client].host)
             clientLinks[client].http?.access = access
         }
         guard let (encoded, replies) = clientLinks[client].http?.send(request, codecs) else {

@@ -46,7 +46,7 @@ extension World {
         case .toNode(let event):
             deliver(host, event)
             if case .request(let connection, let request) = event {
-                tryUnauthorized(request, of: Int(connection.slot), host)
+                probeAccess(request, of: Int(connection.slot), host)
             }
         case .toConversation(let connection, let event): stepHTTP(connection, host, event)
         }

@@ -1,0 +1,35 @@
+extension AccessChecker {
+    /// Repeats a client's request with a token that barely allows it or barely does not, and checks
+    /// that a refusal has no other effect. It uses a copy of the node, so the run is unaffected.
+    package static func probe(
+        _ request: ClientRequest, _ original: Node, at now: Instant, wall: WallTime,
+        _ prng: inout Prng
+    ) throws(Violation) {
+        let user = prng.pick([nil, "uploader", "u"])
+        let caller = "web" + (user.map { "/" + $0 } ?? "")
+        let needs = withUnsafePointer(to: original) {
+            PermissionModel.needs(of: request, by: caller, $0)
+        }
+        guard let needs else { return }
+        let lifetime: Int64 = prng.pick([0, 0, 0, 0, 0, -60_000, -60_001])
+        let token = TokenScopes(for: needs, hasGap: prng.chance(2, in: 3), &prng)
+            .token(user: user, expires: WallTime(milliseconds: wall.milliseconds + lifetime))
+        let connection = ConnectionID(slot: 1 << 20, generation: 1)
+        var copy = SingleNode(continuing: original, at: now)
+        try copy.step(.wallClock(wall))
+        try copy.step(.connected(connection))
+        if !prng.chance(1, in: 10) { try copy.step(.access(connection, token, lasts: false)) }
+        let (pending, applied) = (copy.node.pendingCount, copy.node.state.applied)
+        try copy.step(.request(connection, request))
+        guard copy.node.state.applied == applied else { return }
+        let answer = copy.takeMessages(for: connection).first
+        let error = answer?.reportedError
+        let isRefused = error == .forbidden || error == .unauthenticated
+        try require(
+            !isRefused || copy.node.pendingCount <= pending,
+            "\(original.configuration.id) refuses \(request), but works on it")
+        try require(
+            needs.areMet(by: token) || answer == nil || error != nil,
+            "\(original.configuration.id) answers \(request) for \(token)")
+    }
+}

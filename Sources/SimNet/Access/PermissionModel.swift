@@ -1,0 +1,181 @@
+/// What a token must allow for a request, according to docs/Access.md.
+///
+/// It reads only the fields of tokens and of the state, never the node's own rules.
+package enum PermissionModel {
+    /// Access to one resource, or to all of a kind if `name` is nil.
+    package struct Right: Equatable, Sendable {
+        var kind: String
+        var name: String?
+        var isWrite: Bool
+
+        init(_ kind: String, _ name: String?, isWrite: Bool = true) {
+            (self.kind, self.name, self.isWrite) = (kind, name, isWrite)
+        }
+
+        /// The narrowest entry of a token that grants it.
+        var entry: String { kind == "*" ? kind : name.map { "\(kind):\($0)" } ?? "\(kind)*:" }
+    }
+
+    /// The rights for one request.
+    package struct Needs: Sendable {
+        /// A token needs one right of each list.
+        var alternatives: [[Right]] = []
+        /// The request names a room or image that the node does not know, so it may have to catch
+        /// up before it refuses.
+        var isUncertain = false
+
+        package var hasAlternatives: Bool { alternatives.contains { $0.count > 1 } }
+
+        func areMet(by token: Access) -> Bool {
+            alternatives.allSatisfy { $0.contains { grants(token, $0) } }
+        }
+    }
+
+    // MARK: Tokens
+
+    static func grants(_ token: Access, _ right: Right) -> Bool {
+        if right.kind == "user", let name = right.name, isSame(token.user, name) { return true }
+        func covers(_ scope: Scope) -> Bool {
+            includes(scope, kind: right.kind, name: right.name ?? "", isPrefix: right.name == nil)
+        }
+        return token.write.contains(where: covers)
+            || !right.isWrite && token.read.contains(where: covers)
+    }
+
+    /// True if `scope` covers everything that the other entry does. Names are compared as bytes.
+    static func includes(_ scope: Scope, kind: String, name: String, isPrefix: Bool) -> Bool {
+        guard scope.kind == kind else { return scope.kind == "*" }
+        return scope.isPrefix
+            ? name.utf8.starts(with: scope.name.utf8) : !isPrefix && isSame(scope.name, name)
+    }
+
+    static func isSame(_ a: String?, _ b: String?) -> Bool {
+        a.map { Array($0.utf8) } == b.map { Array($0.utf8) }
+    }
+
+    static func caller(of token: Access) -> String {
+        token.issuer + (token.user.map { "/" + $0 } ?? "")
+    }
+
+    /// The last millisecond in which a token is valid: clocks may differ by a minute.
+    static func lastValid(_ token: Access) -> Int64 { token.expires.milliseconds + 60_000 }
+
+    /// The revocation that covers a token, if there is one.
+    static func revocation(of token: Access, in revocations: Revocations) -> Revocation? {
+        guard revocations.count > 0 else { return nil }
+        var names = [token.issuer, caller(of: token)]
+        if token.issuer.hasSuffix("/") {
+            names += [String(token.issuer.dropLast()), token.issuer + (token.user ?? "")]
+        }
+        return names.compactMap { revocations.table[TextKey($0)] }.first { revocation in
+            guard let limit = revocation.issuedBefore, let issued = token.issued else {
+                return true
+            }
+            return issued.milliseconds <= limit.milliseconds
+        }
+    }
+
+    // MARK: Requests
+
+    /// Nil for a malformed request, which a node may refuse for either reason.
+    package static func needs(
+        of request: ClientRequest, by caller: String, _ node: UnsafePointer<Node>
+    ) -> Needs? {
+        var needs = Needs()
+        switch request {
+        case .openSession: needs.alternatives = [[Right("register", nil)]]
+        case .service(let message, _), .watch(let message, _, _):
+            let batch = message.batch
+            for part in batch?.commands ?? [message] {
+                guard batch == nil || !part.isQuery, !part.isAnswer,
+                    let right = requiredRight(for: part)
+                else { return nil }
+                needs.alternatives.append([right])
+                if part.service == Images.number { addOwnImages(part, caller, node, to: &needs) }
+            }
+            guard case .service(_, let numbering?) = request else { break }
+            guard numbering.sequence > 0 else { return nil }
+            // Sessions of other services exist only for tests.
+            let kind = message.service == Registers.number ? "register" : "*"
+            needs.alternatives.append([Right(kind, nil)])
+        case .images(.append(let id, _, _)):
+            let isOthers = node.pointee.state.images[id]?.isOwned(by: TextKey(caller)) == false
+            needs.alternatives = [
+                [Right("image", id)] + (isOthers ? [] : [Right("own-image", nil)])
+            ]
+        case .images: break
+        case .chat(let request): return self.needs(of: request, node)
+        }
+        return needs
+    }
+
+    private static func requiredRight(for message: ServiceMessage) -> Right? {
+        func right<Query: Wire>(_ kind: String, lists: [Query]) -> Right? {
+            guard message.isQuery else { return Right(kind, message.key) }
+            guard let query = try? Query(decoding: message.body) else { return nil }
+            return Right(kind, lists.contains(query) ? nil : message.key, isWrite: false)
+        }
+        switch message.service {
+        case Registers.number: return right("register", lists: [Nothing]())
+        case Locks.number: return right("lock", lists: [LockQuery.list])
+        case Cache.number: return right("cache", lists: [CacheQuery.list])
+        case Images.number: return right("image", lists: [ImageQuery.list, .uploads])
+        case Members.number, Revocations.number: return right("node", lists: [Nothing()])
+        case Queues.number:
+            guard message.isQuery else { return Right("queue", message.key) }
+            switch try? QueueQuery(decoding: message.body) {
+            case .state?, .dead?, .settings?: return Right("queue", message.key, isWrite: false)
+            case .list?: return Right("queue", nil, isWrite: false)
+            // These show what workers and senders have stored.
+            case .job?, .jobs?, .schedule?, .schedules?: return Right("queue", message.key)
+            case nil: return nil
+            }
+        default: return Right("*", nil, isWrite: !message.isQuery)
+        }
+    }
+
+    /// Adds the narrower alternatives to the last need, which is about an image.
+    private static func addOwnImages(
+        _ message: ServiceMessage, _ caller: String, _ node: UnsafePointer<Node>,
+        to needs: inout Needs
+    ) {
+        let last = needs.alternatives.count - 1
+        guard let id = needs.alternatives[last][0].name else { return }
+        if message.isQuery {
+            needs.alternatives[last].append(Right("image-by-id", nil, isWrite: false))
+        }
+        let isOwned = node.pointee.state.images[id]?.isOwned(by: TextKey(caller))
+        let isNew = message.command(to: Images.self)?.newImage != nil
+        if isNew || isOwned != false { needs.alternatives[last].append(Right("own-image", nil)) }
+        if !isNew, isOwned == nil { needs.isUncertain = true }
+    }
+
+    private static func needs(of request: ChatRequest, _ node: UnsafePointer<Node>) -> Needs {
+        func needs(_ id: UniqueID, _ user: String, isWrite: Bool) -> Needs {
+            let name = node.pointee.state.room(id)?.name
+            return Needs(
+                alternatives: [[Right("room", name, isWrite: isWrite)], [Right("user", user)]],
+                isUncertain: name == nil)
+        }
+        switch request {
+        case .listRooms, .discoverRooms, .findRooms: return Needs()
+        case .createRoom(let name, let user, _):
+            return Needs(alternatives: [[Right("room", name)], [Right("user", user)]])
+        case .joinRoom(let room, let user, _, _): return needs(room, user, isWrite: false)
+        case .sendMessage(let room, let user, _, _), .deleteRoom(let room, let user):
+            return needs(room, user, isWrite: true)
+        case .leaveRoom(_, let user): return Needs(alternatives: [[Right("user", user)]])
+        case .call(let call, let context):
+            var clusters = context.caller.map { [$0] } ?? []
+            switch call {
+            case .joinRoom(_, _, let cluster), .leaveRoom(_, _, let cluster),
+                .forwardMessage(_, _, _, let cluster), .memberDisconnected(_, _, let cluster, _),
+                .prepareDeletion(_, _, let cluster):
+                clusters.append(cluster)
+            default: break
+            }
+            let names: [String?] = clusters.isEmpty ? [nil] : clusters.map(\.text)
+            return Needs(alternatives: names.map { [Right("peer", $0)] })
+        }
+    }
+}

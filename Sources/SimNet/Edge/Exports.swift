@@ -1,0 +1,2 @@
+@_exported import ParleyEdge
+@_exported import SimCore

@@ -1,0 +1,47 @@
+import Protocols
+import Testing
+
+/// Decisions that a node makes with an old state or an old clock.
+@Suite struct StaleAccessTests {
+    private let put = ServiceMessage.cache("a", .put([0x31], ifVersion: nil, life: nil))
+
+    @Test("a restarted node does not execute what a revoked caller sent before the replay")
+    func revokedBeforeReplay() {
+        var net = NodeNet.closed(1)
+        let admin = net.connectUser("admin", write: ["*"])
+        let revoke = ServiceMessage(Revocations.self, "web/eve", command: .revoke)
+        #expect(net.error(of: revoke, admin) == nil)
+        net.restart(1)
+        let (eve, ann) = (
+            net.connectUser("eve", write: ["*"]), net.connectUser("ann", write: ["*"])
+        )
+        for connection in [eve, ann] {
+            net.step(1, .request(connection, .service(put, request: nil)))
+        }
+        #expect(net.received(1, eve) == [])
+        net.run(3_000)
+        let refusal = ServerMessage.serviceFailed(service: Cache.number, key: "a", .unavailable)
+        #expect(net.received(1, eve) == [.reply(refusal)])
+        #expect(net.received(1, ann).count == 1 && net.received(1, ann) != [.reply(refusal)])
+    }
+
+    @Test("a jump of the wall clock does not shorten the time to authenticate")
+    func jumpBeforeAuthentication() {
+        var net = NodeNet.closed(1)
+        let connection = net.connectClient(1)
+        net.step(1, .access(connection, nil, lasts: true))
+        net.step(1, .wallClock(WallTime(milliseconds: NodeNet.wallStart * 2)))
+        #expect(net.received(1, connection) == [])
+    }
+
+    @Test("between steps, a node judges a token by its last reading of the wall clock")
+    func expiryBetweenSteps() {
+        var net = NodeNet.closed(1)
+        net.run(100)
+        net.step(1, .wallClock(WallTime(milliseconds: 5_060_001)))
+        let token = Access(
+            issuer: "web", expires: WallTime(milliseconds: 5_000_000),
+            read: ["*"].compactMap(Scope.init))
+        #expect(net.nodes[0].refusal(of: .cached("a"), by: token) == .unauthenticated)
+    }
+}
