@@ -76,7 +76,8 @@ extension ChatAgent {
         let state = node.state
         guard node.session != nil, state.fallbackAdmin == node.configuration.id else { return }
         var orphans = SortedMap<NodeID, Int>()
-        for (_, room) in state.rooms.table where state.nodeSession(of: room.admin) == nil {
+        for (_, room) in state.rooms.table
+        where room.host == nil && state.nodeSession(of: room.admin) == nil {
             orphans[room.admin] = (orphans[room.admin] ?? 0) + 1
         }
         for (member, count) in orphans {

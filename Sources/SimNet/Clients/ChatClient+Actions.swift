@@ -80,6 +80,7 @@ extension ChatClient {
     // MARK: Random actions
 
     mutating func performRandomAction() {
+        if let options = settings.erratic { return performErraticAction(options) }
         var roll = prng.below(1_000)
         func draws(_ chance: UInt64) -> Bool {
             if roll < chance {
@@ -147,12 +148,12 @@ extension ChatClient {
                 room: target, name: name, content: name + " " + text, sendAt: now))
     }
 
-    private mutating func newName() -> String {
+    mutating func newName() -> String {
         nextMessage += 1
         return "\(idPrefix)-\(nextMessage)"
     }
 
-    private var idPrefix: String { settings.tag ?? "c\(id.rawValue)" }
+    var idPrefix: String { settings.tag ?? "c\(id.rawValue)" }
 
     /// The `clientMessageID` that is sent for the message with this name.
     func idToSend(of name: String) -> String {
@@ -242,7 +243,7 @@ extension ChatClient {
 
 extension String {
     /// Repeats an ASCII character `count` times in a single pass.
-    fileprivate init(bytesOf character: Unicode.Scalar, count: Int) {
+    init(bytesOf character: Unicode.Scalar, count: Int) {
         self.init(
             decoding: repeatElement(UInt8(ascii: character), count: count), as: UTF8.self)
     }

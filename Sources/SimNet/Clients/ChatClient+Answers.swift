@@ -37,7 +37,7 @@ extension ChatClient {
             endControl()
             if error == .nameTaken {
                 rooms[room].mustExist = true
-            } else {
+            } else if error != .roomNotFound || roomsArePermanent {
                 retry(after: error, "creating a room")
             }
         case .chat(.joined(let reply)): onJoined(reply, message)

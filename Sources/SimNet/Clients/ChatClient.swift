@@ -49,6 +49,8 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         package var user: String?
         /// Whether the client uses the same message IDs as all other clients.
         package var sharesMessageIDs = false
+        /// Set for a client that sends arbitrary requests instead of following a plan.
+        package var erratic: ErraticOptions?
 
         package init() {}
     }
@@ -142,6 +144,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     /// The first answer that violated the protocol.
     var unexpectedAnswer: String?
     var answerCount = 0
+    var erratic = ErraticState()
 
     /// The client starts at a random time within the first second.
     package init(id: ClientID, nodes: [NodeID], settings: Settings, prng: Prng) {
@@ -158,6 +161,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
                 name: $0, joinAt: settings.isScripted ? nil : .zero,
                 searchesFirst: id.rawValue % 2 == 1)
         }
+        if settings.erratic != nil { rooms = [] }
         nextActionAt = start
     }
 
@@ -200,6 +204,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
             let wasOpen = dialer.isOpen
             dialer.connectionLost(now, &prng)
             if wasOpen { onConnectionLost() }
+        case .message(let message) where settings.erratic != nil: erratic.learn(from: message)
         case .message(let message): onMessage(message)
         case .quiesce:
             guard goal == .none else { break }
@@ -208,6 +213,10 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
             dialer.isPinned = false
             for room in rooms.indices { rooms[room].joinAt = now }
             resumeReading()
+            if settings.erratic != nil {
+                disconnect()
+                goal = .done
+            }
         }
         advance()
         return deadline
@@ -240,6 +249,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
             performRandomAction()
             let maxThinkTime = settings.thinkTime * 2
             nextActionAt = now + prng.interval(from: .milliseconds(1), to: maxThinkTime)
+            nextActionAt = nextActionAt + exchange(&erratic.silence, with: .zero)
             sendDue()
         }
     }
@@ -292,6 +302,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         if case .create(let room) = control { rooms[room].mustExist = false }
         control = nil
         controlTimeoutAt = nil
+        erratic.forgetConnection()
         for room in rooms.indices {
             rooms[room].isJoined = false
             rooms[room].mayBeJoined = false

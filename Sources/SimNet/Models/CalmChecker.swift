@@ -104,6 +104,8 @@ package struct CalmChecker: Checker {
         guard !isDraining[id] else { return }
         for position in effects.indices {
             switch effects[position] {
+            // A client may have only eight lists pending.
+            case .reply(_, .failed(.overloaded)): continue
             case .reply(let connection, let message):
                 // `majorityAtRisk` can persist indefinitely without any other fault.
                 guard let error = message.failure, error.isTransient, error != .majorityAtRisk,

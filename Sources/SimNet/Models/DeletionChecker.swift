@@ -10,7 +10,8 @@ package struct DeletionChecker: Checker {
 
     /// The room of each request without a final answer.
     private var pending = PerConnection<[UniqueID]>([])
-    /// The number of such requests per room, including those whose connection has closed.
+    /// The number of such requests per room, including those whose connection has closed, and
+    /// those that have succeeded.
     private var undecided: [UniqueID: Int] = [:]
     /// Rooms that must not be deleted, because every request to delete them has failed.
     private var mustRemain: Set<UniqueID> = []
@@ -26,7 +27,7 @@ package struct DeletionChecker: Checker {
 
     package mutating func crashed(_ id: NodeID) { pending.removeAll(of: id) }
 
-    /// Checks an answer to a client. `hasRoom` tells whether a room is in the node's state.
+    /// Checks an answer to a client. `hasRoom` tells whether the node's state hosts a room.
     package mutating func answered(
         _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage,
         _ hasRoom: (UniqueID) -> Bool
@@ -34,6 +35,8 @@ package struct DeletionChecker: Checker {
         switch message {
         case .chat(.deletionDone(let room, _)):
             try complete(id, connection, room, "success")
+            // A node that lags may still refuse other requests.
+            undecided[room, default: 0] += 1
             try Self.require(
                 !hasRoom(room), "\(id) reports room \(room) as deleted but still has it")
         case .chat(.deletionFailed(let room, _, let error, _)):
@@ -42,7 +45,7 @@ package struct DeletionChecker: Checker {
                 error != .outcomeUnknown,
                 "\(id) reports an unknown outcome of deleting \(room) as a failure")
             // A deletion by another client or cluster may be in progress.
-            guard error != .roomNotFound, error != .invalidState, undecided[room] == 0 else {
+            guard hasRoom(room), error != .invalidState, undecided[room] == 0 else {
                 return
             }
             mustRemain.insert(room)

@@ -11,6 +11,12 @@ package struct PresenceChecker: Checker {
     private struct Client: Sendable {
         var rooms: [UniqueID] = []
         var answeredAt = Instant.zero
+        var user: String?
+        /// The joins and leaves without an answer.
+        var pendingChanges = 0
+        /// The answers do not tell which rooms the client is in, because it is several users, or
+        /// joins and leaves at the same time. Only `ModelChecker` can judge it.
+        var isIrregular = false
     }
 
     private var clients = PerConnection(Client())
@@ -20,8 +26,18 @@ package struct PresenceChecker: Checker {
     package init(drift: Int64) { self.drift = drift }
 
     package mutating func willStep(_ id: NodeID, _ event: NodeEvent) {
-        guard case .disconnected(let connection) = event else { return }
-        clients.remove(id, connection)
+        switch event {
+        case .disconnected(let connection): clients.remove(id, connection)
+        case .request(let connection, .chat(.joinRoom(_, let user, _, _))),
+            .request(let connection, .chat(.leaveRoom(_, let user))):
+            clients.update(id, connection) { client in
+                let isSameUser = client.user?.hasSameBytes(user) ?? true
+                if !isSameUser || client.pendingChanges > 0 { client.isIrregular = true }
+                client.user = user
+                client.pendingChanges += 1
+            }
+        default: break
+        }
     }
 
     /// Checks the effects of a step. The node removes members that have been idle for `timeout`.
@@ -49,18 +65,12 @@ package struct PresenceChecker: Checker {
     package mutating func finished(
         _ joined: [(room: UniqueID, user: TextKey)], _ nodes: [Node]
     ) throws(Violation) {
-        var memberships = joined.sorted { ($0.room, $0.user) < ($1.room, $1.user) }
-        // Two clients may be the same user.
-        for index in memberships.indices.dropFirst().reversed()
-        where memberships[index] == memberships[index - 1] {
-            memberships.remove(at: index)
-        }
         let others = nodes.first.map { Self.unreachableMemberships($0, nodes) } ?? []
-        var first = 0
-        while first < memberships.count {
-            let room = memberships[first].room
-            let next = memberships[first...].firstIndex { $0.room != room } ?? memberships.count
-            let expected = memberships[first..<next].map(\.user)
+        // Rooms that no client is in must be empty.
+        var rooms = nodes.first?.state.rooms.table.map(\.key) ?? []
+        for (room, _) in joined where !rooms.contains(room) { rooms.append(room) }
+        for room in rooms {
+            let expected = joined.filter { $0.room == room }.map(\.user)
             let lingering = others.filter { $0.room == room }.map { TextKey($0.user) }
             for node in nodes {
                 exercised += 1
@@ -75,7 +85,6 @@ package struct PresenceChecker: Checker {
                     "\(node.configuration.id) has \(members.map(\.text)) in room \(room), "
                         + "where \(expected.map(\.text)) are")
             }
-            first = next
         }
     }
 
@@ -95,6 +104,11 @@ package struct PresenceChecker: Checker {
         _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage, _ timeout: Interval,
         _ now: Instant
     ) throws(Violation) {
+        switch message {
+        case .chat(.joined), .chat(.joinFailed), .chat(.left), .chat(.leaveFailed):
+            clients.update(id, connection) { $0.pendingChanges -= 1 }
+        default: break
+        }
         switch message {
         case .chat(.joined(let reply)):
             let room = reply.room.id
@@ -123,7 +137,7 @@ package struct PresenceChecker: Checker {
     ) throws(Violation) {
         exercised += 1
         try Self.require(
-            clients[id, connection].rooms.contains(room),
+            clients[id, connection].rooms.contains(room) || clients[id, connection].isIrregular,
             "\(id) gives connection \(connection.slot).\(connection.generation) a message of "
                 + "room \(room), which it has not joined or was removed from")
     }
@@ -135,7 +149,7 @@ package struct PresenceChecker: Checker {
         exercised += 1
         let name = "connection \(connection.slot).\(connection.generation)"
         try Self.require(
-            clients[id, connection].rooms.contains(room),
+            clients[id, connection].rooms.contains(room) || clients[id, connection].isIrregular,
             "\(id) removes \(name) from room \(room), of which it is not a member")
         let idle = now - clients[id, connection].answeredAt
         // A fast clock reaches the timeout early. The microsecond allows for rounding.

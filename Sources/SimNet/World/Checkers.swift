@@ -31,7 +31,7 @@ public struct Checkers: Sendable {
     private var isolation = IsolationChecker()
     private var failover = FailoverChecker()
     private var deletion = DeletionChecker()
-    /// Nil with several clusters, and for a cluster that was not observed from its start.
+    /// Nil for a cluster that was not observed from its start.
     private var modelChecker: ModelChecker?
     /// The world reports all disturbances to it.
     var calm = CalmChecker(CalmChecker.Bounds())
@@ -81,6 +81,9 @@ public struct Checkers: Sendable {
     /// How many histories were too hard for their checker to decide.
     var undecided: Int { services.reduce(0) { $0 + $1.undecided } }
 
+    /// True if a full outbox has dropped calls to another cluster.
+    package var hasDroppedCalls: Bool { modelChecker?.hasDroppedCalls ?? false }
+
     /// How many answers to room deletions were checked.
     package var deletionsExercised: Int { deletion.exercised }
 
@@ -90,7 +93,7 @@ public struct Checkers: Sendable {
     /// Ignores all further violations except `contradiction`, which the nodes themselves report.
     mutating func muteAll() { muted = MutedCheckers(Self.names.filter { $0 != "contradiction" }) }
 
-    /// Enables the comparison with the reference model, which supports only a single cluster.
+    /// Enables the comparison with the reference model.
     mutating func enableModelChecker(_ limits: StateLimits, _ connectionIDs: ConnectionIDMap) {
         modelChecker = ModelChecker(limits: limits, connectionIDs: connectionIDs)
     }
@@ -144,6 +147,8 @@ public struct Checkers: Sendable {
             try muted.filter(expiry.stepped(id, node.pointer, localTime: localTime))
         }
         try muted.filter(modelChecker?.stepped(id, node.pointer, event, effects, at: worldTime))
+        try muted.filter(
+            modelChecker?.checkChat(id, node.pointer, event, effects, localTime: localTime))
         try muted.filter(readiness.stepped(id, node.pointer, event, localTime: localTime))
         try muted.filter(access.stepped(id, node.pointer, event, effects, at: localTime))
         try muted.filter(isolation.stepped(id, node.pointer, effects))
@@ -199,7 +204,7 @@ public struct Checkers: Sendable {
                 try muted.filter(freshReads.answered(id, connection, message, from: applied))
                 try muted.filter(
                     deletion.answered(id, connection, message) {
-                        node.pointer.pointee.state.room($0) != nil
+                        node.pointer.pointee.state.room($0).map { $0.host == nil } ?? false
                     })
                 guard case .answered(let answer) = message else { continue }
                 for index in services.indices {

@@ -3,10 +3,9 @@ extension Options {
     /// Makes some limits very small in every fourth run.
     ///
     /// Small limits for consensus, histories, sessions and rates are drawn elsewhere, and more
-    /// often. The `clusters` mix is excluded, because some of its seeds still fail with such limits
-    /// (docs/Simulation.md).
+    /// often.
     mutating func drawTinyLimits(from prng: inout Prng) {
-        guard mix != .clusters, prng.chance(1, in: 4) else { return }
+        guard prng.chance(1, in: 4) else { return }
         func draws() -> Bool { prng.chance(1, in: 3) }
         func milliseconds(_ range: Range<Int>) -> Interval {
             .milliseconds(Int64(prng.int(in: range)))

@@ -44,6 +44,8 @@ public struct Load: Equatable, Sendable {
     var sharesUsers = false
     /// All clients use the same sequence of message IDs.
     public var sharesMessageIDs = false
+    /// One chat client sends arbitrary requests.
+    var hasErraticChat = false
 
     /// Some clients vanish without closing their connection, as a phone does when it changes
     /// networks. The node notices seconds later, when the client may already be back.
@@ -177,6 +179,7 @@ public struct Options: Equatable, Sendable {
         options.drawHistories(from: &presence)
         var tinyLimits = Stream.tinyLimits.prng(seed)
         options.drawTinyLimits(from: &tinyLimits)
+        options.drawChat(from: &tinyLimits)
         options.drawServiceLimits(from: &tinyLimits)
         var minimalLimits = Stream.minimalLimits.prng(seed)
         options.drawMinimalLimits(from: &minimalLimits)

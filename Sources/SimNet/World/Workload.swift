@@ -15,7 +15,10 @@ public enum Workload {
         if options.load.only?.isEmpty == true { return clients }
         if options.load.crowd > 0 { return clients + crowd(options.load, nodes, seed) }
         let pauses = !options.ablation.excludes(.slowReader)
-        clients += draw(prng: &prng, nodes: nodes, load: options.load, pauses: pauses) {
+        clients += draw(
+            prng: &prng, nodes: nodes, load: options.load, pauses: pauses,
+            erratic: options.erraticChat
+        ) {
             Stream.client($0).prng(seed)
         }
         // Images are not uploaded over WebSocket.
@@ -126,7 +129,8 @@ public enum Workload {
 
     /// Each client has its own random stream, so that removing one changes nothing for the others.
     private static func draw(
-        prng: inout Prng, nodes: [NodeID], load: Load, pauses: Bool = true, stream: (Int) -> Prng
+        prng: inout Prng, nodes: [NodeID], load: Load, pauses: Bool = true,
+        erratic: ChatClient.ErraticOptions? = nil, stream: (Int) -> Prng
     ) -> [SimClient] {
         let focused = serviceSimulations.indices.filter {
             load.focus.contains(.service(serviceSimulations[$0].service))
@@ -147,6 +151,7 @@ public enum Workload {
             if load.sharesUsers { settings.user = "user\(number / 2)" }
             settings.sharesMessageIDs = load.sharesMessageIDs
             if !pauses { settings.pauseChance = 0 }
+            if number == 1 { settings.erratic = erratic }
             clients.append(
                 .chat(
                     ChatClient(
@@ -196,12 +201,13 @@ public enum Workload {
     /// A client of short-lived rooms: the creator of a room also deletes it.
     package static func guest(
         _ number: Int, _ tag: String, in rooms: [String], _ nodes: [NodeID], _ load: Load = Load(),
-        pauses: Bool = true, stream: Prng
+        pauses: Bool = true, erratic: ChatClient.ErraticOptions? = nil, stream: Prng
     ) -> SimClient {
         var prng = stream
         var settings = chatSettings(rooms, .milliseconds(450) * load.stretch, &prng)
         settings.tag = tag
         settings.deleteChance = 20
+        settings.erratic = erratic
         settings.maxActions = load.operations
         if !pauses { settings.pauseChance = 0 }
         return .chat(

@@ -178,7 +178,7 @@ public struct World: Sendable {
         checkers.chat.limits = options.state
         let clientCount = clients.count
         connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))
-        if remoteClusters == nil { checkers.enableModelChecker(options.state, connectionNames) }
+        checkers.enableModelChecker(options.state, connectionNames)
         hosts = environment.hosts.enumerated().map { number, host in
             Host(
                 id: NodeID(UInt32(number + 1)), incarnation: Incarnation(host.identity),

@@ -78,7 +78,7 @@ extension ChatModel {
         } else {
             starts.append(NodeStart(node: node, incarnation: incarnation, boot: boot))
         }
-        if let open { endSession(open, .nodeUnreachable, at) }
+        if let open { endSession(open, at) }
         sessions.append(
             OpenSession(id: SessionID(index.rawValue), node: node, lastActive: stamp))
         recordLiveNodes()
@@ -122,15 +122,15 @@ extension ChatModel {
             guard let position = sessions.firstIndex(where: { $0.id == session.id }) else {
                 continue
             }
-            endSession(position, .nodeUnreachable, at)
+            endSession(position, at)
         }
         recordLiveNodes()
     }
 
-    private mutating func endSession(_ position: Int, _ reason: LeaveReason, _ at: WallTime) {
+    private mutating func endSession(_ position: Int, _ at: WallTime) {
         let session = sessions.remove(at: position)
         services.endSession(session.id)
-        endMemberships(reason, at) { $1.connection.session == session.id }
+        if session.node != nil { rooms.endNodeSession(session.id, at) }
     }
 
     private mutating func recordLiveNodes() {

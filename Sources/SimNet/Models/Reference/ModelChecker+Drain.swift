@@ -13,7 +13,7 @@ extension ModelChecker {
             let index = clients.index(of: connection)
         else { return }
         let open = clients.connections[index].pendingRequests.first {
-            !$0.isSuperseded && $0.request.maxWait == .zero && $0.transaction == nil
+            !$0.isSuperseded && $0.request.maxWait == .zero
         }
         try step.require(
             open == nil,

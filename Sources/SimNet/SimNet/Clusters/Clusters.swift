@@ -18,6 +18,8 @@ public struct Clusters: Sendable {
     public private(set) var verdict: Verdict?
     /// The calls in flight between clusters.
     var calls: ClusterCalls
+    /// In some runs, a further peer of all clusters.
+    private var erraticPeer: ErraticPeer?
     private var checkers: ClusterCheckers
     private var now: Int64 = 0
     private let muted: [String]
@@ -35,6 +37,7 @@ public struct Clusters: Sendable {
         let count = prng.int(in: 2..<4)
         let names = (0..<count).map { ClusterName(["amber", "birch", "cedar"][$0]) }
         let timeouts = Clusters.timeouts(&prng)
+        let hasErraticPeer = prng.chance(2, in: 3)
         var settling = Interval.zero
         worlds = (0..<count).map { index in
             var stream = Stream.cluster(index).prng(seed)
@@ -42,19 +45,19 @@ public struct Clusters: Sendable {
             var options = Options.draw(mix: .clusters, seed: seed, duration: duration)
             options.leaveOut(ablation)
             options.load.only = []
-            // The `presence` checker does not see what room members do in other clusters.
-            options.limits.inactivityTimeout = .zero
             settling = options.settling
             var federation = timeouts
             federation.name = names[index]
             federation.peers = names.filter { $0 != names[index] }
+            if hasErraticPeer { federation.peers.append(ErraticPeer.name) }
             let nodes = (1...options.nodes).map { NodeID(UInt32($0)) }
             // Rooms have the same names in all clusters, so a client that looks for one may find
             // any of them.
-            let guests = (0..<stream.int(in: 2..<4)).map { number in
+            let guests = (0..<stream.int(in: 3..<5)).map { number in
                 Workload.guest(
                     number, "\(names[index].text)\(number)", in: ["garden", "harbour", "market"],
-                    nodes, stream: stream.split())
+                    nodes, erratic: number == 2 ? .init(isFederated: true) : nil,
+                    stream: stream.split())
             }
             return World(
                 seed: seed, options: options, plan: Plan.draw(options, seed: seed),
@@ -63,7 +66,11 @@ public struct Clusters: Sendable {
         self.names = names
         let faultsStopAt = max(duration - settling, .zero).nanoseconds
         calls = ClusterCalls(seed: seed, clusters: count, faultsStopAt: faultsStopAt)
-        checkers = ClusterCheckers(names)
+        if hasErraticPeer {
+            erraticPeer = ErraticPeer(
+                clusters: count, faultsStopAt: faultsStopAt, prng: prng.split())
+        }
+        checkers = ClusterCheckers(names, limits: worlds.map(\.options.state))
         nextCheck = duration.nanoseconds
     }
 
@@ -115,7 +122,7 @@ public struct Clusters: Sendable {
     public mutating func advance() -> Bool {
         guard verdict == nil else { return false }
         var index: Int?
-        var time = min(calls.nextTime ?? .max, nextCheck)
+        var time = min(calls.nextTime ?? .max, erraticPeer?.nextTime ?? .max, nextCheck)
         for number in worlds.indices {
             guard let next = worlds[number].environment.schedule.nextTime, next < time else {
                 continue
@@ -128,6 +135,8 @@ public struct Clusters: Sendable {
             let isOver = !worlds[index].advance()
             collectOutput(from: index)
             if isOver, verdict == nil { end(index) }
+        } else if erraticPeer?.nextTime == time {
+            sendErraticCall()
         } else if calls.nextTime.map({ $0 <= nextCheck }) ?? false {
             handleCallEvent()
         } else {
@@ -178,9 +187,16 @@ public struct Clusters: Sendable {
         for (host, processEpoch, effect) in output.effects {
             switch effect {
             case .call(let id, let name, let call, let context):
-                guard let to = names.firstIndex(of: name) else { continue }
                 let caller = ClusterCalls.Caller(
                     cluster: index, host: host, processEpoch: processEpoch, id: id)
+                guard let to = names.firstIndex(of: name) else {
+                    if let (result, delay) = erraticPeer?.answer(call, context, at: now) {
+                        worlds[index].post(
+                            .called(id, result), to: host, processEpoch: processEpoch,
+                            at: now + delay.nanoseconds)
+                    }
+                    continue
+                }
                 calls.send(
                     ClusterCalls.Envelope(caller: caller, to: to, call: call, context: context),
                     at: now)
@@ -213,12 +229,27 @@ public struct Clusters: Sendable {
         }
     }
 
+    /// The erratic peer calls a random node.
+    private mutating func sendErraticCall() {
+        guard let sent = erraticPeer?.nextCall(to: worlds, at: now) else { return }
+        if case .forwardMessage(let room, _, let content, _) = sent.call {
+            checkers.submitted(content, to: room, at: Instant(nanoseconds: now))
+        }
+        let processEpoch = worlds[sent.cluster].environment.hosts[sent.host].processEpoch
+        let request = ClientRequest.chat(.call(sent.call, sent.context))
+        for event in [NodeEvent.connected(sent.connection), .request(sent.connection, request)] {
+            worlds[sent.cluster].post(event, to: sent.host, processEpoch: processEpoch, at: now)
+        }
+    }
+
     /// Checks whether all clusters have served their clients and agree on their rooms.
     private mutating func checkAgreement() {
         nextCheck = now + Interval.milliseconds(50).nanoseconds
         let cores = worlds.map(\.convergedCore)
         let isServed = cores.allSatisfy { $0 != nil }
-        let disagreement = checkers.disagreement
+        // A cluster that has missed calls of a full outbox may keep guests or mirrors.
+        let disagreement =
+            worlds.contains(where: \.checkers.hasDroppedCalls) ? nil : checkers.disagreement
         guard isServed, disagreement == nil else {
             let options = worlds[0].options
             let bound = options.duration - options.settling + options.livenessBound

@@ -133,7 +133,7 @@ package struct ClusterCalls: Sendable {
     }
 
     /// The connection slot of all calls between clusters. No client uses it.
-    private static let slot: UInt32 = 1 << 20
+    static let slot: UInt32 = 1 << 20
 
     /// True for a connection from another cluster.
     static func isCaller(_ connection: ConnectionID) -> Bool { connection.slot == slot }

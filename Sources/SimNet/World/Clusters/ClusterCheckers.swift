@@ -19,7 +19,12 @@ public struct ClusterCheckers: Sendable {
     /// The last message of each room and mirror that was compared, by cluster.
     private var lastCompared: [[UniqueID: UInt64]]
 
-    package init(_ clusters: [ClusterName]) {
+    /// The shortest of the `limits` say when a room may forget a client message ID.
+    package init(_ clusters: [ClusterName], limits: [StateLimits] = []) {
+        for limits in limits {
+            chat.limits.messageKeyCount = min(chat.limits.messageKeyCount, limits.messageKeyCount)
+            chat.limits.messageKeyLife = min(chat.limits.messageKeyLife, limits.messageKeyLife)
+        }
         self.clusters = clusters
         states = clusters.map { _ in ReplicatedState() }
         lastCompared = clusters.map { _ in [:] }
@@ -40,7 +45,7 @@ public struct ClusterCheckers: Sendable {
     package mutating func applied(_ cluster: Int, _ state: ReplicatedState) throws(Violation) {
         guard !hasApplied(state.applied.index, of: cluster) else { return }
         states[cluster] = state
-        for (id, room) in state.rooms.table {
+        for (id, room) in state.rooms.table where room.host != ErraticPeer.name {
             if room.host == nil { hosts[id] = cluster }
             let next = (lastCompared[cluster][id] ?? 0) + 1
             guard room.history.lastSequence >= next else { continue }
@@ -129,6 +134,12 @@ public struct ClusterCheckers: Sendable {
         _ client: ClientID, _ what: Observation, at now: Instant
     ) throws(Violation) {
         try chat.observed(client, what, at: now)
+    }
+
+    /// The erratic peer forwards a message.
+    package mutating func submitted(_ content: String, to room: UniqueID, at now: Instant) {
+        let name = String(content.prefix { $0 != " " })
+        try? chat.observed(ClientID(0), .submitted(room: room, clientMessageID: name), at: now)
     }
 
     // MARK: End of the run

@@ -173,6 +173,7 @@ public struct OptionField: Sendable {
         OptionField("more-rooms", \.load.extraRooms),
         OptionField("stretch", \.load.stretch, in: 1...10_000),
         OptionField("shared-users", \.load.sharesUsers),
+        OptionField("erratic-chat", \.load.hasErraticChat),
         OptionField("vanishes", \.load.vanishes),
         OptionField("http", \.load.speaksHTTP),
         OptionField("tokens", \.load.tokens),

@@ -1,0 +1,160 @@
+/// One step of a node, with what the model knows about the entries that it applied.
+struct ChatStep {
+    let id: NodeID
+    let node: UnsafePointer<Node>
+    let model: RoomModel
+    /// The nodes with a session, as of each entry that changed the set.
+    let liveNodes: [(from: LogIndex, nodes: [NodeID])]
+    /// The applied index before and after the step.
+    let entries: ClosedRange<LogIndex>
+    /// The index of the snapshot that the node installed before it applied further entries.
+    let snapshot: LogIndex?
+    /// The time on the node's clock.
+    let now: Instant
+    /// The node's session before and after the step.
+    let sessions: (before: SessionID?, after: SessionID?)
+
+    var before: LogIndex { entries.lowerBound }
+    var after: LogIndex { entries.upperBound }
+    var limits: NodeLimits { _read { yield node.pointee.configuration.limits } }
+    var federation: FederationConfiguration {
+        _read { yield node.pointee.configuration.federation }
+    }
+    var isFederated: Bool { !federation.peers.isEmpty }
+    /// The node checks no tokens, so it refuses or defers nothing on their account.
+    var isOpen: Bool { node.pointee.configuration.access == .open }
+    var hasLostSession: Bool { sessions.before != nil && sessions.before != sessions.after }
+    /// True if the node has no request, of a client or its own, whose outcome it waits for.
+    var isIdle: Bool { node.withNode { $0.pendingCount == 0 } }
+
+    /// True if the node may refuse requests as `unavailable`.
+    var isUnavailable: Bool {
+        before != after || node.withNode { $0.notReady.map { $0.lasts || $0 == .draining } } == true
+    }
+
+    /// True if the node may be at its limit of pending requests. The entries and lists of the same
+    /// step may have freed some capacity.
+    var isBusy: Bool {
+        before != after || node.withNode { $0.pendingCount } + 8 >= limits.pendingRequests
+            || node.pointee.pendingBytes >= limits.pendingBytes
+    }
+
+    /// The size of the state when the event arrived, if that is known.
+    var usedBytes: Int? { before == after ? node.pointee.state.byteCount : nil }
+
+    /// True if the node may give up on a request that arrived at this time.
+    func mayAbandon(since time: Instant) -> Bool {
+        now - time >= limits.requestTimeout || hasLostSession
+    }
+
+    /// The positions in `model.executions` of the commands after `index` that the node has applied.
+    func executions(after index: LogIndex) -> Range<Int> {
+        let start = model.executions.partitionPoint { $0.index > index }
+        return start..<max(start, model.executions.partitionPoint { $0.index > after })
+    }
+
+    func isOwn(_ session: SessionID) -> Bool {
+        session == sessions.before || session == sessions.after
+    }
+
+    /// The entry whose state the node had when it learned the outcome of the entry `index`.
+    func learned(_ index: LogIndex) -> LogIndex { max(index, snapshot ?? index) }
+
+    /// A room is administered by the node that created it, or by the lowest one with a session.
+    func summary(_ room: RoomRecord.State, at index: LogIndex) -> RoomSummary {
+        let creation = room.creation
+        let nodes = nodes(at: index)
+        let admin = nodes.contains(creation.admin) ? creation.admin : nodes.first ?? creation.admin
+        return RoomSummary(
+            id: creation.id, name: creation.name, description: creation.description,
+            creator: creation.creator, memberCount: room.members.count,
+            admin: room.host.map { .cluster($0) } ?? .node(admin))
+    }
+
+    func nodes(at index: LogIndex) -> [NodeID] { liveNodes.last { $0.from <= index }?.nodes ?? [] }
+
+    /// True if the room is at the member limit, and the user is not among its members.
+    func isFull(_ room: UniqueID, for user: String, at index: LogIndex) -> Bool {
+        guard limits.memberLimit > 0, let members = model.room(room, at: index)?.members else {
+            return false
+        }
+        return members.count >= limits.memberLimit && !members.contains(TextKey(user))
+    }
+
+    /// The node must ask for a tick by this time.
+    func requireTick(by time: Instant, _ what: StaticString) throws(Violation) {
+        try require(
+            node.pointee.deadline.map { $0 <= max(time, now) } ?? true, "sleeps past \(what)")
+    }
+
+    func require(
+        _ condition: Bool, _ message: @autoclosure () -> String,
+        checker: String = ModelChecker.name
+    ) throws(Violation) {
+        guard condition else { throw violation(message(), checker: checker) }
+    }
+
+    func violation(_ what: String, checker: String = ModelChecker.name) -> Violation {
+        Violation(checker, "\(id), which applied \(after.rawValue) entries: \(what.prefix(1_500))")
+    }
+}
+
+extension ModelChecker {
+    /// What the checker knows about chat on all nodes.
+    struct ChatState: Sendable {
+        var nodes = PerNode(ChatViews())
+        var applied = PerNode<LogIndex>(.zero)
+        var walls = PerNode(WallTime(milliseconds: 0))
+        /// Where the page of each cursor ended. Cursors are valid at every node.
+        var cursors: [String: ChatViews.PageEnd] = [:]
+
+        mutating func restarted(_ id: NodeID, _ index: LogIndex) {
+            nodes[id] = ChatViews()
+            applied[id] = index
+        }
+    }
+
+    /// True if a full outbox has dropped calls to another cluster.
+    package var hasDroppedCalls: Bool { model.rooms.federation.hasDroppedCalls }
+
+    /// Checks the part of a step that concerns chat and federation. Call it after `stepped`, which
+    /// advances the model. `localTime` is the time on the node's clock.
+    package mutating func checkChat(
+        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
+        localTime: Instant
+    ) throws(Violation) {
+        let (before, applied) = (chat.applied[id], node.pointee.state.applied.index)
+        var isRelevant = applied != before || !node.pointee.configuration.federation.peers.isEmpty
+        switch event {
+        case .wallClock(let time): chat.walls[id] = time
+        case .tick, .request, .disconnected, .backlog, .access, .drain: isRelevant = true
+        default: break
+        }
+        guard isRelevant || effects.contains(where: \.isForClients), applied <= model.index else {
+            return
+        }
+        chat.applied[id] = applied
+        var views = ChatViews()
+        chat.nodes.update(id) { swap(&$0, &views) }
+        defer { chat.nodes.update(id) { swap(&$0, &views) } }
+        let isFirst = applied != before && applied == model.index
+        let difference = isFirst ? model.rooms.recentDifference(from: node) : nil
+        let start = node.pointee.raft.log.start.index
+        let step = ChatStep(
+            id: id, node: node, model: model.rooms, liveNodes: model.liveNodes,
+            entries: before...applied,
+            snapshot: start > before && applied > before ? min(start, applied) : nil,
+            now: localTime, sessions: (views.session, node.pointee.core.session))
+        if let difference { throw step.violation(difference) }
+        exercised += try views.check(step, event, effects, wall: chat.walls[id], &chat.cursors)
+    }
+
+    /// At the end of a run, all rooms must equal the model, whether they changed recently or not.
+    func compareRooms(of node: Node) throws(Violation) {
+        let all = Array(model.rooms.records.indices)
+        guard let difference = model.rooms.difference(from: node.state.rooms, in: all) else {
+            return
+        }
+        throw Violation(Self.name, "\(node.configuration.id): \(difference)")
+    }
+}

@@ -1,0 +1,114 @@
+/// What the log says about other clusters, from cluster version 7 on.
+struct FederationModel: Sendable {
+    struct Peer: Equatable, Sendable {
+        let name: ClusterName
+        /// The session of the peer's users in rooms hosted here.
+        var visit: SessionID
+        /// The number that the peer has given to the visit of this cluster's users.
+        var outgoingVisit: UInt64 = 0
+        var isAway = false
+        var outbox: [Queued] = []
+        var lastNumber: UInt64 = 0
+        /// The stream of the peer's calls, and the lowest number in it that is still executed.
+        var stream: UInt64 = 0
+        var floor: UInt64 = 0
+
+        mutating func push(_ item: OutboxItem) {
+            lastNumber += 1
+            outbox.append(Queued(number: lastNumber, item: item))
+        }
+
+        mutating func remove(where matches: (OutboxItem) -> Bool) -> [OutboxItem] {
+            defer { outbox.removeAll { matches($0.item) } }
+            return outbox.map(\.item).filter(matches)
+        }
+
+        func item(_ number: UInt64) -> OutboxItem? { outbox.first { $0.number == number }?.item }
+
+        /// False if a later call has overtaken this one. The latest call may be repeated.
+        mutating func accept(_ call: CallPosition) -> Bool {
+            guard call.number > 0 else { return true }
+            guard call.stream != stream || call.number >= floor else { return false }
+            (stream, floor) = (call.stream, call.number)
+            return true
+        }
+    }
+
+    struct Queued: Equatable, Sendable {
+        let number: UInt64
+        var item: OutboxItem
+    }
+
+    /// A call that an entry causes. It is queued at the end of the entry.
+    enum Announcement: Sendable {
+        /// To the clusters that then have users in the room at this position of `records`.
+        case toGuests(Int, OutboxItem)
+        case toHost(ClusterName, OutboxItem)
+    }
+
+    /// Ascending by name.
+    var peers: [Peer] = []
+    var announcements: [Announcement] = []
+    /// The wall time of the entry's first event.
+    var eventTime: WallTime?
+    /// The peers after each entry that changed them.
+    private(set) var past: [(index: LogIndex, peers: [Peer])] = []
+    /// A full outbox has dropped a call, so the clusters may never agree again.
+    var hasDroppedCalls = false
+    private var visits: UInt64 = 0
+
+    mutating func newVisit() -> SessionID {
+        visits += 1
+        return SessionID(1 << 62 + visits)
+    }
+
+    func known(_ name: ClusterName) -> Peer? { peers.first { $0.name == name } }
+
+    func peer(_ name: ClusterName, at index: LogIndex) -> Peer? {
+        let position = past.partitionPoint { $0.index > index } - 1
+        return position < 0 ? nil : past[position].peers.first { $0.name == name }
+    }
+
+    /// True if the peer was away after any of these entries.
+    func wasAway(_ name: ClusterName, in entries: ClosedRange<LogIndex>) -> Bool {
+        let first = max(0, past.partitionPoint { $0.index > entries.lowerBound } - 1)
+        return past[first...].contains {
+            $0.index <= entries.upperBound && $0.peers.contains { $0.name == name && $0.isAway }
+        }
+    }
+
+    /// A peer, which is added when it is first used.
+    subscript(name: ClusterName) -> Peer {
+        mutating get { peers[register(name)] }
+        set { peers[register(name)] = newValue }
+    }
+
+    @discardableResult
+    mutating func register(_ name: ClusterName) -> Int {
+        let position = peers.count { $0.name < name }
+        if position == peers.count || peers[position].name != name {
+            let visit = newVisit()
+            peers.insert(Peer(name: name, visit: visit), at: position)
+        }
+        return position
+    }
+
+    mutating func finish(_ index: LogIndex) {
+        if peers != past.last?.peers ?? [] { past.append((index, peers)) }
+    }
+}
+
+extension OutboxItem {
+    /// The room and the user, if the item is a join.
+    var join: (room: UniqueID, user: String)? {
+        if case .join(let room, let user, _) = self { (room, user) } else { nil }
+    }
+
+    /// The room, if the item is a message or a member event.
+    var eventRoom: UniqueID? {
+        switch self {
+        case .message(let room, _), .memberEvent(let room, _): room
+        case .join, .leave, .commitDeletion, .rollbackDeletion: nil
+        }
+    }
+}

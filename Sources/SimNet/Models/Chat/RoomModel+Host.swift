@@ -1,0 +1,145 @@
+// Federation in the model: outboxes, unreachable clusters, and the guests of rooms hosted here.
+extension RoomModel {
+    mutating func execute(
+        _ operation: FederationOperation, via connection: MemberConnection
+    ) throws(Refusal) -> ChatAnswer {
+        switch operation {
+        case .join(let call, let room, let user, let at):
+            let (number, guest) = try admit(call, to: room, at)
+            if !guestClusters(of: number).contains(call.caller) {
+                replaceEvents(of: number, for: call.caller)
+            }
+            return join(number, TextKey(user), guest, at)
+        case .leave(let call, let room, let user, let reason, let at):
+            return try leave(room, TextKey(user), admit(call, to: room, at).guest, reason, at)
+        case .send(let from, let submission):
+            return try send(submission, via: guest(from: from))
+        case .message(let call, let room, let message):
+            onBroadcast(message, in: try mirror(room, for: call))
+        case .memberEvent(let call, let room, let event):
+            try onBroadcast(event, in: mirror(room, for: call), call)
+        case .prepareDeletion(let room, let transaction, let coordinator):
+            guard let number = find(room) else { break }
+            guard self[number].host == coordinator else { throw .invalidState }
+            self[number].prepared = transaction
+        case .finishDeletion(let room, let transaction, let isCommitted, let from):
+            try finishDeletion(of: room, transaction, isCommitted: isCommitted, from: from)
+        case .joinForeign(let room, let host, let user, _, let at):
+            return try requestJoin(room, at: host, TextKey(user), connection, at)
+        case .rejoin(let room): if let number = find(room) { rejoinAll(number) }
+        case .delivered(let name, let through):
+            guard federation.known(name) != nil else { break }
+            federation[name].outbox.removeAll { $0.number <= through && $0.item.join == nil }
+        case .joinAnswered(let name, let number, let answer, let since, let at):
+            onJoinAnswered(by: name, number, answer, since: since ?? 0, at)
+        case .setAway(let name, true, let at): markAway(name, at)
+        case .setAway(let name, false, _):
+            guard federation[name].isAway else { break }
+            federation[name].isAway = false
+            rejoinAll(at: name)
+        case .visit(let name, let visit):
+            guard visit > federation[name].outgoingVisit else { break }
+            federation[name].outgoingVisit = visit
+            // The peer may have removed the users of joins that are in flight.
+            for join in federation[name].remove(where: { $0.join != nil }) {
+                federation[name].push(join)
+            }
+            rejoinAll(at: name)
+        }
+        return .done
+    }
+
+    // MARK: Guests
+
+    private mutating func guest(from name: ClusterName) -> MemberConnection {
+        MemberConnection(session: federation[name].visit, connection: .guest)
+    }
+
+    /// The clusters that have users in a room.
+    func guestClusters(of number: Int) -> [ClusterName] {
+        federation.peers.filter { peer in
+            self[number].seats.contains { $0.connection.session == peer.visit }
+        }.map(\.name)
+    }
+
+    private mutating func admit(
+        _ call: CallPosition, to room: UniqueID, _ at: WallTime
+    ) throws(Refusal) -> (number: Int, guest: MemberConnection) {
+        let stream = federation[call.caller].stream
+        // A new stream means that the cluster has lost its data.
+        if stream != 0, call.stream != 0, call.stream != stream { endVisit(of: call.caller, at) }
+        let isNew = federation[call.caller].accept(call)
+        guard let number = find(room), self[number].host == nil else { throw .roomNotFound }
+        guard isNew else { throw .superseded }
+        return (number, guest(from: call.caller))
+    }
+
+    /// A cluster that enters a room again must not get the events of its previous stay. One of them
+    /// may be in flight, so it is told whether each of their users is a member now.
+    private mutating func replaceEvents(of number: Int, for name: ClusterName) {
+        let (id, members) = (records[number].id, self[number].members)
+        var users: [TextKey] = []
+        for case .memberEvent(_, var event) in federation[name].remove(where: { $0.eventRoom == id }
+        )
+        where !users.contains(TextKey(event.user)) {
+            users.append(TextKey(event.user))
+            event.kind = members.contains(TextKey(event.user)) ? .joined : .left
+            event.memberCount = members.count
+            federation[name].push(.memberEvent(room: id, event))
+        }
+    }
+
+    private mutating func endVisit(of name: ClusterName, _ at: WallTime) {
+        let visit = federation[name].visit
+        let next = federation.newVisit()
+        federation[name].visit = next
+        removeSeats(.nodeUnreachable, at) { $1.connection.session == visit }
+    }
+
+    /// An unreachable cluster loses its guests. Only leaves and decisions stay in its outbox.
+    private mutating func markAway(_ name: ClusterName, _ at: WallTime) {
+        federation[name].isAway = true
+        let removed = federation[name].remove { $0.join != nil || $0.eventRoom != nil }
+        for case .join(let room, let user, let requester) in removed {
+            answerJoin(of: requester, room, user, .failure(.hostUnavailable))
+            undoJoin(of: user, room, at: name)
+        }
+        endVisit(of: name, at)
+    }
+
+    // MARK: Outboxes
+
+    mutating func announce(_ item: OutboxItem, in number: Int, _ at: WallTime) {
+        guard !federation.peers.isEmpty else { return }
+        federation.eventTime = federation.eventTime ?? at
+        federation.announcements.append(.toGuests(number, item))
+    }
+
+    /// Queues the calls that the entry has caused. A cluster with too many counts as unreachable.
+    mutating func queueCalls() {
+        guard !federation.peers.isEmpty else { return }
+        while true {
+            for announcement in exchange(&federation.announcements, with: []) {
+                switch announcement {
+                case .toHost(let name, let item): federation[name].push(item)
+                case .toGuests(let number, let item):
+                    guard self[number].exists else { continue }
+                    for name in guestClusters(of: number) { federation[name].push(item) }
+                }
+            }
+            // Every user may have to rejoin at once.
+            let limit = existing.reduce(limits.outboxItems) { $0 + self[$1].seats.count }
+            guard let full = federation.peers.first(where: { $0.outbox.count > limit }) else {
+                break
+            }
+            if !full.isAway {
+                markAway(full.name, federation.eventTime ?? WallTime(milliseconds: 0))
+            }
+            let excess = max(0, federation[full.name].outbox.count - limit)
+            federation[full.name].outbox.removeFirst(excess)
+            if excess > 0 { federation.hasDroppedCalls = true }
+        }
+        federation.eventTime = nil
+        federation.finish(index)
+    }
+}

@@ -1,0 +1,389 @@
+/// A reference model of chat in the log: rooms, members, histories, and the rooms that federated
+/// clusters share (RoomModel+Host.swift and RoomModel+Mirror.swift).
+///
+/// It uses arrays and linear searches, and keeps the past, so that an answer can be compared with
+/// the state at the answering node's applied index.
+struct RoomModel: Sendable {
+    /// An executed command and its outcome.
+    struct Execution: Sendable {
+        let index: LogIndex
+        let session: SessionID
+        /// The number in that session; nil for a host's answer to a join, which is recorded as
+        /// another execution of that join.
+        let sequence: UInt64?
+        /// The client that the command is about.
+        let client: ConnectionID?
+        let command: ChatCommand
+        let outcome: Result<ChatAnswer, Refusal>
+    }
+
+    struct Decision: Sendable {
+        let index: LogIndex
+        let room: UniqueID
+        let transaction: UniqueID
+        let verdict: DeletionVerdict
+    }
+
+    /// The entry that is being applied, or was applied last.
+    private(set) var index = LogIndex.zero
+    private(set) var stamp = ClusterTime.zero
+    private var version: UInt32 = 0
+    private(set) var limits: StateLimits
+
+    /// In order of first appearance, including deleted rooms.
+    var records: [RoomRecord] = []
+    private var numbers: [UniqueID: Int] = [:]
+    /// The positions in `records` of the existing rooms, ascending by room ID.
+    private(set) var existing: [Int] = []
+    /// The rooms that have changed since the last comparison with a node.
+    var changed: [Int] = []
+    var executions: [Execution] = []
+    /// How many executions have been compared with a node.
+    var comparedExecutions = 0
+    private(set) var decisions: [Decision] = []
+    /// The entries that ended a node's session.
+    private(set) var endedSessions: [(index: LogIndex, session: SessionID)] = []
+    var federation = FederationModel()
+
+    /// The room at which the next search for old messages begins.
+    private var sweepCursor = UniqueID.minimum
+    /// No room has an earlier `sweepAt`.
+    private var earliestSweep: ClusterTime?
+    private var sessionNodes: [UInt64: NodeID] = [:]
+    private let connectionIDs: ConnectionIDMap
+
+    init(limits: StateLimits, connectionIDs: ConnectionIDMap) {
+        self.limits = limits
+        self.connectionIDs = connectionIDs
+    }
+
+    // MARK: Queries
+
+    /// The position of a room in `records`, if it has ever existed.
+    func number(of room: UniqueID) -> Int? { numbers[room] }
+
+    func room(_ id: UniqueID, at index: LogIndex) -> RoomRecord.State? {
+        numbers[id].flatMap { records[$0].state(at: index) }
+    }
+
+    /// The rooms after an entry, including mirrors. Those hosted here are in order of creation.
+    func rooms(at index: LogIndex) -> [RoomRecord.State] {
+        records.compactMap { $0.state(at: index) }
+    }
+
+    func room(named name: String, at index: LogIndex) -> UniqueID? {
+        rooms(at: index).first { $0.host == nil && $0.creation.name.hasSameBytes(name) }?.creation
+            .id
+    }
+
+    /// The position of a room in `records`, if it exists now.
+    func find(_ room: UniqueID) -> Int? {
+        numbers[room].flatMap { self[$0].exists ? $0 : nil }
+    }
+
+    /// The current state of a room. Changing it keeps the earlier states.
+    subscript(number: Int) -> RoomRecord.State {
+        _read { yield records[number].states[records[number].states.count - 1] }
+        _modify {
+            var last = records[number].states.count - 1
+            if records[number].states[last].index != index {
+                records[number].states.append(records[number].states[last])
+                last += 1
+                records[number].states[last].index = index
+            }
+            if !changed.contains(number) { changed.append(number) }
+            yield &records[number].states[last]
+        }
+    }
+
+    func client(_ connection: MemberConnection) -> ConnectionID {
+        sessionNodes[connection.session.rawValue]
+            .map { connectionIDs.toWorld(connection.connection, $0) } ?? .guest
+    }
+
+    // MARK: Entries
+
+    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, version: UInt32) {
+        (self.index, self.stamp, self.version) = (index, stamp, version)
+    }
+
+    /// Every entry ends with the calls to other clusters and with a little cleanup.
+    mutating func finish() {
+        queueCalls()
+        if let earliestSweep, earliestSweep <= stamp { sweepMessageIDs() }
+        if limits.historyAge > .zero, !existing.isEmpty { sweepHistories() }
+    }
+
+    /// `node` owns the command's session.
+    mutating func execute(_ chat: ChatCommand, of command: Command, node: NodeID?) {
+        sessionNodes[command.session.rawValue] = node
+        let connection = MemberConnection(
+            session: command.session, connection: chat.connection ?? .guest)
+        let outcome = Result { () throws(Refusal) in
+            try execute(chat, via: connection, caller: command.caller)
+        }
+        executions.append(
+            Execution(
+                index: index, session: command.session, sequence: command.sequence,
+                client: chat.connection.map { _ in client(connection) }, command: chat,
+                outcome: outcome))
+    }
+
+    private mutating func execute(
+        _ command: ChatCommand, via connection: MemberConnection, caller: String?
+    ) throws(Refusal) -> ChatAnswer {
+        switch command {
+        case .createRoom(let creation):
+            guard room(named: creation.name, at: index) == nil else { throw .nameTaken }
+            insert(.init(index: index, creation: creation, createdIndex: index, owner: caller))
+            return .roomCreated(creation.id)
+        case .join(let room, let user, _, let at):
+            return try requestJoin(room, at: nil, TextKey(user), connection, at)
+        case .leave(let room, let user, _, let at):
+            forgetRequesters { $0 == room && $1.hasSameBytes(user) && $2 == connection }
+            return try leave(room, TextKey(user), connection, .requested, at)
+        case .disconnect(_, let reason, let at):
+            forgetRequesters { $2 == connection }
+            removeSeats(reason, at) { $1.connection == connection }
+        case .send(let submission): return try send(submission, via: connection)
+        case .deleteRoom(let request): return try beginDeletion(request, by: connection)
+        case .decideDeletion(let room, let transaction, let verdict):
+            guard let number = find(room), self[number].deletion?.request.transaction == transaction
+            else { break }
+            decide(number, verdict, notifying: guestClusters(of: number))
+        case .setHistoryLimits(let history): limits.history = history
+        case .federation(let operation): return try execute(operation, via: connection)
+        }
+        return .done
+    }
+
+    mutating func endNodeSession(_ session: SessionID, _ at: WallTime) {
+        endedSessions.append((index, session))
+        forgetRequesters { $2.session == session }
+        removeSeats(.nodeUnreachable, at) { $1.connection.session == session }
+    }
+
+    // MARK: Rooms
+
+    @discardableResult
+    mutating func insert(_ state: RoomRecord.State) -> Int {
+        let id = state.creation.id
+        let number = numbers[id] ?? records.count
+        if number == records.count { records.append(RoomRecord(id: id, states: [state])) }
+        numbers[id] = number
+        self[number] = state
+        existing.insert(number, at: existing.count { records[$0].id < id })
+        return number
+    }
+
+    /// Removes a room. Its clients are notified if it `isDeleted`.
+    mutating func remove(_ number: Int, isDeleted: Bool) {
+        self[number].exists = false
+        records[number].messageIDs = MessageIDModel()
+        existing.removeAll { $0 == number }
+        guard isDeleted else { return }
+        notify(number, .roomDeleted(room: records[number].id, name: self[number].creation.name))
+    }
+
+    private mutating func beginDeletion(
+        _ request: RoomDeletion, by requester: MemberConnection
+    ) throws(Refusal) -> ChatAnswer {
+        guard let number = find(request.room) else { throw .roomNotFound }
+        guard self[number].host == nil, self[number].deletion == nil else { throw .invalidState }
+        guard self[number].creation.creator.hasSameBytes(request.user) else { throw .unauthorized }
+        let deletion = RoomRecord.OpenDeletion(request: request, requester: requester, since: stamp)
+        self[number].deletion = deletion
+        notify(
+            number, .deletionBegun(room: request.room, transaction: nil, initiator: request.user),
+            cause: client(requester))
+        if request.participants.isEmpty { decide(number, .commit(without: []), notifying: []) }
+        return .deletionBegun(transaction: request.transaction)
+    }
+
+    private mutating func decide(
+        _ number: Int, _ verdict: DeletionVerdict, notifying guests: [ClusterName]
+    ) {
+        guard let request = self[number].deletion?.request else { return }
+        let (room, transaction) = (request.room, request.transaction)
+        self[number].deletion = nil
+        decisions.append(
+            Decision(index: index, room: room, transaction: transaction, verdict: verdict))
+        var item = OutboxItem.rollbackDeletion(room: room, transaction: transaction)
+        if case .commit = verdict {
+            let name = self[number].creation.name
+            item = .commitDeletion(room: room, transaction: transaction, name: name)
+            remove(number, isDeleted: true)
+        }
+        for peer in request.participants + guests.filter({ !request.participants.contains($0) }) {
+            federation[peer].push(item)
+        }
+    }
+
+    private mutating func notify(_ number: Int, _ reply: ChatReply, cause: ConnectionID? = nil) {
+        records[number].events.append(.init(index: index, notification: reply, cause: cause))
+    }
+
+    // MARK: Members
+
+    mutating func join(
+        _ number: Int, _ user: TextKey, _ connection: MemberConnection, _ at: WallTime
+    ) -> ChatAnswer {
+        let client = client(connection)
+        if !self[number].seats.contains(where: { $0.connection == connection && $0.user == user }) {
+            self[number].seats.append(.init(connection: connection, client: client, user: user))
+            self[number].leaving.removeAll { $0 == user }
+            addMember(user, to: number, at, cause: client)
+        }
+        return .joined(room: records[number].id, lastSequence: self[number].history.last)
+    }
+
+    mutating func leave(
+        _ room: UniqueID, _ user: TextKey, _ connection: MemberConnection, _ reason: LeaveReason,
+        _ at: WallTime
+    ) throws(Refusal) -> ChatAnswer {
+        guard find(room) != nil else { throw .roomNotFound }
+        let count = removeSeats(reason, at) {
+            $0 == room && $1.connection == connection && $1.user == user
+        }
+        guard count > 0 else { throw .notMember }
+        return .left(room: room)
+    }
+
+    /// Removes the matching seats in order of room, connection and user, and returns their number.
+    @discardableResult
+    mutating func removeSeats(
+        _ reason: LeaveReason, _ at: WallTime, where matches: (UniqueID, RoomRecord.Seat) -> Bool
+    ) -> Int {
+        var count = 0
+        for number in existing {
+            let id = records[number].id
+            let seats = self[number].seats.filter { matches(id, $0) }
+            count += seats.count
+            for seat in seats.sorted(by: { ($0.connection, $0.user) < ($1.connection, $1.user) }) {
+                self[number].seats.removeAll {
+                    $0.connection == seat.connection && $0.user == seat.user
+                }
+                if self[number].hasSeat(seat.user) { continue }
+                if self[number].host == nil {
+                    removeMember(seat.user, from: number, reason, at)
+                } else {
+                    self[number].leaving.append(seat.user)
+                    reportLeave(of: seat.user.text, from: number, reason)
+                }
+            }
+        }
+        return count
+    }
+
+    mutating func addMember(
+        _ user: TextKey, to number: Int, _ at: WallTime, cause: ConnectionID? = nil
+    ) {
+        guard !self[number].members.contains(user) else { return }
+        let position = self[number].members.count { $0 < user }
+        self[number].members.insert(user, at: position)
+        let (id, count) = (records[number].id, self[number].members.count)
+        notify(
+            number, .memberJoined(room: id, user: user.text, memberCount: count, at: at),
+            cause: cause)
+        let event = MemberEvent(kind: .joined, user: user.text, memberCount: count, at: at)
+        announce(.memberEvent(room: id, event), in: number, at)
+    }
+
+    mutating func removeMember(
+        _ user: TextKey, from number: Int, _ reason: LeaveReason, _ at: WallTime
+    ) {
+        guard let position = self[number].members.firstIndex(of: user) else { return }
+        self[number].members.remove(at: position)
+        self[number].leaving.removeAll { $0 == user }
+        let (id, count) = (records[number].id, self[number].members.count)
+        notify(
+            number,
+            .memberLeft(room: id, user: user.text, memberCount: count, reason: reason, at: at))
+        let event = MemberEvent(
+            kind: .left, user: user.text, memberCount: count, reason: reason, at: at)
+        announce(.memberEvent(room: id, event), in: number, at)
+    }
+
+    // MARK: Messages
+
+    /// Adds a message, unless its client message ID is still remembered.
+    mutating func send(
+        _ new: MessageSubmission, via connection: MemberConnection
+    ) throws(Refusal) -> ChatAnswer {
+        guard let number = find(new.room) else { throw .roomNotFound }
+        let user = TextKey(new.user)
+        guard self[number].seats.contains(where: { $0.connection == connection && $0.user == user })
+        else { throw .notMember }
+        guard self[number].host == nil else { throw .hostUnavailable }
+        let key = new.clientMessageID.map { MessageIDModel.key(new.user, $0) }
+        if let original = key.flatMap({ records[number].messageIDs[$0] }),
+            stamp - original.stamp < limits.messageKeyLife
+        {
+            let first = original.message
+            // Different content is noticed only while the history has the original.
+            let isKept = first.sequence >= self[number].history.first
+            if version >= 8, isKept, first.content != new.content { throw .nameTaken }
+            return .sent(room: new.room, id: first.id, sequence: first.sequence, at: first.at)
+        }
+        let message = ChatMessage(
+            id: new.id, sequence: self[number].history.last + 1, user: new.user,
+            content: new.content, at: new.at)
+        append(message, to: number)
+        if let key {
+            records[number].messageIDs.remember(
+                .init(message: message, stamp: stamp), as: key, limits)
+            earliestSweep = earliest(earliestSweep, records[number].messageIDs.sweepAt)
+        }
+        return .sent(room: new.room, id: new.id, sequence: message.sequence, at: new.at)
+    }
+
+    mutating func append(_ message: ChatMessage, to number: Int) {
+        records[number].messages.append(message)
+        let (id, count) = (records[number].id, records[number].messages.count)
+        let (stamp, limits) = (stamp, limits)
+        self[number].history.append(message, at: stamp, limits)
+        self[number].messageCount = count
+        notify(number, .newMessage(room: id, message))
+        announce(.message(room: id, sequence: message.sequence), in: number, message.at)
+    }
+
+    /// Sweeps the room whose sweep has been due the longest.
+    private mutating func sweepMessageIDs() {
+        func next() -> (at: ClusterTime, number: Int)? {
+            existing.compactMap { number in records[number].messageIDs.sweepAt.map { ($0, number) }
+            }
+            .min { $0.0 < $1.0 }
+        }
+        if let (at, number) = next(), at <= stamp {
+            records[number].messageIDs.sweep(at: stamp, limits)
+            if !changed.contains(number) { changed.append(number) }
+        }
+        earliestSweep = next()?.at
+    }
+
+    /// Drops the old messages of the next four rooms.
+    private mutating func sweepHistories() {
+        let rest = existing.drop { records[$0].id < sweepCursor }
+        sweepCursor = rest.dropFirst(4).first.map { records[$0].id } ?? .minimum
+        for number in rest.prefix(4) {
+            while self[number].history.hasExpired(at: stamp, age: limits.historyAge) {
+                self[number].history.dropOldest()
+            }
+        }
+    }
+}
+
+extension ChatCommand {
+    /// The connection of the proposing node that the command is about.
+    fileprivate var connection: ConnectionID? {
+        switch self {
+        case .join(_, _, let connection, _), .leave(_, _, let connection, _),
+            .disconnect(let connection, _, _),
+            .federation(.joinForeign(_, _, _, let connection, _)):
+            connection
+        case .send(let submission): submission.connection
+        case .deleteRoom(let deletion): deletion.connection
+        case .createRoom, .decideDeletion, .setHistoryLimits, .federation: nil
+        }
+    }
+}

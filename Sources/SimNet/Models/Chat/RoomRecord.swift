@@ -1,0 +1,110 @@
+/// Everything that the log has done to one room. It can tell the room's state after any entry.
+struct RoomRecord: Sendable {
+    /// A user's membership through one connection.
+    struct Seat: Sendable {
+        let connection: MemberConnection
+        /// The world's ID of that connection, which is unique across nodes.
+        let client: ConnectionID
+        let user: TextKey
+    }
+
+    struct OpenDeletion: Sendable {
+        let request: RoomDeletion
+        let requester: MemberConnection
+        let since: ClusterTime
+    }
+
+    /// The state of the room from the entry `index` on.
+    struct State: Sendable {
+        var index: LogIndex
+        var exists = true
+        let creation: RoomCreation
+        let createdIndex: LogIndex
+        /// The cluster that hosts the room, if it is a mirror.
+        var host: ClusterName?
+        var owner: String?
+        var seats: [Seat] = []
+        /// Ascending. A mirror also lists users without a seat, as its host has reported them.
+        var members: [TextKey] = []
+        /// The local users of a mirror whose leave the host has not yet reported.
+        var leaving: [TextKey] = []
+        var history = HistoryModel()
+        /// The position after the newest message in `RoomRecord.messages`.
+        var messageCount = 0
+        /// The newest sequence number that the host of a mirror has reported.
+        var hostLast: UInt64 = 0
+        var deletion: OpenDeletion?
+        /// The deletion for which a mirror's cluster has voted.
+        var prepared: UniqueID?
+
+        func hasSeat(_ user: TextKey) -> Bool { seats.contains { $0.user == user } }
+
+        func hasSeat(_ client: ConnectionID, as user: String? = nil) -> Bool {
+            seats.contains { $0.client == client && (user.map($0.user.text.hasSameBytes) ?? true) }
+        }
+    }
+
+    /// A notification for the room's clients.
+    struct Event: Sendable {
+        let index: LogIndex
+        let notification: ChatReply
+        /// The client that caused it, which gets an answer instead.
+        var cause: ConnectionID?
+    }
+
+    let id: UniqueID
+    /// Ascending by index. A mirror may be removed and created again.
+    var states: [State]
+    var messages: [ChatMessage] = []
+    var events: [Event] = []
+    /// The entries at which a mirror's history skipped or discarded messages.
+    var jumps: [LogIndex] = []
+    /// As of the newest entry.
+    var messageIDs = MessageIDModel()
+
+    /// The position in `states` of the room after an entry; nil if it did not exist then.
+    func position(at index: LogIndex) -> Int? {
+        let position = states.partitionPoint { $0.index > index } - 1
+        return position >= 0 && states[position].exists ? position : nil
+    }
+
+    func state(at index: LogIndex) -> State? { position(at: index).map { states[$0] } }
+
+    func hasSeat(_ client: ConnectionID, as user: String? = nil, at index: LogIndex) -> Bool {
+        position(at: index).map { states[$0].hasSeat(client, as: user) } ?? false
+    }
+
+    /// The message with this number, if the room kept it after that entry.
+    func message(_ sequence: UInt64, at index: LogIndex) -> ChatMessage? {
+        guard let position = position(at: index), sequence >= states[position].history.first,
+            sequence <= states[position].history.last
+        else { return nil }
+        let age = Int(states[position].history.last - sequence)
+        return messages[states[position].messageCount - 1 - age]
+    }
+
+    /// The first of these entries, and those after it that changed the room.
+    func changes(in entries: ClosedRange<LogIndex>) -> [LogIndex] {
+        let later = states[states.partitionPoint { $0.index > entries.lowerBound }...]
+        return [entries.lowerBound] + later.prefix { $0.index <= entries.upperBound }.map(\.index)
+    }
+}
+
+extension Array {
+    /// The first position from which on `isReached` holds. Nodes rarely lag, so the end is tried
+    /// first.
+    func partitionPoint(_ isReached: (Element) -> Bool) -> Int {
+        guard !isEmpty, isReached(self[count - 1]) else { return count }
+        var (low, high) = (0, count - 1)
+        while low < high {
+            let middle = (low + high) / 2
+            if isReached(self[middle]) { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+}
+
+extension String {
+    /// Compares the bytes, whereas `==` treats canonically equivalent strings as equal.
+    func hasSameBytes(_ other: String) -> Bool { TextKey(self) == TextKey(other) }
+}
