@@ -291,6 +291,26 @@ paths:
           required: false
           description: "refuse it if the queue has so many messages; 1000000 if missing"
           schema: {type: integer, minimum: 1}
+        - name: keep
+          in: query
+          required: false
+          description: "once acknowledged, it stays for so many seconds; 0 if missing"
+          schema: {type: number, minimum: 0}
+        - name: time_limit
+          in: query
+          required: false
+          description: "a delivery fails after so many seconds, even if it is extended"
+          schema: {type: number, minimum: 0}
+        - name: backoff
+          in: query
+          required: false
+          description: "seconds to wait after the first failure, doubled after each further one"
+          schema: {type: number, minimum: 0}
+        - name: group
+          in: query
+          required: false
+          description: "the messages of a group are delivered one at a time, in order"
+          schema: {type: string}
         - name: Idempotency-Key
           in: header
           required: false
@@ -336,7 +356,7 @@ paths:
           description: "auto: the message is gone at once, also if the answer gets lost"
           schema: {type: string}
       responses:
-        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
+        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
         "404": {description: "the queue is empty", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -422,7 +442,7 @@ paths:
           description: "any text: a repetition is not done again"
           schema: {type: string}
       responses:
-        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
+        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
         "404": {description: "the queue is empty", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -435,7 +455,7 @@ paths:
     post:
       operationId: queue.ack
       summary: "The work on a message is done"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {type: string}}}, example: {"receipt": "8-9"}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {type: string}, result: {}}}, example: {"receipt": "8-9", "result": {"width": 640}}}}}
       parameters:
         - name: name
           in: path
@@ -461,7 +481,7 @@ paths:
     post:
       operationId: queue.nack
       summary: "Give a message back"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {type: string}}}, example: {"receipt": "8-9"}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {type: string}, error: {type: [string, "null"]}, final: {type: boolean}}}, example: {"receipt": "8-9", "error": "no such file", "final": false}}}}
       parameters:
         - name: name
           in: path
@@ -471,7 +491,7 @@ paths:
         - name: delay
           in: query
           required: false
-          description: "nobody can take it for so many seconds; 0 if missing"
+          description: "nobody can take it for so many seconds; its backoff if missing"
           schema: {type: number, minimum: 0}
         - name: refund
           in: query
@@ -497,7 +517,7 @@ paths:
     post:
       operationId: queue.extend
       summary: "Keep a message for longer"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {type: string}}}, example: {"receipt": "8-9"}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {type: string}, progress: {}}}, example: {"receipt": "8-9", "progress": {"done": 3}}}}}
       parameters:
         - name: name
           in: path
@@ -673,6 +693,307 @@ paths:
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/messages:
+    get:
+      operationId: queue.jobs
+      summary: "List the jobs in one state"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: state
+          in: query
+          required: false
+          description: "ready, delayed, active, dead or done; ready if missing"
+          schema: {type: string, enum: [ready, delayed, active, dead, done]}
+        - name: after
+          in: query
+          required: false
+          description: "only jobs with a greater ID; pass the next of the previous page"
+          schema: {type: string}
+        - name: limit
+          in: query
+          required: false
+          description: "at most so many, 1 to 100; 50 if missing"
+          schema: {type: integer, minimum: 1}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: allow a read of this node's copy; Age gives its age"
+          schema: {type: string}
+      responses:
+        "200": {description: "one page, in order of ID", content: {application/json: {schema: {type: object, required: [queue, messages, next], properties: {queue: {type: string}, messages: {type: array, items: {type: object}}, next: {}}}, example: {"queue": "jobs", "messages": [{"id": "8", "queue": "jobs", "state": "delayed", "message": {"file": "cat.png"}, "deliveries": 1, "attempts": 5, "priority": 0, "group": null, "schedule": null, "scheduled_at": null, "age": 12.5, "started_ago": 3.1, "finished_ago": null, "due_in": 26.9, "error": "no such file", "progress": null, "result": null, "history": [{"delivery": 1, "ago": 3.1, "outcome": "failed", "error": "no such file"}]}], "next": null}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/messages/{id}:
+    get:
+      operationId: queue.job
+      summary: "Look up a job"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: wait
+          in: query
+          required: false
+          description: "how many seconds to wait for the job to end; 0 if missing"
+          schema: {type: number, minimum: 0}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: allow a read of this node's copy; Age gives its age"
+          schema: {type: string}
+      responses:
+        "200": {description: "the job", content: {application/json: {schema: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {type: string}, queue: {type: string}, state: {type: string}, message: {}, deliveries: {type: integer, format: int64}, attempts: {type: integer, format: int64}, priority: {type: integer, format: int64}, group: {type: [string, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}, age: {type: number}, started_ago: {type: [number, "null"]}, finished_ago: {type: [number, "null"]}, due_in: {type: [number, "null"]}, error: {type: [string, "null"]}, progress: {}, result: {}, history: {type: array, items: {type: object}}, result_dropped: {type: boolean}}}, example: {"id": "8", "queue": "jobs", "state": "delayed", "message": {"file": "cat.png"}, "deliveries": 1, "attempts": 5, "priority": 0, "group": null, "schedule": null, "scheduled_at": null, "age": 12.5, "started_ago": 3.1, "finished_ago": null, "due_in": 26.9, "error": "no such file", "progress": null, "result": null, "history": [{"delivery": 1, "ago": 3.1, "outcome": "failed", "error": "no such file"}]}}}}
+        "404": {description: "there is no such job, or it is gone", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "429": {description: "too many requests wait for this job", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: queue.cancel
+      summary: "Cancel a job"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the job is gone; state is the one it had", content: {application/json: {schema: {type: object, required: [status, id, state, queue], properties: {status: {type: string}, id: {type: string}, state: {type: string}, queue: {type: string}}}, example: {"status": "message canceled", "id": "8", "state": "ready", "queue": "jobs"}}}}
+        "404": {description: "there is no such job, or it is gone", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/messages/{id}/retry:
+    post:
+      operationId: queue.retry
+      summary: "Send a dead letter again"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the job has all its attempts again", content: {application/json: {schema: {type: object, required: [status, id, queue], properties: {status: {type: string}, id: {type: string}, queue: {type: string}}}, example: {"status": "message sent again", "id": "8", "queue": "jobs"}}}}
+        "404": {description: "there is no such job, or it is gone", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the job is not a dead letter", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/schedules/{id}:
+    put:
+      operationId: queue.schedule
+      summary: "Create or replace a schedule, with either cron or every"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [data], properties: {data: {}, cron: {type: [string, "null"]}, timezone: {type: [string, "null"]}, every: {type: [number, "null"]}, missed: {type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}}}, example: {"data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the schedule", content: {application/json: {schema: {type: object, required: [id, queue, data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff, creator, next_run, last_run, last_job, runs, skipped], properties: {id: {type: string}, queue: {type: string}, data: {}, cron: {type: [string, "null"]}, timezone: {type: [string, "null"]}, every: {type: [number, "null"]}, missed: {type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, creator: {type: [string, "null"]}, next_run: {type: [string, "null"]}, last_run: {type: [string, "null"]}, last_job: {type: [string, "null"]}, runs: {type: integer, format: int64}, skipped: {type: integer, format: int64}}}, example: {"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}}}}
+        "429": {description: "there are too many schedules", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    get:
+      operationId: queue.getSchedule
+      summary: "Look up a schedule"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: allow a read of this node's copy; Age gives its age"
+          schema: {type: string}
+      responses:
+        "200": {description: "the schedule", content: {application/json: {schema: {type: object, required: [id, queue, data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff, creator, next_run, last_run, last_job, runs, skipped], properties: {id: {type: string}, queue: {type: string}, data: {}, cron: {type: [string, "null"]}, timezone: {type: [string, "null"]}, every: {type: [number, "null"]}, missed: {type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, creator: {type: [string, "null"]}, next_run: {type: [string, "null"]}, last_run: {type: [string, "null"]}, last_job: {type: [string, "null"]}, runs: {type: integer, format: int64}, skipped: {type: integer, format: int64}}}, example: {"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}}}}
+        "404": {description: "there is no such schedule", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: queue.unschedule
+      summary: "Remove a schedule; its jobs stay"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the schedule is gone", content: {application/json: {schema: {type: object, required: [status, id, queue], properties: {status: {type: string}, id: {type: string}, queue: {type: string}}}, example: {"status": "schedule deleted", "id": "nightly", "queue": "jobs"}}}}
+        "404": {description: "there is no such schedule", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/schedules:
+    get:
+      operationId: queue.schedules
+      summary: "List the schedules of a queue"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: after
+          in: query
+          required: false
+          description: "only schedules with a later ID; pass the next of the previous page"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: allow a read of this node's copy; Age gives its age"
+          schema: {type: string}
+      responses:
+        "200": {description: "one page, in order of ID", content: {application/json: {schema: {type: object, required: [queue, schedules, next], properties: {queue: {type: string}, schedules: {type: array, items: {type: object}}, next: {}}}, example: {"queue": "jobs", "schedules": [{"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}], "next": null}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/settings:
+    put:
+      operationId: queue.configure
+      summary: "Pause a queue or limit its rate; missing fields stay as they are"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {paused: {type: boolean}, rate: {type: [integer, "null"]}, per: {type: number}}}, example: {"paused": false, "rate": 10, "per": 1}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the settings", content: {application/json: {schema: {type: object, required: [queue, paused, rate, per], properties: {queue: {type: string}, paused: {type: boolean}, rate: {type: [integer, "null"]}, per: {type: number}}}, example: {"queue": "jobs", "paused": false, "rate": 10, "per": 1}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    get:
+      operationId: queue.settings
+      summary: "The settings of a queue"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: allow a read of this node's copy; Age gives its age"
+          schema: {type: string}
+      responses:
+        "200": {description: "the settings", content: {application/json: {schema: {type: object, required: [queue, paused, rate, per], properties: {queue: {type: string}, paused: {type: boolean}, rate: {type: [integer, "null"]}, per: {type: number}}}, example: {"queue": "jobs", "paused": false, "rate": 10, "per": 1}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
   /cache/{key}:
     get:
       operationId: cache.get
@@ -796,6 +1117,41 @@ paths:
           schema: {type: string}
       responses:
         "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /cache/{key}/increment:
+    post:
+      operationId: cache.increment
+      summary: "Add to an integer; a missing value counts as 0"
+      parameters:
+        - name: key
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: by
+          in: query
+          required: false
+          description: "the amount, which may be negative; 1 if missing"
+          schema: {type: integer, format: int64}
+        - name: ttl
+          in: query
+          required: false
+          description: "if this creates the value, it ends after so many seconds; never if missing"
+          schema: {type: number, minimum: 0}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the new value", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {type: object, required: [key, data, version], properties: {key: {type: string}, data: {}, version: {type: integer, format: int64}, ttl: {type: number}}}, example: {"key": "visits", "data": 3, "version": 17}}}}
+        "409": {description: "the value is not an integer, or the sum would overflow", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}

@@ -46,7 +46,7 @@ export const routes = {
   },
   "queue.send": {
     method: "POST", path: "/queue/{name}",
-    query: ["delay", "priority", "dedup", "attempts", "limit"],
+    query: ["delay", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group"],
     headers: ["Idempotency-Key"], takesKey: true,
   },
   "queue.take": {
@@ -114,6 +114,56 @@ export const routes = {
     query: ["after", "consistency"],
     headers: [], takesKey: false,
   },
+  "queue.jobs": {
+    method: "GET", path: "/queue/{name}/messages",
+    query: ["state", "after", "limit", "consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.job": {
+    method: "GET", path: "/queue/{name}/messages/{id}",
+    query: ["wait", "consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.cancel": {
+    method: "DELETE", path: "/queue/{name}/messages/{id}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.retry": {
+    method: "POST", path: "/queue/{name}/messages/{id}/retry",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.schedule": {
+    method: "PUT", path: "/queue/{name}/schedules/{id}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.getSchedule": {
+    method: "GET", path: "/queue/{name}/schedules/{id}",
+    query: ["consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.unschedule": {
+    method: "DELETE", path: "/queue/{name}/schedules/{id}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.schedules": {
+    method: "GET", path: "/queue/{name}/schedules",
+    query: ["after", "consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.configure": {
+    method: "PUT", path: "/queue/{name}/settings",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.settings": {
+    method: "GET", path: "/queue/{name}/settings",
+    query: ["consistency"],
+    headers: [], takesKey: false,
+  },
   "cache.get": {
     method: "GET", path: "/cache/{key}",
     query: ["consistency"],
@@ -132,6 +182,11 @@ export const routes = {
   "cache.invalidate": {
     method: "POST", path: "/cache/invalidate/{key}",
     query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "cache.increment": {
+    method: "POST", path: "/cache/{key}/increment",
+    query: ["by", "ttl"],
     headers: ["Idempotency-Key"], takesKey: true,
   },
   "cache.list": {

@@ -18,7 +18,7 @@ if ldd bin/parley-node bin/parley | grep -q 'not found' || [ ! -x /bin/kill ] ||
     echo "Installing the packages that are missing"
     apt-get update -q
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends ca-certificates libcurl4 \
-        libexpat1 libhiredis0.14 libncursesw6 libsimdjson14 libssl3 libstdc++6 libuv1 passwd procps zlib1g
+        libexpat1 libhiredis0.14 libncursesw6 libsimdjson14 libssl3 libstdc++6 libuv1 passwd procps tzdata zlib1g
 fi
 install -t /usr/local/bin bin/parley-node bin/parley
 install -D -m 644 -t /etc/systemd/system 'parley@.service'

@@ -45,7 +45,7 @@ ROUTES: dict[str, Route] = {
         [], False),
     "queue.send": Route(
         "POST", "/queue/{name}",
-        ["delay", "priority", "dedup", "attempts", "limit"],
+        ["delay", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group"],
         ["Idempotency-Key"], True),
     "queue.take": Route(
         "GET", "/queue/{name}",
@@ -99,6 +99,46 @@ ROUTES: dict[str, Route] = {
         "GET", "/queues",
         ["after", "consistency"],
         [], False),
+    "queue.jobs": Route(
+        "GET", "/queue/{name}/messages",
+        ["state", "after", "limit", "consistency"],
+        [], False),
+    "queue.job": Route(
+        "GET", "/queue/{name}/messages/{id}",
+        ["wait", "consistency"],
+        [], False),
+    "queue.cancel": Route(
+        "DELETE", "/queue/{name}/messages/{id}",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.retry": Route(
+        "POST", "/queue/{name}/messages/{id}/retry",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.schedule": Route(
+        "PUT", "/queue/{name}/schedules/{id}",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.getSchedule": Route(
+        "GET", "/queue/{name}/schedules/{id}",
+        ["consistency"],
+        [], False),
+    "queue.unschedule": Route(
+        "DELETE", "/queue/{name}/schedules/{id}",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.schedules": Route(
+        "GET", "/queue/{name}/schedules",
+        ["after", "consistency"],
+        [], False),
+    "queue.configure": Route(
+        "PUT", "/queue/{name}/settings",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.settings": Route(
+        "GET", "/queue/{name}/settings",
+        ["consistency"],
+        [], False),
     "cache.get": Route(
         "GET", "/cache/{key}",
         ["consistency"],
@@ -114,6 +154,10 @@ ROUTES: dict[str, Route] = {
     "cache.invalidate": Route(
         "POST", "/cache/invalidate/{key}",
         [],
+        ["Idempotency-Key"], True),
+    "cache.increment": Route(
+        "POST", "/cache/{key}/increment",
+        ["by", "ttl"],
         ["Idempotency-Key"], True),
     "cache.list": Route(
         "GET", "/cache",

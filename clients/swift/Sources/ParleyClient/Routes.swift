@@ -41,7 +41,7 @@ struct Route: Sendable {
             headers: [], takesKey: false),
         "queue.send": Route(
             method: "POST", path: "/queue/{name}",
-            query: ["delay", "priority", "dedup", "attempts", "limit"],
+            query: ["delay", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group"],
             headers: ["Idempotency-Key"], takesKey: true),
         "queue.take": Route(
             method: "GET", path: "/queue/{name}",
@@ -95,6 +95,46 @@ struct Route: Sendable {
             method: "GET", path: "/queues",
             query: ["after", "consistency"],
             headers: [], takesKey: false),
+        "queue.jobs": Route(
+            method: "GET", path: "/queue/{name}/messages",
+            query: ["state", "after", "limit", "consistency"],
+            headers: [], takesKey: false),
+        "queue.job": Route(
+            method: "GET", path: "/queue/{name}/messages/{id}",
+            query: ["wait", "consistency"],
+            headers: [], takesKey: false),
+        "queue.cancel": Route(
+            method: "DELETE", path: "/queue/{name}/messages/{id}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.retry": Route(
+            method: "POST", path: "/queue/{name}/messages/{id}/retry",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.schedule": Route(
+            method: "PUT", path: "/queue/{name}/schedules/{id}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.getSchedule": Route(
+            method: "GET", path: "/queue/{name}/schedules/{id}",
+            query: ["consistency"],
+            headers: [], takesKey: false),
+        "queue.unschedule": Route(
+            method: "DELETE", path: "/queue/{name}/schedules/{id}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.schedules": Route(
+            method: "GET", path: "/queue/{name}/schedules",
+            query: ["after", "consistency"],
+            headers: [], takesKey: false),
+        "queue.configure": Route(
+            method: "PUT", path: "/queue/{name}/settings",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.settings": Route(
+            method: "GET", path: "/queue/{name}/settings",
+            query: ["consistency"],
+            headers: [], takesKey: false),
         "cache.get": Route(
             method: "GET", path: "/cache/{key}",
             query: ["consistency"],
@@ -110,6 +150,10 @@ struct Route: Sendable {
         "cache.invalidate": Route(
             method: "POST", path: "/cache/invalidate/{key}",
             query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "cache.increment": Route(
+            method: "POST", path: "/cache/{key}/increment",
+            query: ["by", "ttl"],
             headers: ["Idempotency-Key"], takesKey: true),
         "cache.list": Route(
             method: "GET", path: "/cache",
