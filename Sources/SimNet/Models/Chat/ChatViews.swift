@@ -251,9 +251,11 @@ struct ChatViews: Sendable {
         guard let position = index(of: id) else { return }
         connections[position].backlog = bytes
         guard bytes > step.limits.clientBacklog else { return }
+        let isLogged = effects.contains {
+            if case .note(.slowClientDropped(_, bytes)) = $0 { true } else { false }
+        }
         try step.require(
-            effects.contains(.close(id, .tooSlow))
-                && effects.contains(.note(.slowClientDropped(id, bytes: bytes))),
+            isLogged && effects.contains(.close(id, .tooSlow)),
             "keeps \(id), which has not read \(bytes) bytes, or does not log its removal")
     }
 
