@@ -23,6 +23,11 @@ extension MessageCounts {
             },
             "answers the commands of nodes"
         ),
+        ("responses", ["queue.ran"], "answers only the leader's own command"),
+        (
+            "responses", ["queue.tooMany"],
+            "needs 10,000 schedules, or 100 clients that wait for one job"
+        ),
         ("responses", ["batch.refused"], "nodes reject invalid batches before they are logged"),
     ]
 }

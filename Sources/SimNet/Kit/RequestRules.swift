@@ -43,6 +43,7 @@ package enum RequestRules {
         switch message.service {
         case 0: message.batch.map(isValid) ?? false
         case Locks.number: isValid(message, for: Locks.self, isValid)
+        case Queues.number: isValid(message, for: Queues.self, isValid)
         case Cache.number: isValid(message, for: Cache.self, isValid)
         case Images.number: isValid(message, for: Images.self, isValid)
         case Registers.number: isValid(message, for: Registers.self, isValid)
@@ -73,10 +74,14 @@ package enum RequestRules {
     }
 
     private static func isValid(_ command: CacheCommand, _ key: String) -> Bool? {
-        if case .remove = command { return true }
-        guard case .put(let value, _, let lifetime) = command else { return nil }
-        return isPrintable(key) && value.count <= 1 << 20 && !malformedJSON.contains(value)
-            && lifetime.map(cacheLifetimes.contains) ?? true
+        switch command {
+        case .remove: true
+        case .put(let value, _, let lifetime):
+            isPrintable(key) && value.count <= 1 << 20 && !malformedJSON.contains(value)
+                && lifetime.map(cacheLifetimes.contains) ?? true
+        case .increment(_, let lifetime):
+            isPrintable(key) && lifetime.map(cacheLifetimes.contains) ?? true
+        }
     }
 
     /// Clients may only create and remove images.
@@ -110,6 +115,7 @@ package enum RequestRules {
             if case .receive(let options)? = command.command(to: Queues.self) {
                 wait = options.wait
             }
+            if case .awaitJob? = command.command(to: Queues.self) { return false }
             guard let wait else { continue }
             grants += 1
             guard wait == .zero, grants <= maxBatchGrants else { return false }
@@ -134,7 +140,7 @@ package enum RequestRules {
         return (key.dropLast(parts[2].count), sequence)
     }
 
-    private static func isPrintable(_ text: String) -> Bool {
+    static func isPrintable(_ text: String) -> Bool {
         !text.utf8.contains { $0 < 0x20 || $0 == 0x7F }
     }
 }

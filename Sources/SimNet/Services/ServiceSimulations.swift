@@ -12,8 +12,11 @@ package let serviceSimulations = [
     },
 ]
 
-/// The checkers of all services, plus two without a `ServiceWorkload`. Images are uploaded by
+/// The checkers of all services, and further ones that share their workloads. Images are uploaded by
 /// `ImageClient`.
 package func makeServiceCheckers() -> [any ServiceChecker] {
-    serviceSimulations.map { $0.makeChecker() } + [ImageChecker(), WaiterChecker()]
+    serviceSimulations.map { $0.makeChecker() } + [
+        ImageChecker(), WaiterChecker(), JobChecker(), GroupChecker(), ThrottleChecker(),
+        ScheduleChecker(), QueueCopyChecker(), CounterChecker(),
+    ]
 }

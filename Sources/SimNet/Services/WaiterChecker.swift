@@ -63,11 +63,23 @@ package struct WaiterChecker: RequestChecker {
         queue name: String, _ id: NodeID, _ node: UnsafePointer<Node>
     ) throws(Violation) {
         let queues = node.pointee.state.services.state(of: Queues.self)
-        guard case .state(let queue)? = queues?.answer(.state, of: name, at: .zero) else { return }
+        guard let queues, case .state(let queue) = queues.answer(.state, of: name, at: .zero) else {
+            return
+        }
         exercised += 1
+        // The client may also wait for the end of a job.
         try Self.require(
-            queue.waiting > 0 && queue.ready == 0,
+            queue.waiting + queue.ready + queue.delayed + queue.taken > 0,
             "at \(id) a client waits on queue \(name), and \(queue)")
+        // An entry that has done its share of work leaves the rest to the next, which is due at once.
+        guard queue.waiting > 0, queue.ready > 0, queue.settings == QueueSettings(),
+            queues.nextExpiry ?? .zero > node.pointee.state.stamp,
+            case .jobs(let ready, _, _) = queues.answer(
+                .jobs(.ready, after: 0, limit: 8), of: name, at: .zero)
+        else { return }
+        try Self.require(
+            ready.allSatisfy { !$0.group.isEmpty },
+            "at \(id) a client waits on queue \(name), although a job without a group is ready")
     }
 
     package mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> Int? {

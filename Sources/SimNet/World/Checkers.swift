@@ -25,6 +25,7 @@ public struct Checkers: Sendable {
     private var freshReads = FreshReadChecker()
     private var copyAge = CopyAgeChecker()
     private var expiry = ExpiryChecker()
+    private var jobProposals = JobProposalChecker()
     private var presence: PresenceChecker
     private var readiness = ReadinessChecker()
     private var access = AccessChecker()
@@ -70,7 +71,8 @@ public struct Checkers: Sendable {
         let first: [any Checker] = [
             electionSafety, termAndVote, leaderAppendOnly, logMatching, leaderCompleteness,
             stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
-            freshReads, copyAge, expiry, presence, calm, readiness, access, isolation, failover,
+            freshReads, copyAge, expiry, jobProposals, presence, calm, readiness, access, isolation,
+            failover,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
@@ -146,6 +148,10 @@ public struct Checkers: Sendable {
         if summaries[id]?.role == .leader, applied != before?.applied || event.isTick {
             try muted.filter(expiry.stepped(id, node.pointer, localTime: localTime))
         }
+        try muted.filter(
+            jobProposals.stepped(
+                id, node.pointer, event, isLeader: summaries[id]?.role == .leader,
+                didApply: applied != before?.applied, localTime: localTime))
         try muted.filter(modelChecker?.stepped(id, node.pointer, event, effects, at: worldTime))
         try muted.filter(
             modelChecker?.checkChat(id, node.pointer, event, effects, localTime: localTime))

@@ -1,4 +1,4 @@
-// Small limits for locks, the cache, registers, idempotency keys and late answers.
+// Small limits for locks, queues, the cache, registers, idempotency keys and late answers.
 extension Options {
     /// Makes some of these limits very small in every second run. They shorten answers and split
     /// work, but do not keep the cluster from serving.
@@ -14,6 +14,10 @@ extension Options {
         if draws() {
             state.idempotencyKeyLife = .seconds(Int64(prng.int(in: 3..<30))) * load.stretch
         }
+        if draws() { state.queueWorkPerEntry = prng.int(in: 1..<4) }
+        if draws() { state.deduplicationWindow = .seconds(Int64(prng.int(in: 1..<20))) }
+        if draws() { state.idleQueueLife = .milliseconds(Int64(prng.int(in: 1..<5_000))) }
+        if draws() { state.scheduleGrace = .milliseconds(Int64(prng.int(in: 0..<3_000))) }
         if draws() { state.idempotencyKeyCount = prng.int(in: 1..<24) }
         if draws() { state.lateAnswerLife = .milliseconds(Int64(prng.int(in: 0..<5_000))) }
         if draws() { state.lateAnswerBytes = prng.int(in: 0..<24) }

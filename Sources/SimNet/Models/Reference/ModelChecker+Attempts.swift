@@ -87,6 +87,7 @@ extension ClientRequest {
         guard message.batch?.key == nil else { return false }
         return (message.batch?.commands ?? [message]).allSatisfy { command in
             if case .remove? = command.command(to: Cache.self) { return true }
+            if let change = command.command(to: Queues.self) { return change.addsNothing }
             if command.command(to: Images.self) == .remove { return true }
             switch command.command(to: Locks.self) {
             case .renew?, .release?: return true

@@ -40,9 +40,7 @@ extension ModelChecker {
         let now = node.pointee.state.stamp
         var queries: [ServiceMessage] = [.locks(.list, ""), .queues(.list, "")]
         queries += model.services.locks.locks.keys.map { .locks(.state, $0.text) }
-        for key in model.services.queues.queues.keys {
-            queries += [.queues(.state, key.text), .queues(.dead(from: 0), key.text)]
-        }
+        queries += queueQueries
         queries.append(ServiceMessage(Cache.self, "", query: CacheQuery.list))
         queries += model.services.cache.keys.map { .cached($0.text) }
         queries += model.services.registers.keys.map {
@@ -51,7 +49,7 @@ extension ModelChecker {
         for query in queries {
             exercised += 1
             let actual = node.pointee.state.services.answer(query, at: now)
-                .map { query.answer($0).withoutBytes }
+                .map { query.answer($0) }
             let expected = model.services.answer(to: query, at: now)
             try step.require(
                 actual == expected,
@@ -59,6 +57,7 @@ extension ModelChecker {
                     + "\(expected.map { "\($0)" } ?? "nothing")")
         }
         try compareTables(step, node)
+        try compareQueueTotals(step, node)
         try compareSessions(step, node)
         // The node must have a deadline for whatever expires next.
         guard let end = model.services.nextExpiry else { return }
@@ -123,19 +122,6 @@ extension ServiceMessage {
         case .done(let answer), .refused(let answer): "\(self.answer(answer))"
         case .waiting: "waiting"
         case .deadlock(let waitsFor): "a deadlock of \(waitsFor)"
-        }
-    }
-
-    /// The answer without the memory usage of queues, which the model does not track.
-    var withoutBytes: ServiceMessage {
-        switch answer(of: Queues.self) {
-        case .state(var view)?:
-            view.bytes = 0
-            return answer(QueueAnswer.state(view).encoded())
-        case .list(var queues, let next)?:
-            for index in queues.indices { queues[index].view.bytes = 0 }
-            return answer(QueueAnswer.list(queues, next: next).encoded())
-        default: return self
         }
     }
 }

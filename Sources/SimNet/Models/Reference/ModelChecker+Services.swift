@@ -44,8 +44,7 @@ extension ModelChecker {
                         && outcome.commandID.sequence == numbering.sequence
                 }
                 return outcome.node == step.id && !outcome.wasDelivered
-                    && (outcome.command.isLogged(sent)
-                        || outcome.command.isLogged(sent.withoutRefund))
+                    && outcome.command.isLogged(sent)
                     && isAcceptable(answer, outcome.answer, pending, stepTime)
             }
             guard let known else {
@@ -96,7 +95,7 @@ extension ModelChecker {
         let time = model.services.time(of: answer, since: stepTime.stamp) ?? stepTime.stamp
         exercised += 1
         return time >= stepTime.stamp && time <= stepTime.latest
-            && answer.withoutBytes == model.services.answer(to: sent, at: time)
+            && answer == model.services.answer(to: sent, at: time)
     }
 
     // MARK: Commands
@@ -137,30 +136,8 @@ extension ModelChecker {
             }
         default: break
         }
-        guard case .received(let messages)? = expected.answer(of: Queues.self) else {
-            return actual == expected
-        }
-        var delivered: [Delivery] = []
-        if case .received(let some)? = actual.answer(of: Queues.self) {
-            delivered = some
-        } else if actual.answer(of: Queues.self) != .empty {
-            return false
-        }
-        for message in messages {
-            let content = model.services.queues.content(of: message.receipt, in: actual.key)
-            if var delivery = delivered.first, delivery.receipt == message.receipt {
-                delivered.removeFirst()
-                guard let body = delivery.body, body == message.body ?? content ?? body else {
-                    return false
-                }
-                delivery.body = message.body
-                guard delivery == message else { return false }
-            } else if content != nil {
-                // The answer omits a message that the client still holds.
-                return false
-            }
-        }
-        return delivered.isEmpty
+        guard let answer = expected.answer(of: Queues.self) else { return actual == expected }
+        return isAcceptable(actual.answer(of: Queues.self), answer, in: actual.key)
     }
 
     // MARK: Undelivered grants
@@ -240,10 +217,12 @@ extension ServiceMessage {
         if let new = command(to: Images.self)?.newImage {
             return key == request.key && new == request.command(to: Images.self)?.newImage
         }
-        guard let logged = batch, let sent = request.batch, let key = sent.key else {
-            return false
+        guard service == request.service else { return false }
+        guard let logged = batch, let sent = request.batch else {
+            return key == request.key && withoutAdaptations == request.withoutAdaptations
         }
-        return logged.commands == sent.commands && logged.key?.hasSuffix(":" + key) == true
+        return (logged.key == sent.key || logged.key?.hasSuffix(":" + (sent.key ?? "")) == true)
+            && logged.commands.map(\.withoutAdaptations) == sent.commands.map(\.withoutAdaptations)
     }
 
     fileprivate var isGrant: Bool {

@@ -163,7 +163,21 @@ struct ServiceModel: Sendable {
             guard current > 0 else { return .refused(.absent) }
             cache[key] = nil
             return .done(.removed(version: entry.fence))
-        case .increment: return .refused(.notInteger)
+        case .increment(let amount, let lifetime):
+            // A value whose time is up counts as missing, even if no entry has removed it yet.
+            let value = cache[key].flatMap {
+                $0.end ?? .init(nanoseconds: .max) > entry.stamp ? $0 : nil
+            }
+            guard let old = value.map({ Int(String(decoding: $0.bytes, as: UTF8.self)) }) ?? 0
+            else {
+                return .refused(.notInteger)
+            }
+            let (sum, isOverflow) = old.addingReportingOverflow(amount)
+            guard !isOverflow else { return .refused(.overflow) }
+            let end = value == nil ? lifetime.map { entry.stamp + $0 } : value?.end
+            cache[key] = CachedValue(Array("\(sum)".utf8), version: entry.fence, end: end)
+            return .done(
+                .incremented(sum, version: entry.fence, life: end.map { $0 - entry.stamp }))
         }
     }
 
@@ -188,7 +202,8 @@ struct ServiceModel: Sendable {
         -> ExpectedOutcome<[UInt8]>
     {
         if let name = batch.key, let known = keyedBatches[TextKey(name)] {
-            let answer = known.commands == batch.commands ? known.answer : .keyReused
+            let isSame = known.commands == batch.commands.map(Self.identity)
+            let answer = isSame ? known.answer : .keyReused
             return .done(answer.encoded())
         }
         let slot = entry.version >= 11 ? batch.key.flatMap(RequestRules.slot) : nil
@@ -216,17 +231,23 @@ struct ServiceModel: Sendable {
             case .waiting, .deadlock:
                 preconditionFailure("a node takes no batch of which a part waits")
             }
-            self = before
+            // A single command acts as it does outside a batch: a stale receipt may release a group.
+            if batch.commands.count > 1 { self = before }
             return .done(BatchAnswer.stopped(at: index, command.answer(answer)).encoded())
         }
         let answer = BatchAnswer.done(answers)
         if let name = batch.key {
             for key in earlier { keyedBatches[key] = nil }
             keyedBatches[TextKey(name)] = KeyedBatch(
-                commands: batch.commands, answer: answer,
+                commands: batch.commands.map(Self.identity), answer: answer,
                 expiresAt: entry.stamp + entry.limits.idempotencyKeyLife)
         }
         return .done(answer.encoded())
+    }
+
+    /// A retry at another node is the same request, even if that node adapts it differently.
+    private static func identity(of command: ServiceMessage) -> ServiceMessage {
+        command.command(to: Queues.self).map { .queue(command.key, $0.plain) } ?? command
     }
 
     /// True if one more idempotency key can be stored. The last tenth of the table is for callers
@@ -329,6 +350,7 @@ struct ServiceModel: Sendable {
         default: break
         }
         switch answer.answer(of: Queues.self) {
+        case .job(_, let time)?, .jobs(_, _, let time)?: return time
         case .state(let view)?: return queues.time(of: answer.key, view)
         case .list(let list, _)?:
             return list.lazy.compactMap { queues.time(of: $0.name, $0.view) }.first
@@ -348,9 +370,9 @@ struct ServiceModel: Sendable {
             }
         }
         for (name, queue) in queues.queues {
-            for message in queue.messages {
-                guard case .taken(_, let commandID?) = message.state else { continue }
-                unrenewedGrants.append((commandID, "message \(message.number) of \(name.text)"))
+            for job in queue.jobs where job.view.state == .active {
+                guard let commandID = job.receiver else { continue }
+                unrenewedGrants.append((commandID, "message \(job.view.id) of \(name.text)"))
             }
         }
         return unrenewedGrants

@@ -22,6 +22,8 @@ struct CacheChecker: RequestChecker {
         var values: [UInt64: [UInt8]] = [:]
         /// All values that may have been written.
         var contents: Set<[UInt8]> = []
+        /// It may also hold a sum.
+        var isCounter = false
         /// How many unanswered requests remove the value or write one that expires. They may take
         /// effect at any time.
         var pendingRemovals = 0
@@ -41,6 +43,7 @@ struct CacheChecker: RequestChecker {
         if case .put(let value, _, _)? = command {
             keys[request.key, default: KeyState()].contents.insert(value)
         }
+        if case .increment? = command { keys[request.key, default: KeyState()].isCounter = true }
         if command?.removesValue == true {
             keys[request.key, default: KeyState()].pendingRemovals += 1
         }
@@ -64,7 +67,11 @@ struct CacheChecker: RequestChecker {
         switch answer {
         case .value(let value):
             try check(value.version >= pending.knownVersion, "read version \(value.version)")
-            try check(keyState.contents.contains(value.bytes), "read a value that nobody wrote")
+            try check(
+                keyState.contents.contains(value.bytes)
+                    || keyState.isCounter
+                        && Int(String(decoding: value.bytes, as: UTF8.self)) != nil,
+                "read a value that nobody wrote")
             try check(
                 keyState.values[value.version] ?? value.bytes == value.bytes,
                 "read a different value for version \(value.version)")
@@ -96,7 +103,12 @@ struct CacheChecker: RequestChecker {
             try check(version > pending.knownVersion, "removed as version \(version)")
             keyState.lastRemoval = max(keyState.lastRemoval, version)
             keyState.knownVersion = max(keyState.knownVersion, version)
-        case .current, .list, .incremented, .notInteger, .overflow: break
+        case .incremented(let sum, let version, let life):
+            try check(version > pending.knownVersion, "incremented to version \(version)")
+            keyState.values[version] = Array("\(sum)".utf8)
+            if life != nil { keyState.lastRemoval = max(keyState.lastRemoval, version) }
+            keyState.knownVersion = max(keyState.knownVersion, version)
+        case .current, .list, .notInteger, .overflow: break
         }
         keys[pending.key] = keyState
     }
@@ -106,8 +118,9 @@ extension CacheCommand {
     /// True if the command removes the value, immediately or through expiry.
     fileprivate var removesValue: Bool {
         switch self {
-        case .put(_, _, let life), .increment(_, let life): life != nil
-        case .remove: true
+        case .put(_, _, let life): life != nil
+        // A sum expires when the value before it would have.
+        case .remove, .increment: true
         }
     }
 }

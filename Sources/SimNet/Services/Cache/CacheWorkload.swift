@@ -34,6 +34,7 @@ struct CacheWorkload: ServiceWorkload {
         if !isQuiescing, options.isIrregular, prng.chance(1, in: 3) {
             return unusualRequest(keys[index], value, &prng)
         }
+        if !isQuiescing, prng.chance(1, in: 6) { return counterRequest(keys[index], &prng) }
         let expected = prng.chance(1, in: 2) ? versions[index] : nil
         switch isQuiescing ? 0 : prng.int(in: 0..<10) {
         case 5 where operation % 4 == 0:
@@ -45,6 +46,25 @@ struct CacheWorkload: ServiceWorkload {
                 prng.chance(1, in: 5)
                 ? options.randomDuration(100..<3_000, &prng) : nil
             return .cache(keys[index], .put(value, ifVersion: expected, life: ttl))
+        }
+    }
+
+    /// Adds to a counter that only grows, to one that expires, or to an ordinary value.
+    private func counterRequest(_ key: String, _ prng: inout Prng) -> ServiceMessage {
+        let window = keys[0] + ".window"
+        let life = prng.chance(3, in: 4) ? options.randomDuration(100..<3_000, &prng) : nil
+        switch prng.below(10) {
+        case 0..<4:
+            return .cache(
+                keys[0] + CounterChecker.suffix, .increment(by: prng.int(in: 1..<4), life: nil))
+        case 4: return .cache(key, .increment(by: 1, life: life))
+        case 5: return .cached(window)
+        case 6:
+            let number = prng.pick(["7", "-0", "1.0", "1e2", "\(Int.min)", "9223372036854775808"])
+            return .cache(
+                window, .put(Array(number.utf8), ifVersion: nil, life: life ?? .seconds(2)))
+        default:
+            return .cache(window, .increment(by: prng.pick([1, 1, 0, -1, .max, .min]), life: life))
         }
     }
 
@@ -93,7 +113,10 @@ struct CacheWorkload: ServiceWorkload {
         switch prng.below(8) {
         case 0:
             let life = RequestRules.cacheLifetimes.outlier(&prng)
-            return .cache(key, .put(value, ifVersion: nil, life: life))
+            let commands: [CacheCommand] = [
+                .put(value, ifVersion: nil, life: life), .increment(by: 1, life: life),
+            ]
+            return .cache(key, prng.pick(commands))
         case 1: return .cache(options.invalidKey(&prng), .put(value, ifVersion: nil, life: nil))
         case 2: return .cache(options.invalidKey(&prng), .remove(ifVersion: nil))
         case 3: return .cached(options.invalidKey(&prng))
@@ -114,7 +137,8 @@ struct CacheWorkload: ServiceWorkload {
         case (.list(_, let next, _)?, nil):
             nextPage = next
             return true
-        case (.current?, nil): return true
+        case (.current?, nil), (.notInteger?, .increment?), (.overflow?, .increment?): return true
+        case (.incremented(_, let written, _)?, .increment?): version = written
         case (.absent?, nil):
             version = 0
             if isQuiescing { hasRead = true }

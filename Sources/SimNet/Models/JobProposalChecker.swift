@@ -1,0 +1,200 @@
+/// What a node decides about jobs before it writes to the log is right.
+///
+/// The log and the reference model take these decisions as given: which due times of a schedule get
+/// a job, when a new schedule first runs, and whether a worker's result, error or progress is
+/// dropped. This checker judges each of them in the step that makes it, by the node's own wall
+/// clock, and requires that a leader leaves no due time undecided.
+package struct JobProposalChecker: Checker {
+    package static let name = "job-proposals"
+    /// How many decisions were checked.
+    package private(set) var exercised = 0
+
+    private struct Leader: Sendable {
+        var hasSchedules = false
+        /// The last request of the node that was checked, and when.
+        var checked = (at: Instant.zero, number: UInt64(0))
+        /// The earliest due time without a proposal, and since when the leader could have made one.
+        var overdue: (due: Pair<WallTime, ScheduleKey>, since: Instant)?
+    }
+
+    private var leaders = PerNode(Leader())
+    /// The last wall-clock reading that each node was given, and the time on its own clock then.
+    private var readings = PerNode<(time: WallTime, at: Instant)?>(nil)
+
+    /// A leader looks at its schedules at least this often.
+    private static let period = Interval.milliseconds(250)
+    /// One run counts at most this many missed times of a cron expression.
+    private static let maxMissedPerRun = 256
+
+    package init() {}
+
+    /// `didApply` is true if the step has changed the node's state.
+    @inline(__always)
+    package mutating func stepped(
+        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, isLeader: Bool,
+        didApply: Bool, localTime: Instant
+    ) throws(Violation) {
+        if case .wallClock(let time) = event { readings[id] = (time, localTime) }
+        if case .request(_, .service(let message, _)) = event, message.service == Queues.number,
+            !didApply
+        {
+            try checkRequest(message, id, node, localTime)
+        }
+        guard leaders[id].hasSchedules || isLeader && didApply else { return }
+        guard isLeader else { return leaders[id] = Leader() }
+        try checkLeader(id, node, event, didApply, localTime)
+    }
+
+    private func wallTime(_ id: NodeID, _ now: Instant) -> WallTime? {
+        readings[id].map {
+            WallTime(milliseconds: $0.time.milliseconds + (now - $0.at).milliseconds)
+        }
+    }
+
+    // MARK: Requests of clients
+
+    private mutating func checkRequest(
+        _ message: ServiceMessage, _ id: NodeID, _ node: UnsafePointer<Node>, _ now: Instant
+    ) throws(Violation) {
+        guard let sent = message.command(to: Queues.self),
+            let pending = node.withNode({ $0.core.requests.commands.last?.value }),
+            pending.deadline == now + node.pointee.configuration.limits.requestTimeout,
+            case .service(let proposal) = pending.operation, proposal.key == message.key,
+            let logged = proposal.command(to: Queues.self), logged.plain == sent.plain
+        else { return }
+        exercised += 1
+        var allowed = [sent]
+        if case .schedule(let name, let definition, _, _) = sent {
+            guard let dueTimes = DueTimes(definition.timing),
+                case .schedule(_, _, _, let creator) = logged, let wall = wallTime(id, now)
+            else { return }
+            let lastRun = Self.schedules(node)?.all[Pair(TextKey(message.key), TextKey(name))]?
+                .lastRun
+            let first = dueTimes.first(after: max(wall, lastRun ?? wall))
+            allowed = [.schedule(name, definition, firstRun: first, creator: creator)]
+            try Self.require(
+                creator != nil || node.pointee.configuration.access != .closed,
+                "\(id) defines schedule \(name) without its creator")
+        } else if node.withNode({ $0.state.effectiveVersion }) < 12 {
+            allowed = [sent.plain]
+        } else {
+            let room = Self.room(node)
+            allowed = (room == false ? [] : [sent]) + (room == true ? [] : [sent.withoutPayload])
+        }
+        try Self.require(allowed.contains(logged), "\(id) proposes \(logged) instead of \(allowed)")
+    }
+
+    /// Whether the state has room for more. Nil if that depends on the caller's share.
+    private static func room(_ node: UnsafePointer<Node>) -> Bool? {
+        let (used, limit) = node.withNode {
+            ($0.state.byteCount, $0.configuration.limits.stateBytes)
+        }
+        if used >= limit { return false }
+        return node.pointee.configuration.access == .closed && used + 1 << 20 >= limit ? nil : true
+    }
+
+    private static func schedules(_ node: UnsafePointer<Node>) -> ScheduleTable? {
+        node.withNode { $0.state.services.state(of: Queues.self)?.schedules }
+    }
+
+    // MARK: Runs of schedules
+
+    private mutating func checkLeader(
+        _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ didApply: Bool,
+        _ now: Instant
+    ) throws(Violation) {
+        guard let table = Self.schedules(node), !table.all.isEmpty, let wall = wallTime(id, now)
+        else {
+            return leaders[id] = Leader()
+        }
+        var leader = leaders[id]
+        defer { leaders[id] = leader }
+        leader.hasSchedules = true
+        let deadline = now + node.pointee.configuration.limits.requestTimeout
+        var proposed: [ScheduleKey] = []
+        for (number, pending) in node.withNode({ $0.core.requests.commands })
+        where pending.client == nil {
+            guard case .service(let message) = pending.operation,
+                case .runSchedule(let name, let run)? = message.command(to: Queues.self)
+            else { continue }
+            let key = Pair(TextKey(message.key), TextKey(name))
+            try Self.require(!proposed.contains(key), "\(id) runs schedule \(name) twice at once")
+            proposed.append(key)
+            guard pending.deadline == deadline, (now, number) > leader.checked else { continue }
+            leader.checked = (now, number)
+            if let schedule = table.all[key], schedule.revision == run.revision {
+                try check(run, of: schedule, at: wall, isStateKnown: !didApply, id, node)
+            }
+        }
+        let due = table.byNextRun.lazy.map(\.key).first { !proposed.contains($0.second) }
+        guard let due, due.first <= wall, proposed.count < 64, Self.canPropose(node) else {
+            return leader.overdue = nil
+        }
+        if leader.overdue?.due != due { leader.overdue = (due, now) }
+        guard case .tick = event, let since = leader.overdue?.since else { return }
+        try Self.require(
+            now - since <= Self.period,
+            "\(id) leads, and has not run schedule \(due.second.second.text) for "
+                + "\((now - since).milliseconds) ms although it is due")
+    }
+
+    private static func canPropose(_ node: UnsafePointer<Node>) -> Bool {
+        room(node) != nil
+            && node.withNode {
+                $0.state.applied.term == $0.raft.term && $0.core.session != nil && $0.halted == nil
+                    && !$0.core.maintenance.isDraining
+            }
+    }
+
+    /// `isStateKnown` is false if the state may have changed since the decision.
+    private mutating func check(
+        _ run: ScheduleRun, of schedule: JobSchedule, at wall: WallTime, isStateKnown: Bool,
+        _ id: NodeID, _ node: UnsafePointer<Node>
+    ) throws(Violation) {
+        guard let dueTimes = DueTimes(schedule.definition.timing) else { return }
+        exercised += 1
+        let grace = node.pointee.configuration.state.scheduleGrace.milliseconds
+        // After downtime, one run decides all missed times, and only the last may get a job.
+        var (last, count) = (run.expected, 1)
+        var next = dueTimes.first(after: last)
+        let wasDown = wall.milliseconds - last.milliseconds > grace
+        var limit = Int.max
+        if case .cron = schedule.definition.timing { limit = Self.maxMissedPerRun }
+        while wasDown, next <= wall, count <= limit {
+            (last, next, count) = (next, dueTimes.first(after: next), count + 1)
+        }
+        let isMissed =
+            wasDown && next <= wall
+            || schedule.definition.missed == .skip && wall.milliseconds - last.milliseconds > grace
+        let isRevoked = schedule.creator.map { creator in
+            let access = Access(
+                issuer: creator.issuer, user: creator.user, issued: creator.issued, expires: wall)
+            return node.withNode {
+                $0.configuration.access == .closed && $0.state.isRevoked(access)
+            }
+        }
+        let mayHaveJob = isMissed || isRevoked == true ? false : Self.room(node)
+        let hasJob = (isStateKnown ? mayHaveJob : nil) ?? (run.due != nil)
+        let expected = ScheduleRun(
+            revision: run.revision,
+            expected: isStateKnown ? schedule.nextRun ?? wall : run.expected,
+            due: hasJob ? last : nil, skipped: hasJob ? count - 1 : count, next: next)
+        try Self.require(
+            run == expected && run.expected <= wall,
+            "at \(wall.milliseconds), \(id) proposes \(run) instead of \(expected) for "
+                + "\(schedule.definition.timing)")
+    }
+}
+
+extension QueueCommand {
+    /// The command as a node with a full state logs it.
+    fileprivate var withoutPayload: QueueCommand {
+        switch self {
+        case .complete(let receipt, _): .complete(receipt, result: nil)
+        case .fail(let receipt, let failure):
+            .fail(receipt, JobFailure(delay: failure.delay, isFinal: failure.isFinal))
+        case .report(let receipt, let time, _): .extend(receipt, time)
+        default: self
+        }
+    }
+}

@@ -1,0 +1,95 @@
+// Compares queues with the `QueueModel`.
+extension ModelChecker {
+    /// Queries that together show everything in the model's queues.
+    var queueQueries: [ServiceMessage] {
+        var queries: [ServiceMessage] = []
+        // Pages are expensive, so each comparison looks at the jobs of only one state.
+        let turn = Int(model.index.rawValue % 5)
+        for (name, queue) in model.services.queues.queues {
+            let states = JobState.allCases.filter { queue.count($0) > 0 }
+            if !states.isEmpty {
+                let state = states[turn % states.count]
+                queries.append(.queues(.jobs(state, after: 0, limit: 100), name.text))
+            }
+            if turn == 0 { queries.append(.queues(.dead(from: 0), name.text)) }
+            if !queue.schedules.isEmpty {
+                queries.append(.queues(.schedules(after: ""), name.text))
+            }
+        }
+        return queries
+    }
+
+    /// Compares the totals that no query reveals.
+    func compareQueueTotals(_ step: Step, _ node: UnsafePointer<Node>) throws(Violation) {
+        guard let state = node.withNode({ $0.state.services.state(of: Queues.self) }) else {
+            return
+        }
+        let queues = model.services.queues
+        let actual = (state.count, state.byteCount, state.deadCount, state.nextExpiry)
+        let expected = (queues.queues.count, queues.byteCount, queues.deadCount, queues.nextExpiry)
+        try step.require(
+            actual == expected,
+            "has (queues, bytes, dead letters, next expiry) \(actual) instead of \(expected)")
+    }
+
+    /// True if a client may receive `actual` for the logged answer `expected`. The node fills in
+    /// bodies and details later, and omits messages that the client no longer holds.
+    ///
+    /// The model may be ahead of the node, so a job that is gone from the model may still be filled
+    /// in. `JobChecker` compares those with what was sent.
+    func isAcceptable(_ actual: QueueAnswer?, _ expected: QueueAnswer, in name: String) -> Bool {
+        switch (expected, actual) {
+        case (.received(let messages), .received(let delivered)?) where !delivered.isEmpty:
+            return isAcceptable(delivered[...], messages, in: name)
+        case (.received(let messages), .empty?): return isAcceptable([], messages, in: name)
+        case (.job(let job, let time), .job(let shown, let shownTime)?):
+            let body = model.services.queues.job(job.id, in: name)?.view.body
+            return shown.withoutBody == job && shownTime == time && shown.body == body ?? shown.body
+        default: return actual == expected
+        }
+    }
+
+    private func isAcceptable(
+        _ delivered: ArraySlice<Delivery>, _ messages: [Delivery], in name: String
+    ) -> Bool {
+        var delivered = delivered
+        for var message in messages {
+            let job = model.services.queues.job(heldWith: message.receipt, in: name)
+            guard let delivery = delivered.first, delivery.receipt == message.receipt else {
+                // The client still holds the message, or it was removed on delivery.
+                if job != nil || message.body != nil { return false }
+                continue
+            }
+            delivered.removeFirst()
+            if message.body == nil {
+                message.body = job?.view.body ?? delivery.body
+                message.details = job?.details ?? delivery.details
+                guard message.body != nil, message.details != nil else { return false }
+            }
+            guard delivery == message else { return false }
+        }
+        return delivered.isEmpty
+    }
+}
+
+extension ServiceMessage {
+    /// The command without what a node may add or drop before it logs it. `JobProposalChecker` judges
+    /// those changes.
+    var withoutAdaptations: ServiceMessage {
+        service == Queues.number ? Queues.identity(of: withoutRefund) : self
+    }
+}
+
+extension QueueCommand {
+    /// True for commands that must be served even when the state is full.
+    var addsNothing: Bool {
+        switch self {
+        case .receive(let options): options.wait == .zero
+        case .acknowledge, .complete, .giveBack, .fail, .refund, .extend, .report, .revive, .purge,
+            .purgeDead, .cancelJob, .retryJob, .unschedule:
+            true
+        case .configure(let change): change == QueueSettingsChange(isPaused: false, rate: 0)
+        case .send, .awaitJob, .schedule, .runSchedule: false
+        }
+    }
+}

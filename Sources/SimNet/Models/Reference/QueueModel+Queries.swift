@@ -1,0 +1,115 @@
+// What lookups, lists and statistics must show.
+extension QueueModel {
+    func job(_ id: UInt64, in name: String) -> Job? {
+        queues.read(TextKey(name)) { queue in queue.index(of: id).map { queue.jobs[$0] } } ?? nil
+    }
+
+    /// The job that a worker holds with this receipt.
+    func job(heldWith receipt: QueueReceipt, in name: String) -> Job? {
+        job(receipt.message, in: name).flatMap {
+            $0.view.state == .active && $0.delivery == receipt.delivery ? $0 : nil
+        }
+    }
+
+    /// The cluster time of an answer, derived from the age of the oldest message. Nil if the queue
+    /// has no messages.
+    func time(of name: String, _ view: QueueView) -> ClusterTime? {
+        queues[TextKey(name)]?.oldest.map { $0 + view.oldest }
+    }
+
+    func answer(_ query: QueueQuery, of name: String, at now: ClusterTime) -> QueueAnswer {
+        let queue = queues[TextKey(name)] ?? Queue()
+        switch query {
+        case .state: return .state(queue.view(at: now))
+        case .list:
+            let named = queues.filter { $0.key >= TextKey(name) }.map {
+                NamedQueue(name: $0.key.text, view: $0.value.view(at: now))
+            }
+            return .list(Array(named.prefix(500)), next: named.dropFirst(500).first?.name)
+        case .dead(let first):
+            let dead = queue.jobs.map(\.view).filter { $0.state == .dead && $0.id >= first }
+            let page = Self.page(of: dead) { $0.body?.count ?? 0 }.map {
+                Delivery(
+                    receipt: QueueReceipt(message: $0.id, delivery: 0), count: $0.deliveries,
+                    body: $0.body)
+            }
+            return .dead(page, next: dead.dropFirst(page.count).first?.id)
+        case .job(let id): return job(id, in: name).map { .job($0.view, at: now) } ?? .notFound
+        case .jobs(let state, let after, let limit):
+            let jobs = queue.jobs.filter { $0.view.state == state && $0.view.id > after }
+            let page = Self.page(of: jobs, limit: max(limit, 1), size: \.byteCount).map(\.view)
+            return .jobs(page, next: page.count < jobs.count ? page.last?.id : nil, at: now)
+        case .settings: return .settings(queue.settings)
+        case .schedule(let id):
+            return queue.schedules[TextKey(id)].map { .schedule($0) } ?? .notFound
+        case .schedules(let after):
+            let schedules = queue.schedules.filter { $0.key > TextKey(after) }.map(\.value)
+            let page = Self.page(of: schedules) { $0.definition.body.count }
+            return .schedules(page, next: page.count < schedules.count ? page.last?.id : nil)
+        }
+    }
+
+    /// A page has at most 100 items, and ends with the one that brings it to 1 MiB.
+    private static func page<Item>(
+        of items: [Item], limit: Int = 100, size: (Item) -> Int
+    ) -> [Item] {
+        var bytes = 0
+        return items.prefix(min(limit, 100)).filter { item in
+            defer { bytes += size(item) }
+            return bytes < 1 << 20
+        }
+    }
+
+    /// The memory that all queues and schedules are charged for.
+    var byteCount: Int {
+        var bytes = 0
+        for (name, queue) in queues {
+            bytes += 400 + queue.byteCount
+            for schedule in queue.schedules.values {
+                bytes += 600 + name.text.utf8.count + schedule.id.utf8.count
+                bytes += schedule.definition.encoded().count + schedule.creator.encoded().count
+            }
+        }
+        return bytes
+    }
+
+    var deadCount: Int { queues.values.reduce(0) { $0 + $1.count(.dead) } }
+}
+
+extension QueueModel.Queue {
+    func count(_ state: JobState) -> Int { jobs.count { $0.view.state == state } }
+
+    /// When the oldest job that is not done was sent.
+    fileprivate var oldest: ClusterTime? { jobs.first { $0.view.state != .done }?.view.sentAt }
+
+    fileprivate var byteCount: Int {
+        var bytes = 300 * (consumers.count + watchers.count)
+        if settings != QueueSettings() { bytes += 1_200 }
+        for job in jobs { bytes += job.byteCount }
+        for key in keys { bytes += 200 + 2 * key.text.utf8.count }
+        for hold in holds { bytes += 200 + 2 * hold.group.utf8.count }
+        return bytes
+    }
+
+    fileprivate func view(at now: ClusterTime) -> QueueView {
+        var view = QueueView()
+        (view.ready, view.delayed, view.taken) = (count(.ready), count(.delayed), count(.active))
+        (view.dead, view.done) = (count(.dead), count(.done))
+        (view.waiting, view.schedules, view.bytes) = (consumers.count, schedules.count, byteCount)
+        (view.settings, view.totals) = (settings, totals)
+        view.oldest = max(.zero, now - (oldest ?? now))
+        let readySince = jobs.lazy.filter { $0.view.state == .ready }.map(\.readySince).min()
+        view.oldestReady = max(.zero, now - (readySince ?? now))
+        return view
+    }
+}
+
+extension QueueModel.Job {
+    fileprivate var byteCount: Int {
+        var bytes = options == JobOptions() && view.origin == nil ? 300 : 500
+        bytes += 2 * options.group.utf8.count + (view.origin?.schedule.utf8.count ?? 0)
+        bytes += (view.body?.count ?? 0) + (view.progress?.count ?? 0) + (view.result?.count ?? 0)
+        for failure in view.history { bytes += failure.reportedError?.utf8.count ?? 0 }
+        return bytes
+    }
+}

@@ -1,0 +1,265 @@
+/// The copy in Redis catches up with the queues, whatever happens to Redis, and preserves the lists
+/// of other programs.
+///
+/// No client waits for the copy, so it needs no place in the world. The checker runs two
+/// `QueueCopy` machines against a `SimRedis`, on a clock of its own. Each round gives them the
+/// newest replicated state, may inject a fault, and then requires that Redis matches the state.
+struct QueueCopyChecker: ServiceChecker {
+    static let name = "redis-copy"
+    /// How many lists were compared.
+    private(set) var exercised = 0
+
+    private enum Fault: CaseIterable {
+        /// The connection breaks after a command.
+        case brokenConnection
+        /// Redis stops answering, or never accepts the connection.
+        case silence
+        /// Redis has become a replica.
+        case readOnly
+        case wrongPassword
+        case restart
+        /// Another program deletes a list, or changes one of its elements.
+        case deletedList, changedElement
+        /// A node crashes or returns.
+        case membership
+        case noLeader
+    }
+
+    /// A round runs once in this many log entries.
+    private static let entriesPerRound: UInt64 = 32
+    private static let nodes = [NodeID(1), NodeID(2)]
+    private static let password = "secret"
+
+    private var redis = SimRedis()
+    private var copies: [QueueCopy] = []
+    private var live = QueueCopyChecker.nodes
+    private var clock = Instant.zero
+    private var prng = Prng(seed: 0)
+    private var nextRound: UInt64 = 0
+    /// How many lists of other programs had the name of a queue.
+    private var foreignCount = 0
+    /// How many commands changed Redis, and how many of them began a list anew.
+    private var (writes, rebuilds) = (0, 0)
+
+    mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+        let applied = node.pointee.state.applied.index.rawValue
+        guard applied >= nextRound else { return }
+        nextRound = applied + Self.entriesPerRound
+        guard let queues = node.pointee.state.services.state(of: Queues.self),
+            queues.count > 0 || !copies.isEmpty
+        else { return }
+        if copies.isEmpty { start(seed: node.pointee.state.rollingDigest) }
+        try runRound(queues)
+    }
+
+    mutating func start(seed: UInt64) {
+        prng = Prng(seed: seed)
+        copies = Self.nodes.map { makeCopy($0) }
+    }
+
+    private func makeCopy(_ node: NodeID) -> QueueCopy {
+        QueueCopy(node: node, user: node == Self.nodes[0] ? "" : "parley", password: Self.password)
+    }
+
+    // MARK: Rounds
+
+    mutating func runRound(_ queues: Queues) throws(Violation) {
+        let expected = queues.unacknowledgedBodies
+        let known = redis.lists
+        addForeignLists(expected)
+        let fault =
+            prng.chance(1, in: 3) ? Fault.allCases[prng.int(in: 0..<Fault.allCases.count)] : nil
+        if let fault { try inject(fault, queues) }
+        let isDamaged = fault == .deletedList || fault == .changedElement
+        let (start, rebuildsBefore) = (clock, rebuilds)
+        // A tick copies or verifies about 1 MiB.
+        var ticks = 16 + 6 * (queues.byteCount >> 20)
+        repeat {
+            try Self.require(
+                ticks > 0,
+                "after \(fault.map { "\($0)" } ?? "no fault"), Redis has \(Self.text(redis.lists)) "
+                    + "instead of \(Self.text(expected)), or the copy reports that it is behind")
+            ticks -= 1
+            // Lists are verified every 30 seconds.
+            if isDamaged, ticks % 2 == 0 { clock = clock + .seconds(30) }
+            try tick(queues, nil)
+        } while !(redis.lists == expected && isComplete(since: start))
+        exercised += expected.count
+        try Self.require(
+            redis.renamedCount == foreignCount,
+            "\(redis.renamedCount) lists were renamed, and other programs had \(foreignCount)")
+        let added = expected.keys.count { !known.contains($0) }
+        try Self.require(
+            fault != nil || rebuilds - rebuildsBefore <= added,
+            "\(rebuilds - rebuildsBefore) lists were written anew, and only \(added) are new")
+        // Two more ticks remove the names of lists that are gone. Then nothing is left to write.
+        for _ in 0..<2 { try tick(queues, nil) }
+        let writesBefore = writes
+        try tick(queues, nil)
+        try Self.require(
+            writes == writesBefore && redis.lists == expected
+                && redis.members.sorted() == expected.keys,
+            "a complete copy is still written to, or lists \(redis.members.map(\.text))")
+    }
+
+    private func isComplete(since start: Instant) -> Bool {
+        zip(Self.nodes, copies).allSatisfy { node, copy in
+            !live.contains(node)
+                || copy.isConnected && copy.lastError == nil && copy.completeAt ?? .zero > start
+        }
+    }
+
+    /// Sometimes another program already uses the name of a new queue, or that of the set.
+    private mutating func addForeignLists(_ expected: SortedMap<TextKey, [[UInt8]]>) {
+        let new = expected.keys.filter { !redis.members.contains($0) }
+        for name in new + (redis.members.isEmpty && !new.isEmpty ? [SimRedis.setKey] : [])
+        where prng.chance(1, in: 4) {
+            redis.lists[name] = [Array("foreign".utf8)]
+            foreignCount += 1
+        }
+    }
+
+    private mutating func inject(_ fault: Fault, _ queues: Queues) throws(Violation) {
+        let names = redis.members
+        let victim = names.isEmpty ? nil : names[prng.int(in: 0..<names.count)]
+        switch fault {
+        case .deletedList: if let victim { redis.lists[victim] = nil }
+        case .changedElement:
+            guard let victim, let count = redis.lists[victim]?.count else { return }
+            redis.lists[victim]?[prng.int(in: 0..<count)] = Array("changed".utf8)
+        case .restart:
+            foreignCount = redis.renamedCount
+            redis.flush()
+            for position in copies.indices { try step(position, .closed, nil) }
+        case .membership:
+            live = live.count == 1 ? Self.nodes : [Self.nodes[prng.int(in: 0..<2)]]
+            for (position, node) in Self.nodes.enumerated() where !live.contains(node) {
+                copies[position] = makeCopy(node)
+            }
+        case .noLeader:
+            let writesBefore = writes
+            try tick(queues, fault)
+            try Self.require(writes == writesBefore, "a node without a leader writes to Redis")
+        case .brokenConnection, .silence, .readOnly, .wrongPassword:
+            if fault == .wrongPassword || prng.chance(1, in: 3) {
+                for position in copies.indices { try step(position, .closed, nil) }
+            }
+            try tick(queues, fault)
+        }
+    }
+
+    // MARK: The driver
+
+    /// Advances the clock until every live copy is due, and ticks them.
+    private mutating func tick(_ queues: Queues, _ fault: Fault?) throws(Violation) {
+        let input = QueueCopyInput(queues, live: live, hasLeader: fault != .noLeader)
+        for (position, node) in Self.nodes.enumerated() where live.contains(node) {
+            let deadline = copies[position].deadline ?? .distantFuture
+            let copy = copies[position]
+            // Changes are copied every 100 ms, and a failure is retried after a second. A reply may
+            // take 5 seconds, and a connection 10.
+            let limit: Interval =
+                isSilent[position]
+                ? .seconds(copy.isConnected ? 5 : 10)
+                : copy.isConnected && copy.lastError == nil ? .milliseconds(100) : .seconds(1)
+            try Self.require(
+                deadline <= clock + limit,
+                "\(node) sleeps for \((deadline - clock).milliseconds) ms")
+            clock = max(clock, deadline)
+            try step(position, .tick(input), fault)
+        }
+    }
+
+    /// For each copy, whether its connection is open or being opened, and will never get a reply.
+    private var isSilent = [false, false]
+
+    /// Delivers an event, and then those that its effects cause.
+    private mutating func step(
+        _ position: Int, _ event: QueueCopy.Event, _ fault: Fault?
+    ) throws(Violation) {
+        var events = [event]
+        var (next, isAuthenticated) = (0, copies[position].isConnected)
+        var mustClose = isSilent[position]
+        if case .closed = event { mustClose = false }
+        isSilent[position] = false
+        defer { redis.disconnect() }
+        while next < events.count {
+            var out = Outbox<QueueCopy.Effect>()
+            copies[position].step(events[next], at: clock, into: &out)
+            next += 1
+            effects: for effect in out.effects {
+                switch effect {
+                case .close:
+                    try Self.require(mustClose, "the copy closes a working connection")
+                    return
+                case _ where fault == .silence: isSilent[position] = true
+                case .connect: events.append(.connected)
+                case .send(let command):
+                    let reply = answer(command, position, fault, &isAuthenticated)
+                    if case .error = reply, fault == .readOnly || !isAuthenticated {
+                        mustClose = fault != nil
+                    }
+                    events.append(.answered(reply))
+                    if fault == .brokenConnection, prng.chance(1, in: 4) {
+                        events[events.count - 1] = .closed
+                        break effects
+                    }
+                }
+            }
+        }
+        try Self.require(!mustClose, "the copy keeps a connection that is of no use")
+    }
+
+    private mutating func answer(
+        _ command: [[UInt8]], _ position: Int, _ fault: Fault?, _ isAuthenticated: inout Bool
+    ) -> RedisValue {
+        let verb = String(decoding: command[0], as: UTF8.self)
+        if verb == "AUTH" {
+            let login = (position == 0 ? [] : ["parley"]) + [Self.password]
+            isAuthenticated =
+                fault != .wrongPassword
+                && command.dropFirst().elementsEqual(login.map { Array($0.utf8) })
+            return isAuthenticated ? .text(Array("OK".utf8)) : .error("WRONGPASS")
+        }
+        guard isAuthenticated else { return .error("NOAUTH") }
+        guard !["SMEMBERS", "LLEN", "LRANGE"].contains(verb) else { return redis.answer(command) }
+        guard fault != .readOnly else {
+            return .error("READONLY You can't write against a replica")
+        }
+        writes += 1
+        if verb == "EVAL" { rebuilds += 1 }
+        return redis.answer(command)
+    }
+
+    private static func text(_ lists: SortedMap<TextKey, [[UInt8]]>) -> String {
+        let parts = lists.map { name, list in
+            "\(name.text): \(list.map { String(decoding: $0.prefix(30), as: UTF8.self) })"
+        }
+        return "[\(parts.joined(separator: ", "))]"
+    }
+}
+
+extension Queues {
+    /// What Redis must hold: for each queue with unacknowledged messages, their bodies, newest
+    /// first.
+    fileprivate var unacknowledgedBodies: SortedMap<TextKey, [[UInt8]]> {
+        var lists = SortedMap<TextKey, [[UInt8]]>()
+        guard case .list(let queues, _) = answer(.list, of: "", at: .zero) else { return lists }
+        for queue in queues {
+            var jobs: [JobView] = []
+            for state in [JobState.ready, .delayed, .active, .dead] {
+                var after: UInt64? = 0
+                while let start = after,
+                    case .jobs(let page, let next, _) = answer(
+                        .jobs(state, after: start, limit: 100), of: queue.name, at: .zero)
+                {
+                    jobs += page
+                    after = next
+                }
+            }
+            guard !jobs.isEmpty else { continue }
+            lists[TextKey(queue.name)] = jobs.sorted { $0.id > $1.id }.map { $0.body ?? [] }
+        }
+        return lists
+    }
+}

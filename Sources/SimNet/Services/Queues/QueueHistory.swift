@@ -1,0 +1,190 @@
+/// A command or query to a queue, as a client sent it.
+struct QueueRequest: Sendable {
+    let queue: String
+    let command: QueueCommand?
+    let query: QueueQuery?
+    /// When the client first sent it.
+    let at: Instant
+    /// Its position in its batch.
+    let position: Int
+    /// It has an idempotency key. If the key expires, a late retry may take effect again, even after
+    /// the client has its answer.
+    let mayRepeat: Bool
+}
+
+/// A checker of what the clients of queues send and receive. It sees the commands of a batch one by
+/// one, and needs no access to the nodes.
+protocol QueueHistoryChecker: RequestChecker where PendingRequest == [QueueRequest] {
+    /// The request may take effect at any time from now on.
+    mutating func began(_ request: QueueRequest)
+    /// `answer` is nil if the request had no effect.
+    mutating func ended(
+        _ request: QueueRequest, _ answer: QueueAnswer?, _ client: ClientID, at now: Instant
+    ) throws(Violation)
+}
+
+extension QueueHistoryChecker {
+    mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> [QueueRequest]? {
+        guard request.service == Queues.number || request.service == 0 else { return nil }
+        let batch = request.batch
+        var requests: [QueueRequest] = []
+        // `ModelChecker` covers the queues of `BatchWorkload`, which may predate the run.
+        for (position, part) in (batch?.commands ?? [request]).enumerated()
+        where part.service == Queues.number && !BatchWorkload.sharedNames.contains(part.key) {
+            requests.append(
+                QueueRequest(
+                    queue: part.key, command: part.command(to: Queues.self),
+                    query: part.isQuery ? try? QueueQuery(decoding: part.body) : nil, at: now,
+                    position: position, mayRepeat: batch?.key != nil))
+        }
+        for request in requests { began(request) }
+        return requests.isEmpty ? nil : requests
+    }
+
+    mutating func onAnswer(
+        _ answer: ServiceMessage?, to pending: [QueueRequest], _ client: ClientID, at now: Instant
+    ) throws(Violation) {
+        for request in pending {
+            var part = answer
+            if case .done(let parts)? = answer?.batchAnswer { part = parts[request.position] }
+            try ended(request, part?.answer(of: Queues.self), client, at: now)
+        }
+    }
+}
+
+/// When requests of one kind, such as the purges of a queue, may have taken effect.
+struct RequestSpan: Sendable {
+    /// How many have no answer. Such a request may take effect at any time.
+    private(set) var openCount = 0
+    private var lastEnd: Instant?
+
+    mutating func begin() { openCount += 1 }
+
+    mutating func end(_ request: QueueRequest, at now: Instant) {
+        guard !request.mayRepeat else { return }
+        openCount -= 1
+        lastEnd = now
+    }
+
+    func mayHaveHappened(since start: Instant) -> Bool {
+        openCount > 0 || hasEnded(since: start)
+    }
+
+    func hasEnded(since start: Instant) -> Bool { lastEnd.map { $0 >= start } ?? false }
+}
+
+/// The leases that workers were promised, and until when each certainly lasts.
+///
+/// Leases with the same key exclude each other.
+struct DeliveryLeases<Key: Hashable & Sendable>: Sendable {
+    struct Lease: Sendable {
+        let receipt: QueueReceipt
+        let client: ClientID
+        let receivedAt: Instant
+        var until: Instant
+        /// The earliest time at which the job's time limit, or a request of its worker, may end it.
+        var limit: Instant
+        var openExtensions = 0
+    }
+
+    /// True if the answer to an extension may be what ends the lease, as for a canceled job.
+    private let extensionMayEnd: Bool
+    private var leases: [Key: [Lease]] = [:]
+    private var keyOfMessage: [UInt64: Key] = [:]
+
+    init(extensionMayEnd: Bool) { self.extensionMayEnd = extensionMayEnd }
+
+    mutating func began(_ request: QueueRequest) {
+        guard let command = request.command else { return }
+        for receipt in command.receipts {
+            let extensionMayEnd = extensionMayEnd
+            update(receipt) { lease in
+                guard let time = command.visibility else {
+                    return (lease.until, lease.limit) = (.zero, .zero)
+                }
+                // An extension may also shorten the lease.
+                let end = QueueChecker.earliestEnd(of: time, from: request.at)
+                lease.until = extensionMayEnd ? .zero : min(lease.until, end)
+                lease.openExtensions += 1
+            }
+        }
+    }
+
+    mutating func ended(_ request: QueueRequest, _ answer: QueueAnswer?) {
+        guard let command = request.command, let time = command.visibility, !request.mayRepeat
+        else { return }
+        update(command.receipts[0]) { lease in
+            lease.openExtensions -= 1
+            guard answer == .extended, lease.openExtensions == 0 else { return }
+            lease.until = min(lease.limit, QueueChecker.earliestEnd(of: time, from: request.at))
+        }
+    }
+
+    /// Records a delivery. Returns two leases that overlap, the earlier one first.
+    mutating func add(
+        _ delivery: Delivery, as key: Key, _ options: ReceiveOptions, requestedAt: Instant,
+        by client: ClientID, at now: Instant
+    ) -> (Lease, Lease)? {
+        let timeLimit = delivery.details?.options.timeLimit ?? .zero
+        var limit = options.isFinal ? Instant.zero : .distantFuture
+        if timeLimit > .zero {
+            limit = min(limit, QueueChecker.earliestEnd(of: timeLimit, from: requestedAt))
+        }
+        let until = min(limit, QueueChecker.earliestEnd(of: options.visibility, from: requestedAt))
+        let new = Lease(
+            receipt: delivery.receipt, client: client, receivedAt: now, until: until, limit: limit)
+        for other in leases[key] ?? [] where other.receipt != new.receipt {
+            let pair = other.receipt.delivery < new.receipt.delivery ? (other, new) : (new, other)
+            if pair.1.receivedAt < pair.0.until { return pair }
+        }
+        leases[key, default: []].removeAll { $0.receipt.delivery < new.receipt.delivery }
+        leases[key, default: []].append(new)
+        keyOfMessage[delivery.receipt.message] = key
+        return nil
+    }
+
+    /// The latest delivery with this key that a client has received.
+    func latest(_ key: Key) -> UInt64? { leases[key]?.map(\.receipt.delivery).max() }
+
+    private mutating func update(_ receipt: QueueReceipt, _ change: (inout Lease) -> Void) {
+        guard let key = keyOfMessage[receipt.message], var list = leases[key],
+            let index = list.firstIndex(where: { $0.receipt == receipt })
+        else { return }
+        change(&list[index])
+        leases[key] = list
+    }
+}
+
+extension QueueCommand {
+    /// The receipts of a worker's command; empty for other commands.
+    var receipts: [QueueReceipt] {
+        switch self {
+        case .acknowledge(let receipts): receipts
+        case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
+            .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _):
+            [receipt]
+        case .send, .receive, .revive, .purge, .purgeDead, .cancelJob, .retryJob, .awaitJob,
+            .configure, .schedule, .unschedule, .runSchedule:
+            []
+        }
+    }
+
+    /// The new visibility timeout, if the command extends a lease.
+    var visibility: Interval? {
+        switch self {
+        case .extend(_, let time), .report(_, let time, _): time
+        default: nil
+        }
+    }
+}
+
+extension QueueAnswer {
+    /// The jobs in the answer to a lookup or a list.
+    var jobViews: [JobView] {
+        switch self {
+        case .job(let job, _): [job]
+        case .jobs(let page, _, _): page
+        default: []
+        }
+    }
+}
