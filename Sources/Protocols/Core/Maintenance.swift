@@ -120,6 +120,15 @@ extension NodeCore {
         }
     }
 
+    /// Restarts the upgrade delay if a member was rolled back. A former leader must notice that
+    /// too, or it would raise the version without a delay when it leads again.
+    package mutating func checkForRollback() {
+        guard let pending = maintenance.pendingUpgrade,
+            peering.commonVersion(of: state.members) != pending.version
+        else { return }
+        maintenance.pendingUpgrade = nil
+    }
+
     // MARK: Leader duties
 
     /// Proposes `expireSessions` as soon as something has expired in cluster time.
@@ -148,19 +157,13 @@ extension NodeCore {
     /// Raises the cluster version once all members have supported a newer one for `upgradeDelay`.
     private mutating func raiseVersion() {
         guard let version = peering.commonVersion(of: state.members), version > state.clusterVersion
-        else {
-            maintenance.pendingUpgrade = nil
-            return
-        }
-        if maintenance.pendingUpgrade?.version != version {
-            maintenance.pendingUpgrade = Maintenance.PendingUpgrade(version: version, at: now)
-        }
+        else { return }
+        let pending = maintenance.pendingUpgrade ?? .init(version: version, at: now)
+        maintenance.pendingUpgrade = pending
         let delay = configuration.limits.upgradeDelay
         // The log may not be applied yet, so the state's stamp is not a reliable age.
         let isYoung = raft.clusterTime(at: now).map { $0 < .zero + delay } ?? false
-        guard isYoung || now - (maintenance.pendingUpgrade?.at ?? now) >= delay else {
-            return
-        }
+        guard isYoung || now - pending.at >= delay else { return }
         let payload = ClusterVersionPayload(clusterVersion: version)
         stepRaft(.propose(.clusterVersion, payload: payload.encoded()))
     }

@@ -21,6 +21,7 @@ extension Node {
         agents.runPeriodicWork(&core)
         core.proposePending(before: core.now - core.configuration.limits.proposalRetry)
         core.detectFailures()
+        core.checkForRollback()
         if core.raft.role == .leader { core.maintainCluster() }
     }
 

@@ -82,13 +82,10 @@ extension Raft {
         isContradicted = false
         clock = LeaderClock(floor: log.lastStamp ?? stampFloor, since: step.now)
         quorumCheckAt = step.now + configuration.electionUpper
-        reads = LeaderReads()
         // All leases granted by earlier leaders have expired.
         leases.voteBlockedUntil = .zero
         leases.commitBlockedUntil = .zero
         leases.hasStoppedGranting = false
-        pendingTransfer = nil
-        progress = [:]
         for peer in others {
             progress[peer] = Progress(next: log.lastIndex.next, now: step.now)
         }

@@ -293,7 +293,7 @@ extension Raft {
         if durability.durableIndex < committable { step.mark(.commitWithoutOwnDisk) }
         if log.term(at: commitIndex.next) != term { step.mark(.earlierTermCommittedIndirectly) }
         commit(through: committable)
-        releaseDeferredReads(step.now)
+        releaseDeferredReads()
         scheduleFlush(step.now)
     }
 }

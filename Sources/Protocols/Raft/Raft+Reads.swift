@@ -79,11 +79,10 @@ extension Raft {
         }
     }
 
-    mutating func releaseDeferredReads(_ now: Instant) {
+    mutating func releaseDeferredReads() {
         guard !reads.deferred.isEmpty else { return }
         reads.queued += reads.deferred
         reads.deferred.removeAll()
-        scheduleFlush(now)
     }
 
     /// Starts a round for the queued reads: a majority must confirm that this node is still the

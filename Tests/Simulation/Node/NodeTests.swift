@@ -145,6 +145,31 @@ struct NodeStartTests {
         #expect(net.nodes.map(\.state.clusterVersion) == [old + 1, old + 1, old + 1])
     }
 
+    @Test("a rollback restarts the upgrade delay at a node that leads before and after it")
+    func rollbackUnderAnotherLeader() {
+        let old = NodeConfiguration.oldestVersion
+        var net = NodeNet.ready {
+            $0.versions = old...($0.id == node(3) && $0.boot.rawValue % 2 == 1 ? old : old + 1)
+            $0.limits.upgradeDelay = .seconds(3)
+        }
+        func lead(_ id: UInt32) {
+            net.step(net.leader, .transfer(node(id)))
+            net.run(500)
+            #expect(net.leader == id)
+        }
+        lead(1)
+        net.restart(3)
+        net.run(500)
+        lead(2)
+        net.restart(3)
+        net.run(5_000)
+        net.restart(3)
+        lead(1)
+        #expect(net.nodes.map(\.state.clusterVersion) == [old, old, old])
+        net.run(3_500)
+        #expect(net.nodes.map(\.state.clusterVersion) == [old + 1, old + 1, old + 1])
+    }
+
     @Test("a node that is older than its cluster's version halts with that reason")
     func outdated() {
         let old = NodeConfiguration.oldestVersion

@@ -51,6 +51,10 @@ struct OperatorChecks: StepModel {
             "addresses", node.addresses.map { "\($0.id) \($0.address)" },
             rows.filter { $0.desiredState != .leaves && $0.address != "" }
                 .map { "\($0.id) \($0.address)" })
+        // Uploads must reach the members that stay, if a majority of them is reachable.
+        let staying = voters.filter { !node.leavers.contains($0) }
+        let hasMajority = staying.count { live.contains($0) } * 2 > staying.count
+        try compare("upload targets", node.core.remainingMembers, hasMajority ? staying : voters)
         let obstacle = models.raft.role == .leader ? node.core.maintenance.memberObstacle : nil
         guard case .images(let leaver, _)? = obstacle else {
             return try compare("obstacle", node.memberObstacle, obstacle)

@@ -30,8 +30,14 @@ struct UpkeepModel: StepModel {
     /// Called before a periodic step.
     mutating func willStep(_ step: NodeStep, _ raft: RaftModel, _ peering: PeeringModel) {
         basis.linked = peering.accepted
-        guard raft.role == .leader else { return }
         let node = step.node
+        // A rollback restarts the delay, whoever leads at that time.
+        if let version = upgrade?.version,
+            peering.commonVersion(of: node.pointee.core.state.members) != version
+        {
+            upgrade = nil
+        }
+        guard raft.role == .leader else { return }
         basis.members = node.pointee.core.state.members
         basis.learners = node.pointee.core.state.learners
         basis.checkpoint = node.pointee.core.state.checkpoints.last
