@@ -308,7 +308,9 @@ struct PresenceEndTests {
         }
         var checker = PresenceChecker(drift: 0)
         try checker.finished(world.clients.flatMap(\.memberships), core)
-        #expect(checker.exercised == 10 * core.count)
+        #expect(checker.exercised == core[0].state.rooms.table.count * core.count)
+        // The members of a room that no client is in must be gone too.
+        #expect(throws: Violation.self) { try checker.finished([], core) }
         #expect(throws: Violation.self) {
             try checker.finished(world.clients.dropFirst().flatMap(\.memberships), core)
         }
