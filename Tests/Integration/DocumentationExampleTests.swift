@@ -164,7 +164,7 @@ extension Live {
                     2
                     q      2  
                     3
-                    parley: queue expects send, receive, ack, nack or stats, and a queue name
+                    parley: queue expects an action, such as send or receive, and a queue name
                     Run 'parley queue --help' for usage.
                     2
                     parley: no node could do it: 127.0.0.1:1: Connection refused

@@ -1,13 +1,14 @@
-// The cluster: its members and links, its load, and the details of one node.
+// The cluster: its members and links, and its load.
 
 import { ParleyError } from "../javascript/index.js";
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
 import { bytes, pluralize, duration, number } from "./format.js";
 import { latency, recent } from "./metrics.js";
+import { nodeDetails } from "./node-details.js";
 import { addresses, answering } from "./nodes.js";
 import { link } from "./page.js";
-import { badge, card, empty, longText, table, tiles } from "./parts.js";
+import { badge, card, table, tiles } from "./parts.js";
 import { drawTopology, readTopology } from "./topology.js";
 
 /** @typedef {import("./topology.js").Topology} Topology */
@@ -29,7 +30,7 @@ export function clusterView({ name }) {
       }
       return Promise.resolve(topology);
     },
-    draw: (topology) => (name ? details(name) : overview(topology)),
+    draw: (topology) => (name ? nodeDetails(name) : overview(topology)),
   };
 }
 
@@ -104,17 +105,3 @@ const nodeTable = ({ members }) =>
       };
     }),
   );
-
-/** @param {string} name */
-function details(name) {
-  const address = answering().find((each) => each.name === name);
-  if (!address?.status) {
-    return card("Status", null,
-      empty(`This browser cannot reach ${name}`, "Check from a server:", "parley doctor"));
-  }
-  return [
-    card("Status", h("a", { href: `${address.url}/openapi.yaml` }, "HTTP API"),
-      longText(JSON.stringify(address.status, null, 2), "Status")),
-    card("Metrics", null, longText(address.meter.text, "Metrics")),
-  ];
-}

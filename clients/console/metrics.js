@@ -16,7 +16,6 @@ export const WINDOW = 60_000;
 
 /** The metrics of one node. */
 export class Meter {
-  text = "";
   /** @type {Map<string, number>} */
   samples = new Map();
   /** @type {Rates | undefined} */
@@ -35,7 +34,6 @@ export class Meter {
     const [before, then] = [this.samples, this.#time];
     const lines = [...text.matchAll(/^parley_(\S+) (\S+)$/gm)];
     this.samples = new Map(lines.map(([, name, value]) => [name, Number(value)]));
-    this.text = text;
     this.#time = performance.now();
     /** @param {string} name */
     const delta = (name) => (this.samples.get(name) ?? 0) - (before.get(name) ?? NaN);

@@ -1,35 +1,49 @@
-// Queues, and the dead letters of one queue.
+// All queues, and one queue with its jobs, schedules and settings.
 
 import { h } from "./dom.js";
 import { bytes, pluralize, duration, number, shellQuote } from "./format.js";
+import { jobReader, jobTable, oneJob, STATES, states } from "./jobs.js";
 import { parley, read } from "./nodes.js";
-import { action, confirmed, link, redraw, formValue } from "./page.js";
+import { action, confirmed, link, formValue } from "./page.js";
 import {
-  badge, card, empty, field, listCard, longText, nodeOption, pager, readPage, table, tiles,
+  badge, card, empty, field, listCard, nodeOption, readPage, table, tiles,
 } from "./parts.js";
+import { QueueRates } from "./queue-rates.js";
+import { schedulesCard } from "./schedules.js";
 
 /**
  * @typedef {import("./page.js").Route} Route
- * @typedef {{id: string, message: unknown, deliveries: number}} DeadLetter
- * @typedef {object} Queue
- * @property {string} queue
+ * @typedef {import("./jobs.js").State} State
+ * @typedef {import("./jobs.js").JobPage} JobPage
+ * @typedef {import("./schedules.js").Schedule} Schedule
+ * @typedef {Statistics & import("./queue-rates.js").Counters} Queue
+ * @typedef {object} Statistics
  * @property {number} depth
  * @property {number} in_flight
  * @property {number} delayed
  * @property {number} dead_letters
+ * @property {number} done
  * @property {number} waiting_consumers
- * @property {number | null} oldest_age
+ * @property {number | null} oldest_ready_age
  * @property {number} bytes
+ * @property {number} schedules
+ * @property {boolean} paused
+ * @property {number | null} rate
+ * @property {number | null} per
  */
 
 /** @param {Route} route */
-export const queuesView = (route) => (route.name ? oneQueue(route) : allQueues(route));
+export function queuesView(route) {
+  const id = route.query.get("job");
+  if (!route.name) return allQueues(route);
+  return id ? oneJob(route.name, id) : oneQueue(route);
+}
 
 /** @param {Queue} queue */
-const size = (queue) => queue.depth + queue.in_flight + queue.delayed + queue.dead_letters;
+const size = (queue) => states.reduce((sum, state) => sum + queue[STATES[state].count], 0);
 
 /** @param {Queue} queue */
-const age = (queue) => duration(size(queue) > 0 ? queue.oldest_age : null);
+const backlog = (queue) => duration(queue.depth > 0 ? queue.oldest_ready_age : null);
 
 /**
  * @param {Route} route
@@ -37,8 +51,10 @@ const age = (queue) => duration(size(queue) > 0 ? queue.oldest_age : null);
  */
 function allQueues(route) {
   const columns = [
-    "Queue", "#Ready", "#In flight", "#Delayed", "#Dead letters", "#Oldest", "#Idle workers",
+    "Queue", "#Ready", "#Active", "#Delayed", "#Dead", "#Oldest ready", "#Sent/s", "#Completed/s",
+    "#Failed/s", "#Idle workers",
   ];
+  const rates = new QueueRates();
   /**
    * @param {Queue} queue
    * @param {number} deepest
@@ -46,20 +62,30 @@ function allQueues(route) {
   const row = (queue, deepest) => ({
     key: queue.queue,
     cells: [
-      h("a", { href: link("queues", queue.queue) }, queue.queue),
+      [
+        h("a", { href: link("queues", queue.queue) }, queue.queue),
+        queue.paused && [" ", badge("paused", "warn")],
+      ],
       h("span.depth", {},
         h("progress", { value: queue.depth, max: deepest, "aria-hidden": "true" }),
         h("span", {}, number(queue.depth))),
       number(queue.in_flight),
       number(queue.delayed),
       queue.dead_letters > 0 ? badge(number(queue.dead_letters), "bad") : "0",
-      age(queue),
+      backlog(queue),
+      number(rates.of(queue.queue)?.sent),
+      number(rates.of(queue.queue)?.completed),
+      number(rates.of(queue.queue)?.failed),
       number(queue.waiting_consumers),
     ],
   });
   return {
     title: "Queues",
-    load: (signal) => readPage({ id: "queue.list", items: "queues", key: "queue" }, route, signal),
+    async load(signal) {
+      const page = await readPage({ id: "queue.list", items: "queues", key: "queue" }, route, signal);
+      rates.add(page.items);
+      return page;
+    },
     draw(page) {
       const deepest = Math.max(1, ...page.items.map((queue) => queue.depth));
       return listCard("All queues", route, page,
@@ -72,44 +98,46 @@ function allQueues(route) {
 
 /**
  * @param {Route} route
- * @returns {import("./page.js").View<[Queue, import("./parts.js").Page<DeadLetter>]>}
+ * @returns {import("./page.js").View<[Queue, State, JobPage, Schedule[]]>}
  */
 function oneQueue(route) {
   const { name } = route;
-  const dead = { id: "queue.dead", name, items: "messages", key: "id", size: 20 };
-  /** Only expanded dead letters are rendered, because each can be up to 1 MiB. */
-  const opened = new Set();
+  const rates = new QueueRates();
+  const readJobs = jobReader(route);
+  let chosen = states.find((state) => state === route.query.get("state"));
   return {
     title: name,
     async load(signal) {
+      /** @type {Queue} */
       const queue = await read("queue.stats", name, { signal });
-      const hasDead = queue.dead_letters > 0;
-      return [queue, hasDead ? await readPage(dead, route, signal) : { items: [], next: "" }];
+      rates.add([queue]);
+      // The first state that has jobs, which then stays selected.
+      chosen ??= states.find((state) => queue[STATES[state].count] > 0);
+      const state = chosen ?? "ready";
+      const jobs = await readJobs(state, signal);
+      const { schedules } = queue.schedules > 0 && !jobs.problem
+        ? await read("queue.schedules", name, { signal })
+        : { schedules: [] };
+      return [queue, state, jobs, schedules];
     },
-    draw: ([queue, deadLetters]) => [
+    draw: ([queue, state, jobs, schedules]) => [
+      queue.paused && h("p.notice.warn", {}, h("b", {}, "This queue is paused. "),
+        "It accepts jobs, but delivers none."),
       tiles([
-        ["Ready", number(queue.depth)],
-        ["In flight", number(queue.in_flight)],
-        ["Delayed", number(queue.delayed)],
-        ["Dead letters", number(queue.dead_letters)],
-        ["Oldest", age(queue)],
+        ["Oldest ready job", backlog(queue)],
+        ["Sent", number(rates.of(name)?.sent), "per second"],
+        ["Completed", number(rates.of(name)?.completed), "per second"],
+        ["Failed", number(rates.of(name)?.failed), "per second"],
         ["Idle workers", number(queue.waiting_consumers)],
       ]),
-      card("Dead letters",
-        queue.dead_letters > 0 && h("div.buttons", {},
+      card("Jobs",
+        state === "dead" && queue.dead_letters > 0 && h("div.buttons", {},
           h("button", { onclick: action(() => resend(queue)) }, "Resend all"),
           h("button.danger", { onclick: action(() => purgeDead(queue)) }, "Purge dead letters")),
-        queue.dead_letters > 0
-          ? [deadLetters.items.map((each) => deadLetter(each, opened)), pager(route, deadLetters)]
-          : empty("No dead letters", "Messages end up here after their last failed attempt.")),
-      card("Send a message", null,
-        h("form.row", { onsubmit: action((form) => send(name, form)) },
-          field("Message, a JSON object", {
-            name: "message", class: "code", required: true, placeholder: '{"file": "cat.png"}',
-          }),
-          h("button.solid", {}, "Send")),
-        h("p.note", {}, "To take one: ",
-          h("code", {}, `parley queue receive ${shellQuote(name)} ${nodeOption()}`))),
+        tabs(queue, state),
+        jobTable(route, state, jobs)),
+      queue.schedules > 0 && schedulesCard(name, queue.schedules, schedules),
+      h("div.halves", {}, sendCard(name), settingsCard(queue)),
       size(queue) > 0 && card("Purge",
         h("button.danger", { onclick: action(() => purge(queue)) }, "Purge the queue"),
         h("p.note", {}, `It has ${pluralize(size(queue), "message")}, ${bytes(queue.bytes)}.`)),
@@ -118,22 +146,60 @@ function oneQueue(route) {
 }
 
 /**
- * @param {DeadLetter} deadLetter
- * @param {Set<string>} opened
+ * @param {Queue} queue
+ * @param {State} current
  */
-function deadLetter({ id, message, deliveries }, opened) {
-  /** @param {Event} event */
-  const ontoggle = ({ target }) => {
-    if (/** @type {HTMLDetailsElement} */ (target).open) opened.add(id);
-    else opened.delete(id);
-    redraw();
-  };
-  return h("details.letter", { key: id, ontoggle },
-    h("summary", {},
-      h("b", {}, `#${id}`),
-      h("code", {}, JSON.stringify(message).slice(0, 200)),
-      h("span.note", {}, pluralize(deliveries, "delivery", "deliveries"))),
-    opened.has(id) && longText(JSON.stringify(message, null, 2), `Message ${id}`));
+const tabs = (queue, current) =>
+  h("nav.tabs", { "aria-label": "States" }, states.map((state) => {
+    const count = queue[STATES[state].count];
+    return h("a", {
+      href: link("queues", queue.queue, { state }), "aria-current": state === current && "page",
+    }, STATES[state].label, " ", badge(number(count), count > 0 ? STATES[state].tone : "plain"));
+  }));
+
+/** @param {string} name */
+const sendCard = (name) =>
+  card("Send a message", null,
+    h("form.row", { onsubmit: action((form) => send(name, form)) },
+      field("Message, a JSON object", {
+        name: "message", class: "code", required: true, placeholder: '{"file": "cat.png"}',
+      }),
+      h("button.solid", {}, "Send")),
+    h("p.note", {}, "To take one: ",
+      h("code", {}, `parley queue receive ${shellQuote(name)} ${nodeOption()}`)));
+
+/** @param {Queue} queue */
+const settingsCard = ({ queue, paused, rate, per }) =>
+  card("Delivery",
+    h("button", { onclick: action(() => setPaused(queue, !paused)) }, paused ? "Resume" : "Pause"),
+    h("form.row", { onsubmit: action((form) => setRate(queue, form)) },
+      field("Jobs at most", {
+        name: "rate", type: "number", min: 1, value: rate ?? "", placeholder: "no limit",
+      }),
+      field("Per seconds", { name: "per", type: "number", min: 0, step: "any", value: per ?? 1 }),
+      h("button", {}, "Set the limit")),
+    h("p.note", {},
+      rate ? `At most ${pluralize(rate, "job")} in ${duration(per)}.` : "There is no rate limit."));
+
+/**
+ * @param {string} queue
+ * @param {boolean} paused
+ */
+async function setPaused(queue, paused) {
+  await parley.call("queue.configure", queue, { body: { paused } });
+  return `${paused ? "Paused" : "Resumed"} ${queue}.`;
+}
+
+/**
+ * @param {string} queue
+ * @param {HTMLFormElement} form
+ */
+async function setRate(queue, form) {
+  const [rate, per] = [formValue(form, "rate"), formValue(form, "per") || 1];
+  const body = rate ? { rate: Number(rate), per: Number(per) } : { rate: null };
+  await parley.call("queue.configure", queue, { body });
+  form.reset();
+  return rate ? "Set the rate limit." : "Removed the rate limit.";
 }
 
 /**

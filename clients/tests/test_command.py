@@ -216,3 +216,62 @@ def test_errors_name_the_real_cause(cluster: Cluster, name: str) -> None:
     with running(cluster.nodes, "cache", "set", name, "{'a': 1}") as process:
         assert "stored as a string" in process.communicate()[1]
     assert parley(cluster.nodes, "cache", "get", name) == "{'a': 1}"
+
+
+def test_a_job_from_send_to_result(cluster: Cluster, name: str) -> None:
+    def queue(action: str, *words: str, code: int = 0) -> str:
+        return parley(cluster.url(1), "queue", action, name, *words, code=code)
+
+    def receive() -> str:
+        return queue("receive", "--visibility", "10m").split("\t")[0]
+
+    first_id = queue("send", '{"n": 1.10}', "--group", "a & b", "--keep", "10m")
+    second_id = queue("send", "{}", "--group", "a & b")
+    queue("nack", receive(), "--error", 'no "such" file', "--final")
+    assert f'{first_id} 1 a & b {{"n":1.10}} no "such" file' in " ".join(
+        queue("jobs", "--state", "dead").split()
+    )
+    queue("job", first_id, "--wait", "1m", code=1)
+    queue("cancel", second_id)
+    assert "job" in queue("job", second_id, code=1)
+    queue("retry", first_id)
+    receipt = receive()
+    queue("extend", receipt, "--visibility", "10m", "--progress", "50")
+    assert "not valid JSON" in queue("ack", receipt, "--result", "fine", code=2)
+    queue("ack", receipt, "--result", '{"pages": 3}')
+    shown = " ".join(queue("job", first_id, "--wait", "1m").split())
+    assert "state done" in shown and 'result {"pages":3}' in shown
+
+    queue("pause")
+    queue("limit", "10", "--per", "1m")
+    assert f"{name} (paused)" in queue("stats")
+    settings = json.loads(queue("settings", "--json"))
+    assert (settings["paused"], settings["rate"], settings["per"]) == (True, 10, 60)
+    queue("resume")
+    queue("limit", "none")
+    assert queue("settings").split()[:2] == ["paused", "false"]
+
+
+def test_deeply_nested_messages_are_printed(cluster: Cluster, name: str) -> None:
+    message = '{"a":' * 30 + "[]" + "}" * 30
+    parley(cluster.url(1), "queue", "send", name, message)
+    assert message in parley(cluster.url(1), "queue", "jobs", name)
+    assert message in parley(cluster.url(1), "queue", "receive", name, "--max", "2")
+
+
+def test_schedules_and_counters(cluster: Cluster, name: str) -> None:
+    def schedule(action: str, *words: str, code: int = 0) -> str:
+        return parley(cluster.url(1), "schedule", action, name, *words, code=code)
+
+    leap_day = ["leap", "{}", "--cron", "0 9 29 2 *", "--timezone", "Asia/Tokyo"]
+    assert "-02-29T00:00:00" in schedule("set", *leap_day)
+    assert "hour" in schedule("set", "bad", "{}", "--cron", "0 24 * * *", code=1)
+    schedule("set", "often", '{"n": 1}', "--every", "1s", "--group", "g")
+    received = parley(cluster.url(1), "queue", "receive", name, "--wait", "1m")
+    assert received.endswith('{"n":1}')
+    schedule("delete", "often")
+    assert [line.split()[0] for line in schedule("list").splitlines()] == ["ID", "leap"]
+    assert "Asia/Tokyo" in schedule("get", "leap")
+
+    assert parley(cluster.url(1), "cache", "increment", name, "--ttl", "10m") == "1"
+    assert parley(cluster.url(1), "cache", "increment", name, "--by", "-3") == "-2"

@@ -102,7 +102,7 @@ def test_every_view_outlives_the_node_that_served_the_page(
     for view, name, shown, detail in [
         ("Chat", "", "tea", ""),
         ("Locks", "backup", "bobcarol", "Release the lock"),
-        ("Queues", "mail", "thumbnails", "4102"),
+        ("Queues", "mail", "thumbnails", '{"n":8}'),
         ("Cache", "user:7", "front-page", '"teams"'),
         ("Images", "navy.png", "No preview", "Download"),
     ]:
@@ -128,7 +128,9 @@ def test_every_view_outlives_the_node_that_served_the_page(
     own_cluster.start(leader)
     expect(page.locator(".link.feeds")).to_have_count(2)
     page.get_by_role("link", name=f"node{leader}").click()
-    console.sees('"applied_index"', "parley_raft_term")
+    expect(console.row("node")).to_contain_text(f"node{leader}")
+    expect(console.row("memory_bytes")).to_contain_text("MiB")
+    console.inspect("node")
 
 
 def test_the_listed_addresses_are_the_http_ports(cluster: Cluster) -> None:
@@ -189,22 +191,21 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
 
     add_dead_letters(cluster, "mail", 22)
     console.go("/queues/mail")
-    expect(page.locator(".letter")).to_have_count(20)
+    expect(page.get_by_role("rowheader")).to_have_count(20)
     page.get_by_role("link", name="Next page").click()
-    expect(page.locator(".letter")).to_have_count(2)
-    page.locator("summary").last.click()
-    console.sees('"invoice": 4121', within=".letter pre")
+    expect(page.get_by_role("rowheader")).to_have_count(2)
+    console.sees('"invoice":4121')
     console.press("Purge dead letters")
     console.inspect("question")
     page.keyboard.press("Escape")
     console.press("Resend all", confirm="Resend")
     console.sees("Resent 22 dead letters", within="#toast")
     add_dead_letters(cluster, "bills", 2)
-    console.go("/queues/bills")
+    console.go("/queues/bills?state=dead")
     console.submit({"Message, a JSON object": '{"sum": 1.10}'})
     console.sees("Sent message", within="#toast")
     console.press("Purge dead letters", confirm="Purge")
-    console.sees("No dead letters")
+    console.sees("No dead jobs")
     assert [stats(cluster, queue)["depth"] for queue in ["mail", "bills"]] == [22, 1]
     console.press("Purge the queue", confirm="Purge")
     console.sees("Purged 1 message", within="#toast")
@@ -244,6 +245,72 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
     console.submit({"Message": "130"})
     expect(page.locator(".unsent")).to_have_count(0)
     expect(page.locator(".message p")).to_have_text([f"{number}" for number in range(131)])
+
+
+def test_jobs_schedules_and_settings(own_cluster: Cluster, new_console: Opener) -> None:
+    cluster, console = own_cluster, new_console(own_cluster)
+    page, queue = console.page, "/queue/invoices"
+
+    def deliver(verb: str, **body: object) -> None:
+        receipt = call(cluster, "POST", f"{queue}/receive?visibility=900")["receipt"]
+        visibility = "?visibility=900" if verb == "extend" else ""
+        call(cluster, "POST", f"{queue}/{verb}{visibility}", {"receipt": receipt, **body})
+
+    def send(options: str, number: int) -> str:
+        return str(call(cluster, "POST", f"{queue}?{options}", {"invoice": number})["id"])
+
+    def tab(state: str) -> Locator:
+        return page.get_by_role("navigation", name="States").get_by_role("link", name=state)
+
+    dead = send("attempts=2&group=acme", 1)
+    deliver("nack", error="TimeoutError: the mail server did not answer")
+    deliver("nack", error=MARKUP)
+    done = send("keep=900", 2)
+    deliver("ack", result={"pages": 3})
+    active = send("", 3)
+    deliver("extend", progress={"percent": 40})
+    ready = [send(f"group=customer-{number % 3}", number) for number in range(4, 10)]
+    nightly = {"data": {"report": "sales"}, "cron": "0 3 29 2 *", "timezone": "Europe/Berlin"}
+    call(cluster, "PUT", f"{queue}/schedules/leap-day", nightly)
+
+    console.open("/queues/invoices")
+    expect(console.row(f"#{ready[0]}")).to_contain_text("customer-1")
+    expect(console.row("leap-day")).to_contain_text(re.compile(r"Europe/Berlin.*in \d+ \w+"))
+    console.press("Pause")
+    console.sees("This queue is paused")
+    console.submit({"Jobs at most": "10", "Per seconds": "60"})
+    console.sees("At most 10 jobs in 60 s")
+    console.inspect("jobs")
+    settings = call(cluster, "GET", f"{queue}/settings")
+    assert (settings["paused"], settings["rate"], settings["per"]) == (True, 10, 60)
+
+    for state, job, shown in [
+        ("Done", done, '"pages": 3'),
+        ("Active", active, '"percent": 40'),
+        ("Dead", dead, MARKUP),
+    ]:
+        console.go("/queues/invoices")
+        tab(state).click()
+        page.get_by_role("link", name=f"#{job}", exact=True).click()
+        console.sees(shown)
+    expect(console.row("1")).to_contain_text("TimeoutError")
+    console.inspect("job")
+    console.press("Retry the job")
+    console.press("Cancel the job", confirm="Remove the job")
+    console.sees(f"Removed job #{dead}", within="#toast")
+    assert cluster.request("GET", f"{queue}/messages/{dead}")[0] == 404
+    console.press("Delete leap-day", confirm="Delete")
+    expect(console.row("leap-day")).to_have_count(0)
+
+    console.go("/queues")
+    sent = console.row("invoices paused").locator("[data-title='Sent/s']")
+
+    def shows_rate() -> bool:
+        send("", 0)
+        return bool(re.fullmatch(r"[1-9][\d.,]*", sent.inner_text()))
+
+    until(shows_rate, "the rate of sends")
+    console.inspect("rates")
 
 
 def test_keyboard_and_refresh(own_cluster: Cluster, new_console: Opener) -> None:
@@ -362,6 +429,9 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     console.go("token=" + cluster.token("--user", "zoë", *rights))
     expect(console.row("jobs")).to_be_visible()
     assert urlsplit(page.url).fragment == "/queues"
+    console.allowed.append(r"^Failed to load resource: .* status of 403 .*/queue/jobs/messages")
+    console.go("/queues/jobs")
+    console.sees("The jobs cannot be shown", "write queue:jobs")
     for view in ["cluster", "locks"]:
         console.go(f"/{view}")
         console.sees(view.title(), "Your token does not allow this view")

@@ -35,6 +35,9 @@ END
 BEGIN("/clients/console/index.html")
 #embed "../../../clients/console/index.html"
 END
+BEGIN("/clients/console/jobs.js")
+#embed "../../../clients/console/jobs.js"
+END
 BEGIN("/clients/console/locks.js")
 #embed "../../../clients/console/locks.js"
 END
@@ -43,6 +46,9 @@ BEGIN("/clients/console/main.js")
 END
 BEGIN("/clients/console/metrics.js")
 #embed "../../../clients/console/metrics.js"
+END
+BEGIN("/clients/console/node-details.js")
+#embed "../../../clients/console/node-details.js"
 END
 BEGIN("/clients/console/nodes.js")
 #embed "../../../clients/console/nodes.js"
@@ -56,8 +62,14 @@ END
 BEGIN("/clients/console/previews.js")
 #embed "../../../clients/console/previews.js"
 END
+BEGIN("/clients/console/queue-rates.js")
+#embed "../../../clients/console/queue-rates.js"
+END
 BEGIN("/clients/console/queues.js")
 #embed "../../../clients/console/queues.js"
+END
+BEGIN("/clients/console/schedules.js")
+#embed "../../../clients/console/schedules.js"
 END
 BEGIN("/clients/console/topology.js")
 #embed "../../../clients/console/topology.js"

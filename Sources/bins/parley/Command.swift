@@ -8,8 +8,9 @@ let parley = Program(
 
       chat         chat in a room, full screen or line by line
       lock         run a command while holding a lock, or list the locks
-      queue        send, receive and acknowledge messages
-      cache        get, set and delete values
+      queue        send, receive, inspect and cancel jobs
+      schedule     manage recurring jobs
+      cache        get, set, increment and delete values
       images       upload, list, download and delete images
       status       show the status of each node
       cluster      show, add, replace and remove members
@@ -25,6 +26,7 @@ let parley = Program(
         .init("chat", ChatOptions.usage, run: chat),
         .init("lock", LockCommand.usage, takesRawArguments: true, run: LockCommand.run),
         .init("queue", QueueCommand.usage, run: QueueCommand.run),
+        .init("schedule", ScheduleCommand.usage, run: ScheduleCommand.run),
         .init("cache", CacheCommand.usage, run: CacheCommand.run),
         .init("images", ImagesCommand.usage, takesRawArguments: true, run: ImagesCommand.run),
         .init("status", StatusCommand.usage, run: StatusCommand.run),

@@ -2,18 +2,22 @@ import Console
 import EdgeCodecs
 import Protocols
 
-/// `parley cache`: gets, sets and deletes cached values.
+/// `parley cache`: gets, sets, increments and deletes cached values.
 enum CacheCommand {
     static let usage = """
         usage: parley cache get KEY
                parley cache set KEY VALUE [--ttl TIME] [--if-version N]
                parley cache delete KEY [--if-version N]
+               parley cache increment KEY [--by N] [--ttl TIME]
 
         get      print the value
         set      store VALUE as JSON if it is valid JSON, otherwise as a string. A number that would
                  be reformatted, such as 1.10, is stored as a string. After --, VALUE may start
                  with a dash. With -, it is read from standard input, without the final newline
         delete   delete the value
+        increment
+                 add N (default 1) to an integer, and print the sum. A missing value counts as 0,
+                 and --ttl applies only then
 
           --ttl TIME       expire the value after this time (default: never)
           --if-version N   only if the value has this version; 0: only if it does not exist
@@ -26,16 +30,19 @@ enum CacheCommand {
         var positional: [String] = []
         var query = ""
         var version: Int?
+        var amount = 1
         var isLiteral = false
         var nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch argument {
             case "--":
                 isLiteral = true
                 positional += arguments.takeRemaining()
-            case "--ttl" where action == "set":
+            case "--ttl" where action == "set" || action == "increment":
                 let lifetime = try arguments.duration(of: argument, upTo: .seconds(366 * 86_400))
                 query = "?ttl=\(lifetime.inSeconds)"
-            case "--if-version" where action != "get":
+            case "--by" where action == "increment":
+                amount = try arguments.number(of: argument, in: Int.min...Int.max)
+            case "--if-version" where action != "get" && action != "increment":
                 version = try arguments.number(of: argument, in: 0...Int.max)
             case _ where argument.hasPrefix("--"): return false
             default: positional.append(argument)
@@ -64,10 +71,14 @@ enum CacheCommand {
             }
             return try nodes.show("POST", path + query, body) { _ in "" }
         case ("delete", 1): return try nodes.show("DELETE", path) { _ in "" }
+        case ("increment", 1):
+            let target = "\(path)/increment\(query.isEmpty ? "?" : query + "&")by=\(amount)"
+            return try nodes.show("POST", target) { "\($0.int64("data") ?? 0)" }
         case ("set", 3...):
             throw UsageError(
                 "'\(positional[2])' is an unexpected argument: put quotes around the value")
-        default: throw UsageError("cache expects get KEY, set KEY VALUE or delete KEY")
+        default:
+            throw UsageError("cache expects get KEY, set KEY VALUE, increment KEY or delete KEY")
         }
     }
 

@@ -8,48 +8,65 @@ import TerminalClient
 /// `parley queue`: sends, receives and acknowledges messages.
 enum QueueCommand {
     static let usage = """
-        usage: parley queue send NAME [JSON] [--delay TIME] [--priority 0-9]
+        usage: parley queue send NAME [JSON] [--delay TIME] [job options]
                parley queue receive NAME [--wait TIME] [--visibility TIME] [--max N]
-               parley queue ack NAME RECEIPT
-               parley queue nack NAME RECEIPT [--refund]
+               parley queue ack NAME RECEIPT [--result JSON]
+               parley queue nack NAME RECEIPT [--error TEXT] [--final | --refund] [--delay TIME]
+               parley queue extend NAME RECEIPT [--visibility TIME] [--progress JSON]
                parley queue stats [NAME]
+        \(JobCommand.synopsis)
 
         send      enqueue a JSON object. Without one, or with -, each line of standard input is a
                   message; blank lines are skipped. The command stops at the first line that cannot
                   be sent, and reports its number and how many were sent, so that you can resume
         receive   print a message's receipt, a tab and the message, with its numbers unchanged. The
                   message is hidden from other consumers for --visibility (default 30s)
-        ack       acknowledge a message, which deletes it
-        nack      return a message to the queue; with --refund, this delivery does not count as an attempt
+        ack       acknowledge a message, which deletes it unless it was sent with --keep
+        nack      return a message to the queue. With --final it becomes a dead letter at once; with
+                  --refund, this delivery does not count as an attempt
+        extend    hide a message for --visibility from now on
         stats     show the message counts of one queue, or of all queues
+        \(JobCommand.descriptions)
+
+        \(JobOptions.usage)
 
         \(NodeClient.usage)
         """
 
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let action = arguments.next() ?? ""
+        if JobCommand.actions.contains(action) { return try JobCommand.run(action, &arguments) }
         var positional: [String] = []
         var query: [String] = []
+        var job = JobOptions()
+        /// What a worker reports along with its receipt.
+        var report = RequestFields()
         var maxWait = Interval.zero
         var refunds = false
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch (action, argument) {
-            case ("send", "--delay"), ("receive", "--visibility"):
+            case ("send", "--delay"), ("nack", "--delay"), ("receive", "--visibility"),
+                ("extend", "--visibility"):
                 let time = try arguments.duration(of: argument, upTo: .seconds(7 * 86_400))
                 query.append("\(argument.dropFirst(2))=\(time.inSeconds)")
             case ("receive", "--wait"):
                 maxWait = try arguments.duration(of: argument, upTo: .seconds(3_600))
-            case ("send", "--priority"):
-                query.append("priority=\(try arguments.number(of: argument, in: 0...9))")
             case ("receive", "--max"):
                 query.append("max=\(try arguments.number(of: argument, in: 1...100))")
+            case ("ack", "--result"), ("extend", "--progress"):
+                try report.add("\(argument.dropFirst(2))", json: arguments.value(of: argument))
+            case ("nack", "--error"): report.add("error", text: try arguments.value(of: argument))
+            case ("nack", "--final"): try report.add("final", json: "true")
             case ("nack", "--refund"): refunds = true
             case (_, "--"): positional += arguments.takeRemaining()
+            case ("send", _) where argument.hasPrefix("--"):
+                return try job.parse(argument, &arguments)
             case _ where argument.hasPrefix("--"): return false
             default: positional.append(argument)
             }
             return true
         }
+        query += job.fields.query
         let path = positional.first.map { "/queue/\(pathSegment($0))" } ?? ""
         switch (action, positional.count) {
         case ("send", 2) where positional[1] != "-":
@@ -65,14 +82,19 @@ enum QueueCommand {
                 return "\(path)/receive?\((query + [wait]).joined(separator: "&"))"
             }
             return try nodes.show(response) { _ in lines(JSONObject(response.body)) }
-        case ("ack", 2), ("nack", 2):
-            let body = JSONWriter.object { $0.field("receipt", positional[1]) }
+        case ("ack", 2), ("nack", 2), ("extend", 2):
+            func target(_ query: [String]) -> String {
+                "\(path)/\(action)" + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))
+            }
+            if refunds, report.has("final") { throw UsageError("give either --final or --refund") }
+            report.add("receipt", text: positional[1])
             if refunds {
-                let response = try nodes.request("POST", "\(path)/nack?refund=true", body)
+                let response = try nodes.request(
+                    "POST", target(query + ["refund=true"]), report.body)
                 // Older nodes may refuse the parameter.
                 if response.status.code != 400 { return try nodes.show(response) { _ in "" } }
             }
-            return try nodes.show("POST", "\(path)/\(action)", body) { _ in "" }
+            return try nodes.show("POST", target(query), report.body) { _ in "" }
         case ("stats", 1):
             return try nodes.show("GET", path + "/stats") {
                 var table = Table(header)
@@ -82,7 +104,7 @@ enum QueueCommand {
         case ("stats", 0): return try nodes.list("/queues", header, of: "queues", row)
         default:
             throw UsageError(
-                "queue expects send, receive, ack, nack or stats, and a queue name")
+                "queue expects an action, such as send or receive, and a queue name")
         }
     }
 
@@ -193,7 +215,9 @@ enum QueueCommand {
     private static let header = ["QUEUE"] + columns.map(\.key) + ["HOME"]
 
     private static func row(_ reader: JSONReader) -> [String] {
-        [reader.string("queue") ?? ""] + columns.map { "\(reader.int64($0.value) ?? 0)" }
+        let paused = reader.bool("paused") == true ? " (paused)" : ""
+        return [(reader.string("queue") ?? "") + paused]
+            + columns.map { "\(reader.int64($0.value) ?? 0)" }
             + [reader.string("node") ?? ""]
     }
 }

@@ -26,6 +26,11 @@ struct Table {
 }
 
 extension NodeClient {
+    /// A response nests users' values a few levels deeper than they were sent.
+    private static func responseReader() -> JSONReader {
+        JSONReader(maximumBytes: 256 << 20, maximumDepth: 64)
+    }
+
     /// Sends a request and prints the response. Returns the exit code.
     func show(
         _ method: String, _ path: String, _ body: [UInt8] = [], _ format: (JSONReader) -> String
@@ -41,7 +46,7 @@ extension NodeClient {
             return response.status == .ok ? 0 : response.status.code < 500 ? 1 : 3
         }
         guard response.status == .ok else { return response.reportFailure() }
-        let reader = JSONReader(maximumBytes: 256 << 20)
+        let reader = Self.responseReader()
         try reader.parse(response.body)
         let output = format(reader)
         if !output.isEmpty { Output.line(output) }
@@ -53,22 +58,54 @@ extension NodeClient {
     func list(
         _ path: String, _ header: [String], of key: StaticString, _ row: (JSONReader) -> [String]
     ) throws -> Int32 {
+        try list(path, header) { reader, _, table in
+            reader.forEach(key) {
+                table.add(row(reader))
+                return true
+            }
+        }
+    }
+
+    /// Like `list(_:_:of:_:)`, for rows that show users' JSON as it was sent.
+    func list(
+        _ path: String, of key: String, columns: KeyValuePairs<String, String>
+    ) throws -> Int32 {
+        try list(path, columns.map(\.key)) { _, body, table in
+            for item in JSONObject(body).objects(key) { table.add(columns.map { item.cell($1) }) }
+        }
+    }
+
+    private func list(
+        _ path: String, _ header: [String], addRows: (JSONReader, [UInt8], inout Table) -> Void
+    ) throws -> Int32 {
         guard !isJSON else { return try show("GET", path) { _ in "" } }
         var table = Table(header)
         var page = path
         while true {
             let response = try request("GET", page)
             guard response.status == .ok else { return response.reportFailure() }
-            let reader = JSONReader(maximumBytes: 256 << 20)
+            let reader = Self.responseReader()
             try reader.parse(response.body)
-            reader.forEach(key) {
-                table.add(row(reader))
-                return true
-            }
+            addRows(reader, response.body, &table)
             guard let next = reader.string("next") else { break }
             page = "\(path)\(path.contains("?") ? "&" : "?")after=\(pathSegment(next))"
         }
         Output.line(table.text)
         return 0
+    }
+}
+
+extension JSONObject {
+    /// A member for a table: a string without its quotes, and nothing for null.
+    func cell(_ name: String) -> String {
+        string(name) ?? compactJSON(name).flatMap { $0 == "null" ? nil : $0 } ?? ""
+    }
+
+    /// One line for each of these members that has a value.
+    func lines(_ names: [String]) -> String {
+        let width = names.map(\.count).max() ?? 0
+        return names.filter { !cell($0).isEmpty }
+            .map { TextLayout.padded($0, to: width + 2) + Output.sanitized(cell($0)) }
+            .joined(separator: "\n")
     }
 }

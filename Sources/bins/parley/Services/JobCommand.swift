@@ -1,0 +1,97 @@
+import Console
+import EdgeCodecs
+import Protocols
+
+/// The actions of `parley queue` that inspect and control jobs, and a queue's settings.
+enum JobCommand {
+    static let actions = ["jobs", "job", "cancel", "retry", "pause", "resume", "limit", "settings"]
+
+    static let synopsis = """
+               parley queue jobs NAME [--state ready|delayed|active|dead|done]
+               parley queue job NAME ID [--wait TIME]
+               parley queue cancel|retry NAME ID
+               parley queue pause|resume|settings NAME
+               parley queue limit NAME COUNT|none [--per TIME]
+        """
+
+    static let descriptions = """
+        jobs      list the jobs in one state (default ready)
+        job       show one job; times are in seconds. With --wait, wait for its end, and exit with
+                  code 1 unless it is done
+        cancel    remove a job; a worker that holds it is told when it next extends it
+        retry     make a dead letter ready again
+        pause     deliver nothing until resume; sending still works
+        limit     deliver at most COUNT jobs in --per (default 1s), to all workers together
+        settings  show whether the queue is paused or limited
+        """
+
+    static func run(_ action: String, _ arguments: inout Arguments) throws -> Int32 {
+        var positional: [String] = []
+        var state = "ready"
+        var maxWait = Interval.zero
+        var settings = RequestFields()
+        let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
+            switch (action, argument) {
+            case ("jobs", "--state"): state = try arguments.value(of: argument)
+            case ("job", "--wait"):
+                maxWait = try arguments.duration(of: argument, upTo: .seconds(3_600))
+            case ("limit", "--per"):
+                settings.add("per", seconds: try arguments.duration(of: argument))
+            case (_, "--"): positional += arguments.takeRemaining()
+            case _ where argument.hasPrefix("--"): return false
+            default: positional.append(argument)
+            }
+            return true
+        }
+        let queue = "/queue/\(pathSegment(positional.first ?? ""))"
+        let job = "\(queue)/messages/\(pathSegment(positional.last ?? ""))"
+        switch (action, positional.count) {
+        case ("jobs", 1):
+            return try nodes.list(
+                "\(queue)/messages?limit=100&state=\(pathSegment(state))", of: "messages",
+                columns: [
+                    "ID": "id", "DELIVERIES": "deliveries", "GROUP": "group", "MESSAGE": "message",
+                    "ERROR": "error",
+                ])
+        case ("job", 2): return try show(job, within: maxWait, nodes)
+        case ("cancel", 2): return try nodes.show("DELETE", job) { _ in "" }
+        case ("retry", 2): return try nodes.show("POST", job + "/retry") { _ in "" }
+        case ("settings", 1):
+            let response = try nodes.request("GET", queue + "/settings")
+            return try nodes.show(response) { _ in
+                JSONObject(response.body).lines(["paused", "rate", "per"])
+            }
+        case ("pause", 1), ("resume", 1): try settings.add("paused", json: "\(action == "pause")")
+        case ("limit", 2):
+            let rate = positional[1] == "none" ? "null" : Int(positional[1]).map { "\($0)" }
+            guard let rate else { throw UsageError("limit expects a number of jobs, or none") }
+            try settings.add("rate", json: rate)
+        case ("job", _), ("cancel", _), ("retry", _):
+            throw UsageError("\(action) expects a queue name and a job ID")
+        case ("limit", _): throw UsageError("limit expects a queue name and a number of jobs")
+        default: throw UsageError("\(action) expects a queue name")
+        }
+        return try nodes.show("PUT", queue + "/settings", settings.body) { _ in "" }
+    }
+
+    private static func show(
+        _ path: String, within maxWait: Interval, _ nodes: NodeClient
+    ) throws -> Int32 {
+        let query = maxWait > .zero ? "?wait=\(maxWait.inSeconds)" : ""
+        let response = try nodes.request("GET", path + query, maxWait: maxWait)
+        let code = try nodes.show(response) { _ in
+            let job = JSONObject(response.body)
+            let failures = job.objects("history").map {
+                "\ndelivery \($0.cell("delivery")) \($0.cell("outcome")): "
+                    + Output.sanitized($0.cell("error"))
+            }
+            return job.lines([
+                "id", "state", "message", "group", "schedule", "deliveries", "attempts", "age",
+                "started_ago", "finished_ago", "due_in", "progress", "result", "result_dropped",
+                "error",
+            ]) + failures.joined()
+        }
+        guard code == 0, maxWait > .zero else { return code }
+        return JSONObject(response.body).string("state") == "done" ? 0 : 1
+    }
+}

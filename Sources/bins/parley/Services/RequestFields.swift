@@ -1,0 +1,70 @@
+import Console
+import EdgeCodecs
+import Protocols
+
+/// Values from the command line, for a request's JSON body or its query.
+struct RequestFields {
+    private var fields: [(name: String, value: String, isJSON: Bool)] = []
+
+    func has(_ name: String) -> Bool { fields.contains { $0.name == name } }
+
+    mutating func add(_ name: String, text: String) { add(name, text, isJSON: false) }
+
+    mutating func add(_ name: String, seconds: Interval) {
+        add(name, "\(seconds.inSeconds)", isJSON: true)
+    }
+
+    /// The value is sent as typed, so that numbers keep their digits.
+    mutating func add(_ name: String, json: String) throws(UsageError) {
+        guard JSONSyntax.fault(in: Array(json.utf8)) == nil else {
+            throw UsageError("the \(name) is not valid JSON; a string needs double quotes")
+        }
+        add(name, json, isJSON: true)
+    }
+
+    private mutating func add(_ name: String, _ value: String, isJSON: Bool) {
+        fields.removeAll { $0.name == name }
+        fields.append((name, value, isJSON))
+    }
+
+    var query: [String] { fields.map { "\($0.name)=\(pathSegment($0.value))" } }
+
+    var body: [UInt8] {
+        JSONWriter.object { writer in
+            for (name, value, isJSON) in fields {
+                writer.key(name)
+                if isJSON { writer.raw(Array(value.utf8)) } else { writer.value(value) }
+            }
+        }
+    }
+}
+
+/// The options of a job, whether it is sent directly or by a schedule.
+struct JobOptions {
+    var fields = RequestFields()
+
+    static let usage = """
+          --priority 0-9      higher priorities are delivered first (default 0)
+          --attempts N        deliveries before the job becomes a dead letter (default 5)
+          --backoff TIME      wait this long after the first failure, and twice as long after each further one
+          --time-limit TIME   end a delivery after this time, even if it is extended
+          --group NAME        the jobs of a group run one at a time, in order
+          --keep TIME         keep the finished job and its result for this time
+        """
+
+    /// Returns false if `option` is not one of these.
+    mutating func parse(_ option: String, _ arguments: inout Arguments) throws(UsageError) -> Bool {
+        let name = String(option.dropFirst(2).map { $0 == "-" ? "_" : $0 })
+        switch option {
+        case "--priority", "--attempts":
+            let range = option == "--priority" ? 0...9 : 1...1_000
+            try fields.add(name, json: "\(arguments.number(of: option, in: range))")
+        case "--backoff", "--time-limit", "--keep":
+            fields.add(
+                name, seconds: try arguments.duration(of: option, upTo: .seconds(30 * 86_400)))
+        case "--group": fields.add(name, text: try arguments.value(of: option))
+        default: return false
+        }
+        return true
+    }
+}
