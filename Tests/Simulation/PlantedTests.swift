@@ -104,7 +104,7 @@ struct PlantedTests {
         let required =
             Array(1...37) + Array(39...56) + Array(60...63) + [70] + Array(80...95)
             + Array(110...123) + Array(130...134) + Array(140...147) + Array(200...226)
-            + Array(230...246) + Array(260...265) + Array(310...315)
+            + Array(230...246) + Array(260...265) + Array(300...305) + Array(310...315)
             + Array(320...323) + Array(340...345)
         #expect(try Self.bugs().map(\.number).sorted() == required)
     }

@@ -17,11 +17,18 @@ extension MessageCounts {
         ("responses", ["chat.answer"], oneCluster),
         ("errors", ["deletionFailed", "invalidState"], oneCluster),
         (
+            "requests",
+            [
+                "image.take", "image.add", "image.hold", "image.lose", "image.appoint",
+                "image.makeWithin", "member.announce",
+            ], "only nodes submit it"
+        ),
+        (
             "responses",
-            ["taken", "added", "superseded", "otherEpoch", "noted", "appointed"].map {
-                "image.\($0)"
-            },
-            "answers the commands of nodes"
+            [
+                "image.taken", "image.added", "image.superseded", "image.otherEpoch", "image.noted",
+                "image.appointed",
+            ], "answers a command that only nodes submit"
         ),
         ("responses", ["queue.ran"], "answers only the leader's own command"),
         (
@@ -29,5 +36,11 @@ extension MessageCounts {
             "needs 10,000 schedules, or 100 clients that wait for one job"
         ),
         ("responses", ["batch.refused"], "nodes reject invalid batches before they are logged"),
+        ("responses", ["member.refused"], "needs a full table or a member that replaces itself"),
+        ("responses", ["revocation.full"], "needs 100,000 revocations"),
+        (
+            "errors", ["alreadyAcknowledged"],
+            "needs a client that reuses a number for another request"
+        ),
     ]
 }

@@ -51,7 +51,7 @@ extension RestoreChecker {
 
 extension ReplicatedState {
     /// Applies one more command and returns its outcome.
-    fileprivate mutating func outcome(
+    mutating func outcome(
         of operation: Operation, _ session: SessionID, _ sequence: UInt64
     ) -> Outcome? {
         let command = Command(

@@ -313,6 +313,7 @@ public struct Checkers: Sendable {
                 try muted.filter(restore.check(node.configuration.id, node.state))
             }
             try muted.filter(restore.checkRefounding(node.configuration.id, node.state))
+            try muted.filter(restore.checkFaultyEntries(node.configuration.id, node.state))
         }
         for node in nodes.dropFirst() {
             try muted.filter(chat.compare(of: node.configuration.id, with: node.state.history(of:)))

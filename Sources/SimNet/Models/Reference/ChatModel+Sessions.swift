@@ -9,6 +9,8 @@ extension ChatModel {
         var floor: UInt64 = 1
         /// The sequence numbers of executed commands, from `floor` on.
         var executed: [UInt64] = []
+        /// An outcome was evicted before its owner had acknowledged it.
+        var hasOverflowed = false
     }
 
     /// The latest start of a node that had a session.
@@ -47,6 +49,7 @@ extension ChatModel {
         while sessions[position].executed.count > max(1, limits.outcomesPerSession) {
             let lowest = sessions[position].executed.min() ?? 0
             sessions[position].floor = lowest + 1
+            sessions[position].hasOverflowed = true
             sessions[position].executed.removeAll { $0 == lowest }
         }
         return true

@@ -70,6 +70,8 @@ extension ModelChecker {
         var timeout = Interval.zero
         /// When the node last installed a snapshot or began to shut down. Both may end watches.
         var interruptedAt: Instant?
+        /// The node checks no tokens, so it submits each request when it arrives.
+        var isOpen = false
     }
 
     /// True if a watch is answered before its wait is over, although nothing has changed.
@@ -110,9 +112,14 @@ extension ModelChecker {
             guard case .done(let others)? = actual.batchAnswer, others.count == parts.count else {
                 return false
             }
-            return zip(others, parts).allSatisfy {
-                // A later command in the batch may have released the lock.
-                $0 == $1 && $0.service == Locks.number || isAcceptable($0, $1, pending, stepTime)
+            return parts.indices.allSatisfy { index in
+                // A later command in the batch may have released the lock, so the answer stays.
+                let isFollowed = parts[(index + 1)...].contains {
+                    $0.service == Locks.number && $0.key == parts[index].key
+                }
+                return isFollowed && parts[index].service == Locks.number
+                    ? others[index] == parts[index]
+                    : isAcceptable(others[index], parts[index], pending, stepTime)
             }
         }
         // A node assumes the latest possible cluster time: all the time since it sent its last
@@ -121,13 +128,16 @@ extension ModelChecker {
         let elapsed = stepTime.now - pending.arrivedAt
         let isBounded = !pending.mayBeRetry && elapsed < stepTime.timeout - stepTime.timeout / 16
         let maxElapsed = isBounded ? (elapsed * 2 + stepTime.timeout) * 17 / 16 : .seconds(1 << 30)
+        // The lease may have begun as soon as the request arrived.
+        let isImmediate = isBounded && pending.maxWait == .zero && stepTime.isOpen
+        let minElapsed = isImmediate ? elapsed - elapsed / 16 : .zero
         switch expected.answer(of: Locks.self) {
         case .granted(let grant)?, .renewed(let grant)?:
             switch actual.answer(of: Locks.self) {
             case .granted(var other)?, .renewed(var other)?:
                 let used = grant.lease - other.lease
                 other.lease = grant.lease
-                return grant == other && used >= .zero && used <= maxElapsed
+                return grant == other && used >= minElapsed && used <= maxElapsed
                     && actual.isGrant == expected.isGrant
             case .stale?:
                 return grant.lease <= maxElapsed
@@ -193,6 +203,7 @@ extension ModelChecker.ClientViews {
             if node.pointee.raft.log.start.index > appliedIndex { snapshotAt = now }
             appliedIndex = node.pointee.state.applied.index
         }
+        timing.isOpen = node.pointee.configuration.access == .open
         timing.interruptedAt = drainingSince == nil ? snapshotAt : now
         let elapsed = now - appliedAt
         timing.latest = stamp + (elapsed + elapsed / 16 + .milliseconds(50))

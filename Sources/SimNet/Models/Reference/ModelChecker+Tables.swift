@@ -25,6 +25,24 @@ extension ModelChecker {
         try compare(
             IdempotencyKeys.self, count: services.keyedBatches.count,
             expiry: services.keyedBatches.map(\.value.expiresAt).min())
+        try compareKeyUsage(step, node)
+    }
+
+    /// Once 85% of the idempotency keys are in use, the metrics name the caller who holds the most,
+    /// if that is more than one.
+    private func compareKeyUsage(_ step: Step, _ node: UnsafePointer<Node>) throws(Violation) {
+        let limit = model.limits.idempotencyKeyCount
+        guard model.services.keyedBatches.count >= limit - limit / 20 * 3 else { return }
+        let callers = model.services.keyedBatches.compactMap(\.value.caller)
+        guard !callers.isEmpty, callers.count == model.services.keyedBatches.count else { return }
+        var held = SortedMap<TextKey, Int>()
+        for caller in callers { held[TextKey(caller)] = (held[TextKey(caller)] ?? 0) + 1 }
+        let most = held.map(\.value).max() ?? 0
+        let usage = node.withNode { $0.state.idempotencyKeyUsage(hasOwners: true) }
+        try step.require(
+            usage.used == callers.count && usage.limit == limit
+                && usage.caller.map { held[TextKey($0)] == most && most > 1 } ?? (most == 1),
+            "reports \(usage), but the keys belong to \(callers)")
     }
 
     /// Compares the sessions with their outcomes, waiting commands and late answers.
@@ -39,6 +57,9 @@ extension ModelChecker {
             try step.require(
                 session.map { matches($0, expected) } ?? false,
                 "has \(session.map { "\($0)" } ?? "nothing") instead of \(expected)")
+            try step.require(
+                expected.node == nil || !expected.hasOverflowed,
+                "has applied more commands of \(expected) than the session can remember")
             let life =
                 expected.node == nil ? model.limits.clientSessionLife : model.limits.nodeSessionLife
             nextExpiry = earliest(nextExpiry, expected.lastActive + life)

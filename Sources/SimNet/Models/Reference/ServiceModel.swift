@@ -70,6 +70,7 @@ struct ServiceModel: Sendable {
     struct KeyedBatch: Sendable {
         let commands: [ServiceMessage]
         let answer: BatchAnswer
+        let caller: String?
         let expiresAt: ClusterTime
     }
 
@@ -239,7 +240,7 @@ struct ServiceModel: Sendable {
         if let name = batch.key {
             for key in earlier { keyedBatches[key] = nil }
             keyedBatches[TextKey(name)] = KeyedBatch(
-                commands: batch.commands.map(Self.identity), answer: answer,
+                commands: batch.commands.map(Self.identity), answer: answer, caller: caller,
                 expiresAt: entry.stamp + entry.limits.idempotencyKeyLife)
         }
         return .done(answer.encoded())
