@@ -6,6 +6,8 @@ import Foundation
 struct DirectoryContents {
     /// False for clusters of version 1, which had only chat and registers.
     let hasServices: Bool
+    /// False before cluster version 12.
+    let hasJobs: Bool
 
     private static let lines = 60
 
@@ -43,8 +45,10 @@ struct DirectoryContents {
                 "register_set", ["key": "key \(number)", "value": "value \(number) é"],
                 for: "register_written")
         }
+        if hasJobs { try writeJobs(to: "early", at: node) }
         if withSnapshot { try fillLog(of: node) }
         if hasServices { try writeServices(to: node) }
+        if hasJobs { try writeJobs(to: "late", at: node) }
     }
 
     /// Writes until the node takes a snapshot. The values are identical, so the archive compresses
@@ -88,6 +92,37 @@ struct DirectoryContents {
         _ = try upload(
             "PATCH", String(location?.dropFirst(10) ?? ""),
             "Upload-Offset: 0\r\nContent-Type: application/offset+octet-stream", image, to: node)
+    }
+
+    /// Leaves a job in each state, a group that a canceled job blocks, settings and a schedule.
+    private func writeJobs(to queue: String, at node: NodeProcess) throws {
+        @discardableResult
+        func put(_ method: String, _ path: String, _ body: String = "") throws -> [String: Any] {
+            let answer = try sendRequest(method, node, "/queue/\(queue)\(path)", body)
+            guard answer.status == 200 else { throw LiveFailure("\(path): \(answer.status)") }
+            return answer.json
+        }
+        func work(_ action: String, _ field: String) throws {
+            try put("POST", "?group=\(action.prefix(3))&keep=86400&backoff=86400", "{}")
+            let receipt = try put("POST", "/receive?visibility=86400")["receipt"] as? String ?? ""
+            try put("POST", "/\(action)", #"{"receipt": "\#(receipt)", \#(field)}"#)
+        }
+        try eventually("the cluster supports jobs") {
+            node.statusValue("cluster_version") ?? 0 >= 12
+        }
+        try work("ack", #""result": "é""#)
+        try work("nack", #""error": "fatal", "final": true"#)
+        try work("nack", #""error": "again""#)
+        try work("extend?visibility=86400", #""progress": "half""#)
+        let canceled = try put("POST", "?group=held", "{}")["id"] as? String ?? ""
+        try put("POST", "?group=held", "{}")
+        try put("POST", "/receive?visibility=86400")
+        try put("DELETE", "/messages/\(canceled)")
+        try put("PUT", "/settings", #"{"rate": 10, "per": 60}"#)
+        try put(
+            "PUT", "-timed/schedules/yearly",
+            #"{"data": {"a": 1}, "cron": "@yearly", "timezone": "Europe/Berlin"}"#)
+        _ = try sendRequest("POST", node, "/cache/\(queue)/increment?by=7")
     }
 
     private func upload(
@@ -140,6 +175,32 @@ struct DirectoryContents {
             expect(register.number("version") == (number == 0 ? 3 : 1), "version \(number)")
         }
         if hasServices { missing += try missingServices(in: node) }
+        for queue in hasJobs ? ["early", "late"] : [] {
+            missing += try missingJobs(of: queue, in: node)
+        }
+        return missing
+    }
+
+    private func missingJobs(of queue: String, in node: NodeProcess) throws -> [String] {
+        var missing: [String] = []
+        func expect(_ isPresent: Bool, _ what: String) {
+            if !isPresent { missing.append("\(queue): \(what)") }
+        }
+        func get(_ path: String) throws -> [String: Any] { try sendRequest("GET", node, path).json }
+        for (state, field, value) in [
+            ("done", "result", "é"), ("dead", "error", "fatal"), ("delayed", "error", "again"),
+            ("active", "progress", "half"), ("ready", "group", "held"),
+        ] {
+            let page = try get("/queue/\(queue)/messages?state=\(state)")
+            let jobs = page["messages"] as? [[String: Any]] ?? []
+            expect(jobs.map { $0[field] as? String } == [value], "\(state) jobs: \(jobs)")
+        }
+        expect(try sendRequest("GET", node, "/queue/\(queue)").status == 404, "blocked group")
+        let stats = try get("/queue/\(queue)/stats")
+        expect(stats["rate"] as? Int == 10 && stats["sent_total"] as? Int == 6, "stats: \(stats)")
+        let schedule = try get("/queue/\(queue)-timed/schedules/yearly")
+        expect((schedule["next_run"] as? String)?.contains("-12-31T23:00") == true, "\(schedule)")
+        expect(try get("/cache/\(queue)")["data"] as? Int == 7, "counter")
         return missing
     }
 

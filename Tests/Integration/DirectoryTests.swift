@@ -32,7 +32,8 @@ private enum OldDirectories {
     }
 
     static func expected(in file: String) -> DirectoryContents {
-        DirectoryContents(hasServices: file != "1.tgz")
+        let version = Int(file.prefix { $0.isNumber }) ?? 0
+        return DirectoryContents(hasServices: version > 1, hasJobs: version >= 12)
     }
 }
 
@@ -70,8 +71,8 @@ extension Live {
         func write() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
-            let isOld = node.status?["newest_version"] == nil
-            let contents = DirectoryContents(hasServices: !isOld)
+            let version = node.statusValue("newest_version") ?? 1
+            let contents = DirectoryContents(hasServices: version > 1, hasJobs: version >= 12)
             let kept = getenv("KEEP_DIRECTORY")
             try contents.write(to: node, withSnapshot: kept != nil && contents.hasServices)
             try node.terminate()

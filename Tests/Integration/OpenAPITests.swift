@@ -59,6 +59,12 @@ extension Live {
             ask("lock.acquire"), ask("lock.renew", token=token), ask("lock.release", token=token)
             ask("queue.ack", {"receipt": ask("queue.take", wait=0.5)["receipt"]})
             ask("queue.receive", ack="auto"), ask("queue.receive", max=5)
+            ask("cache.increment", by=-2, ttl=60), ask("cache.increment")
+            ask("queue.send", {}, group="g", keep=60, time_limit=60, backoff=0.5)
+            ask("queue.nack", {"receipt": ask("queue.receive")["receipt"], "error": "e"}), ask("queue.jobs")
+            ask("queue.configure", {"rate": None}), ask("queue.configure", {"per": 0.5}), ask("queue.settings")
+            ask("queue.schedule", {"data": {}, "every": 1e6}), ask("queue.schedules")
+            ask("queue.schedule", {"data": {}, "cron": "@daily"}), ask("queue.unschedule")
             ask("batch", {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]})
             ask("access.revoke", issued_before="now"), ask("access.list")
             """#

@@ -51,6 +51,55 @@ extension Live {
             #expect(String(decoding: routes.body, as: UTF8.self).contains("/queue/{name}/ack:"))
         }
 
+        @Test("across a leader's death, a schedule has one job per due time and groups keep order")
+        func schedulesAndGroups() throws {
+            let cluster = try Cluster()
+            let leader = try cluster.leader()
+            let node = cluster.others(than: leader)[0]
+            let schedule = "/queue/ticks/schedules/second"
+            try eventually("the schedule is defined") {
+                try sendRequest("PUT", node, schedule, #"{"data": {}, "every": 1}"#).status == 200
+            }
+            for number in 0..<6 {
+                let path = "/queue/orders?group=\(number % 2)"
+                #expect(try sendRequest("POST", node, path, "{\"n\": \(number)}").status == 200)
+            }
+            func runs() throws -> Int {
+                try sendRequest("GET", node, schedule).json["runs"] as? Int ?? 0
+            }
+            func receive() throws -> [[String: Any]] {
+                let answer = try sendRequest("GET", node, "/queue/orders?max=10&visibility=600")
+                return answer.json["messages"] as? [[String: Any]] ?? []
+            }
+            var held = try receive()
+            try eventually("the first leader runs the schedule") { try runs() > 0 }
+            let before = try runs()
+            leader.kill()
+            try eventually("the next leader runs the schedule") { try runs() > before + 3 }
+
+            #expect(try receive().isEmpty)
+            for expected in [[0, 1], [2, 3], [4, 5]] {
+                #expect(held.map { ($0["message"] as? [String: Int])?["n"] } == expected)
+                for receipt in held.compactMap({ $0["receipt"] as? String }) {
+                    let body = "{\"receipt\": \"\(receipt)\"}"
+                    #expect(try sendRequest("POST", node, "/queue/orders/ack", body).status == 200)
+                }
+                held = try receive()
+            }
+
+            // Changing the timing stops the runs, and keeps their counts.
+            let last = try sendRequest(
+                "PUT", node, schedule, #"{"data": {}, "cron": "0 0 29 2 *"}"#)
+            let page = try sendRequest("GET", node, "/queue/ticks/messages?limit=100").json
+            let times = (page["messages"] as? [[String: Any]] ?? []).compactMap {
+                CivilTime.parse($0["scheduled_at"] as? String ?? "")?.milliseconds
+            }
+            try #require(times.count == last.json["runs"] as? Int)
+            #expect(zip(times, times.dropFirst()).allSatisfy(<))
+            let dueTimes = Int(times[times.count - 1] - times[0]) / 1_000 + 1
+            #expect(dueTimes - times.count == last.json["skipped"] as? Int)
+        }
+
         @Test("a waiting consumer gets 504 when its node has no leader")
         func leaderless() throws {
             let cluster = try Cluster()

@@ -14,6 +14,7 @@ let bench = Program(
       idle      idle connections to one node: memory, and whether it stays responsive
       echo      a WebSocket echo server on the node's own server code
       micro     microbenchmarks of codecs and state machines
+      jobs      how the cost of operations on a queue grows with its size
       disk      run a script of storage operations on a data directory
       state     write latency while the state grows to 1 GB
       storage   durable log batches per second
@@ -29,6 +30,7 @@ let bench = Program(
         .load("idle", IdleLoad.self),
         .benchmark("echo", EchoServer.run),
         .benchmark("micro", Micro.run),
+        .benchmark("jobs", JobsBench.run),
         .benchmark("disk", DiskRun.run),
         .load("state", StateLoad.self),
         .benchmark("storage", StorageBench.run),

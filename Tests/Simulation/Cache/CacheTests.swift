@@ -17,6 +17,24 @@ struct CacheTests {
         return answer
     }
 
+    @Test("an increment adds to an integer, and only the first of a window sets the lifetime")
+    func increments() {
+        var cache = Cache()
+        func add(_ amount: Int, _ index: UInt64, seconds: Int64) -> CacheAnswer? {
+            apply(.increment(by: amount, life: .seconds(60)), to: &cache, index, seconds: seconds)
+        }
+        #expect(add(5, 1, seconds: 0) == .incremented(5, version: 1, life: .seconds(60)))
+        #expect(add(-7, 2, seconds: 59) == .incremented(-2, version: 2, life: .seconds(1)))
+        #expect(add(.min, 3, seconds: 59) == .overflow)
+        #expect(cache["a"]?.bytes == Array("-2".utf8))
+        // No entry has removed the expired value yet.
+        #expect(add(1, 4, seconds: 60) == .incremented(1, version: 4, life: .seconds(60)))
+        for text in ["1.0", "\"1\"", "9223372036854775808"] {
+            _ = apply(put(text), to: &cache, 5)
+            #expect(add(1, 6, seconds: 60) == .notInteger)
+        }
+    }
+
     @Test("conditional writes need the current version, and versions are never reused")
     func versions() {
         var cache = Cache()

@@ -289,6 +289,7 @@ struct RecordingTests {
             .backlog(connection, bytes: .min), .wallClock(WallTime(milliseconds: .min)),
             .wallClock(WallTime(milliseconds: .max)), .drain,
             .transfer(nil), .transfer(node(.max)), .found, .imageFile(1, .done),
+            .timeZone("Europe/Berlin", tzif: [1, 2]),
             .imageFile(0, .failed),
             .imageFile(.max, .bytes([1], hash: [])),
             .imageFile(2, .names(["a", ""], unnamed: ["a"])),

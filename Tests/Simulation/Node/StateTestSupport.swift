@@ -69,10 +69,13 @@ struct StateDriver {
 }
 
 /// The context for applying a command to a service directly, without a log.
-func applied(_ index: UInt64 = 1, seconds: Int64 = 0, epoch: UInt64 = 0) -> AppliedEntry {
+func applied(
+    _ index: UInt64 = 1, seconds: Int64 = 0, epoch: UInt64 = 0,
+    version: UInt32 = NodeConfiguration.newestVersion
+) -> AppliedEntry {
     AppliedEntry(
         index: LogIndex(index), stamp: .zero + .seconds(seconds), epoch: epoch,
-        version: NodeConfiguration.newestVersion,
+        version: version,
         ticket: Ticket(session: SessionID(1), sequence: index), limits: StateLimits(), effects: [],
         firstEffect: 0)
 }
@@ -82,6 +85,7 @@ struct ServiceLog<S: Service> {
     var service = S()
     var index: UInt64 = 0
     var now: Int64 = 0
+    var version = NodeConfiguration.newestVersion
     /// Answers to commands that had to wait, by sequence number.
     var lateAnswers: [UInt64: S.Answer] = [:]
 
@@ -105,7 +109,7 @@ struct ServiceLog<S: Service> {
 
     private mutating func log(_ change: (inout S, inout AppliedEntry) -> Void) {
         index += 1
-        var entry = applied(index, seconds: now)
+        var entry = applied(index, seconds: now, version: version)
         change(&service, &entry)
         for settled in entry.settled {
             lateAnswers[settled.ticket.sequence] = try? S.Answer(decoding: settled.answer)

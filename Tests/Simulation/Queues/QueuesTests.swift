@@ -67,6 +67,8 @@ struct QueuesTests {
         #expect(table.apply(.acknowledge([QueueReceipt(message: 1, delivery: 2)])) == .stale)
         #expect(
             table.apply(.acknowledge([QueueReceipt(message: 1, delivery: 3)])) == .acknowledged)
+        // The empty queue keeps its totals for a minute.
+        table.expire(at: 70)
         #expect(table.service.byteCount == 0 && table.service.nextExpiry == nil)
     }
 
@@ -143,7 +145,8 @@ struct QueuesTests {
         let full = ServerMessage.serviceFailed(service: 0, key: "", .stateFull)
         #expect(sendInBatch(send) == [.reply(full)])
         #expect(sendInBatch(.queue("a", .acknowledge(found.map(\.receipt)))) != [.reply(full)])
-        #expect(net[3].state.services.state(of: Queues.self)?.count == 0)
+        let queues = net[3].state.services.state(of: Queues.self)
+        #expect(queues?.contains(found[0].receipt.message, in: "a") == false)
         // A numbered request would keep waiting after its client disconnects, so it is refused.
         options.wait = .seconds(60)
         let wait = ServiceMessage.queue("a", .receive(options))

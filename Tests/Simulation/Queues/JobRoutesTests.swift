@@ -1,0 +1,83 @@
+import EdgeCodecs
+import Protocols
+import Testing
+
+private let receipt = QueueReceipt(message: 8, delivery: 9)
+
+@Suite("Routes for jobs")
+struct JobRoutesTests {
+    private func route(_ request: HTTPRequest) throws -> ServiceMessage? {
+        try ServiceRoutes.match(request, HTTPTarget(request.target), JSONReader()).request?.message
+    }
+
+    private func command(_ method: HTTPMethod, _ path: String, _ body: String) throws
+        -> QueueCommand?
+    {
+        try route(HTTPRequest(method: method, target: "/queue/a" + path, body: Array(body.utf8)))?
+            .command(to: Queues.self)
+    }
+
+    @Test("a command or query that is encoded as a request is routed back to itself")
+    func roundTrips() throws {
+        var message = NewMessage(Array("{}".utf8))
+        message.options.group = "a/é"
+        (message.options.keep, message.options.timeLimit) = (.seconds(5), .milliseconds(1_500))
+        message.options.backoff = .seconds(2)
+        let zone = try #require(TimeZoneRules(posix: "CET-1CEST,M3.5.0,M10.5.0/3"))
+        var definition = ScheduleDefinition(message.body, .cron("0 3 * * *", zone))
+        (definition.options, definition.missed, definition.priority) = (message.options, .skip, 3)
+        let commands: [QueueCommand] = [
+            .send(message), .complete(receipt, result: [0x31]), .giveBack(receipt, delay: .zero),
+            .fail(receipt, JobFailure(delay: .zero)), .fail(receipt, JobFailure(error: "a\n\"")),
+            .fail(receipt, JobFailure(isFinal: true)), .cancelJob(8), .retryJob(8),
+            .report(receipt, .seconds(5), progress: [0x31]), .awaitJob(8, wait: .seconds(5)),
+            .configure(QueueSettingsChange(isPaused: false, rate: 0)), .unschedule("a b"),
+            .configure(QueueSettingsChange(rate: 3, per: .seconds(60))),
+            .schedule("a/b", definition),
+            .schedule("s", ScheduleDefinition(message.body, .every(.seconds(60)))),
+        ]
+        let queries: [QueueQuery] = [
+            .job(8), .jobs(.done, after: 7, limit: 3), .settings, .schedule("s"),
+            .schedules(after: "r"),
+        ]
+        let messages: [ServiceMessage] =
+            commands.map { .queue("a", $0) } + queries.map { .queues($0, "a") }
+            + [.cache("a", .increment(by: .min, life: .seconds(5)))]
+        for message in messages {
+            #expect(try route(#require(HTTPRequest(.service(message, request: nil)))) == message)
+        }
+    }
+
+    @Test(
+        "a result that cannot be stored is dropped, and does not fail the acknowledgment",
+        arguments: [
+            "\"" + String(repeating: "x", count: 64 << 10) + "\"", #""\ud800""#,
+            String(repeating: "[", count: 99) + #""]\"""# + String(repeating: "]", count: 99),
+        ])
+    func droppedResults(result: String) throws {
+        let body = #"{"result": \#(result), "receipt": "8-9"}"#
+        #expect(try command(.post, "/ack", body) == .complete(receipt, result: nil))
+    }
+
+    @Test("a long error is cut between two characters")
+    func longError() throws {
+        let body = #"{"receipt": "8-9", "error": "\#(String(repeating: "漢", count: 700))"}"#
+        let failure = JobFailure(error: String(repeating: "漢", count: 682))
+        #expect(try command(.post, "/nack", body) == .fail(receipt, failure))
+    }
+
+    @Test(
+        "an invalid schedule is refused with the field that is wrong",
+        arguments: [
+            (#""cron": "0 24 * * *""#, "hour"), (#""every": 0.5"#, "every"),
+            (#""cron": "@daily", "timezone": "Mars/Base""#, "timezone"),
+            (#""every": 5, "timezone": "Europe/Berlin""#, "timezone"),
+            (#""every": 5, "cron": "@daily""#, "schedule"), (#""every": 5, "missed": 1"#, "missed"),
+        ])
+    func invalidSchedules(fields: String, wrong: String) {
+        let problem = #expect(throws: HTTPProblem.self) {
+            try command(.put, "/schedules/s", #"{"data": {}, \#(fields)}"#)
+        }
+        #expect(problem?.title == "Invalid \(wrong)")
+    }
+}
