@@ -1,9 +1,9 @@
-"""A nightly job that runs once, although cron starts it on three hosts.
+"""A nightly job that keeps running as long as one of its hosts does.
 
     nightly.py COMMAND...
 
-One host runs the command, and its output (the last 150 kB) goes to the queue "reports". The other
-hosts wait: if that host dies, or the command fails there, the next one takes over.
+Start it on several hosts. At 03:00 UTC, one of them runs the command, and its output (the last
+150 kB) goes to the queue "reports". If that host dies, or the command fails, the job is retried.
 """
 
 import asyncio
@@ -14,7 +14,7 @@ import socket
 import sys
 from datetime import UTC, datetime
 
-from parley import AsyncParley, ParleyError
+from parley import AsyncJob, AsyncParley, ParleyError
 
 
 async def output_of(command: list[str]) -> str:
@@ -24,7 +24,7 @@ async def output_of(command: list[str]) -> str:
     try:
         output, _ = await process.communicate()
     except asyncio.CancelledError:
-        # The lock was lost, or a signal arrived. The command and its children must stop too.
+        # The job was lost, or a signal arrived. The command and its children must stop too.
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
         await process.wait()
@@ -35,34 +35,32 @@ async def output_of(command: list[str]) -> str:
     return output[-150_000:].decode(errors="replace")
 
 
-async def run_once(day: str, command: list[str]) -> None:
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        if (task := asyncio.current_task()) and signal.getsignal(number) != signal.SIG_IGN:
-            asyncio.get_running_loop().add_signal_handler(number, task.cancel)
-    async with AsyncParley() as parley, parley.lock("nightly", ttl=10) as lock:
-        # The lock keeps two hosts from running at the same time. The register keeps a host from
-        # repeating the job, however late it starts.
-        last = await parley.registers.get("nightly")
-        if last and last.value >= day:
-            print(f"The report for {day} already exists.")
-            return
-        report = {"day": day, "host": socket.gethostname(), "text": await output_of(command)}
-        # Atomic, and only while we hold the lock, so each day gets exactly one report.
-        await lock.commit(
-            [
-                parley.operation("queue.send", "reports", report),
-                parley.operation("register.set", "nightly", {"value": day}),
-            ]
+async def serve(command: list[str]) -> None:
+    async def make_report(job: AsyncJob) -> None:
+        # A job that somebody sent by hand has no due time.
+        due = (job.scheduled_at or datetime.now(UTC)).isoformat()
+        report = {"due": due, "host": socket.gethostname(), "text": await output_of(command)}
+        # Atomic with the acknowledgment, so each job gets one report, however often it runs.
+        await job.commit([parley.operation("queue.send", "reports", report)])
+        print(f"The report for {due} was created on this host.", flush=True)
+
+    # `work` handles SIGTERM and SIGINT itself.
+    stop = asyncio.Event()
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, stop.set)
+    async with AsyncParley() as parley:
+        # Every host sets the same schedule, and the cluster sends one job per night. The group
+        # keeps a late run from overlapping with the next one.
+        await parley.schedules.set(
+            "nightly", "report", {}, cron="0 3 * * *", group="report", backoff=60
         )
-        print(f"The report for {day} was created on this host.")
+        await parley.work("nightly", make_report, lease=10, grace=0, stop=stop)
 
 
 if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     try:
-        asyncio.run(run_once(datetime.now(UTC).date().isoformat(), sys.argv[1:]))
-    except (OSError, ParleyError) as error:
+        asyncio.run(serve(sys.argv[1:]))
+    except ParleyError as error:
         sys.exit(str(error))
-    except asyncio.CancelledError:
-        sys.exit("Stopped by a signal.")

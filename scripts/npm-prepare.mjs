@@ -23,7 +23,7 @@ function toCommonJS(name, source) {
       exported.push(...names.match(/\w+/g));
       return `const {${names}} = require("${file}.cjs");`;
     })
-    .replace(/^export ((?:async function|function|class|const) (\w+))/gm, (_, code, symbol) => {
+    .replace(/^export ((?:async function\*?|function|class|const) (\w+))/gm, (_, code, symbol) => {
       exported.push(symbol);
       return code;
     })

@@ -11,6 +11,7 @@ const OPTIONS = {
   "cache.entry": CALL,
   "cache.set": [...CALL, "ttl", "version"],
   "cache.delete": [...CALL, "version"],
+  "cache.increment": [...CALL, "by", "ttl"],
   "cache.load": [...CALL, "ttl"],
   "registers.get": CALL,
   "registers.set": [...CALL, "version"],
@@ -18,6 +19,21 @@ const OPTIONS = {
   "commit": CALL,
   "lock": [...CALL, "ttl", "wait", "shared", "keep"],
   "work": [...CALL, "concurrency", "lease", "grace"],
+  "job.commit": [...CALL, "result"],
+  "job": [...CALL, "wait"],
+  "jobs": [...CALL, "state"],
+  "cancel": CALL,
+  "retry": CALL,
+  "pause": CALL,
+  "resume": CALL,
+  "setRateLimit": [...CALL, "per"],
+  "schedules.set": [
+    ...CALL, "cron", "timezone", "every", "missed",
+    "priority", "attempts", "group", "keep", "timeLimit", "backoff",
+  ],
+  "schedules.get": CALL,
+  "schedules.list": CALL,
+  "schedules.delete": CALL,
   "room": [...CALL, "user", "since", "epoch", "history", "create", "description", "onChange"],
   "room.joined": CALL,
   "room.send": CALL,
@@ -30,6 +46,9 @@ const OPTIONS = {
 
 /** No option can make these methods harmful, so they only warn. */
 const READS = ["cache.get", "cache.entry", "registers.get", "room.joined", "rooms", "download"];
+
+/** These refuse every unknown option: without its `tz`, a schedule would run at the wrong time. */
+const STRICT = ["schedules.set", "cache.increment", "setRateLimit"];
 
 /**
  * An option name with one of these words may change a call's meaning. Nodes have a similar list.
@@ -95,7 +114,7 @@ export function checkOptions(method, options, log) {
     if (value === undefined) continue;
     if (known.includes(name)) {
       checkValue(name, value);
-    } else if (!isRead && isSignificant(name, known)) {
+    } else if (STRICT.includes(method) || (!isRead && isSignificant(name, known))) {
       throw new TypeError(`${method} has no option "${name}". ${hint}`);
     } else {
       warnOnce(log, `${method} ignores the option "${name}". ${hint}`);

@@ -39,8 +39,11 @@ export async function call(client, id, name, options) {
     const policy = {
       signal, timeout, isMutation, needsKey, wait: remaining, once: isMutation && !needsKey,
     };
-    const answer = await client.request(request, policy, isLast ? [304] : [404, 423]);
-    const isUnchanged = id === "lock.get" && answer.json?.index === Number(parameters.index);
+    const isJob = id === "queue.job";
+    const answer = await client.request(request, policy, isLast || isJob ? [304] : [404, 423]);
+    const isUnchanged = isJob
+      ? ["ready", "delayed", "active"].includes(answer.json?.state)
+      : id === "lock.get" && answer.json?.index === Number(parameters.index);
     if (isLast || (answer.status < 300 && !isUnchanged)) return answer.json ?? answer.bytes;
   }
 }

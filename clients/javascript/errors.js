@@ -36,6 +36,15 @@ export class Full extends ParleyError {
   name = "Full";
 }
 
+/** A handler throws this if a retry cannot help. */
+export class PermanentError extends Error {
+  name = "PermanentError";
+
+  get [Symbol.for("parley.permanent")]() {
+    return true;
+  }
+}
+
 /** One attempt failed, and a retry may succeed. */
 export class AttemptError extends Error {
   /**

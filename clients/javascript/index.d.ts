@@ -33,6 +33,8 @@ export interface CallOptions {
 export interface RouteParameters {
   /** Sent as JSON, or unchanged if it is a `Uint8Array`. */
   body?: unknown;
+  /** For the routes of one job or schedule. */
+  id?: string;
   [parameter: string]: unknown;
 }
 
@@ -63,6 +65,7 @@ export class Parley {
   set nodes(nodes: string | readonly string[]);
   readonly cache: Cache;
   readonly registers: Registers;
+  readonly schedules: Schedules;
 
   /** Calls any route. Returns the decoded JSON, or else a `Uint8Array` (empty for a 304). */
   call<T = Json>(id: string, name?: string, options?: RouteOptions): Promise<T>;
@@ -76,9 +79,36 @@ export class Parley {
   lock<T>(name: string, body: (lock: Lock) => T, options?: LockOptions): Promise<Awaited<T>>;
   lock<T>(name: string, options: LockOptions, body: (lock: Lock) => T): Promise<Awaited<T>>;
 
-  /** Enqueues a JSON object and returns the message ID. */
+  /** Enqueues a JSON object and returns the job's ID. */
   send(queue: string, data: object, options?: SendOptions): Promise<string>;
-  /** Runs `handler` for each message, until SIGTERM, SIGINT, `signal` or `close()`. */
+  /**
+   * Returns a job once it has ended or `wait` (default: 0) is over, or undefined if it is unknown.
+   * A job that was sent without `keep` is unknown as soon as it is done.
+   */
+  job<T = Json, R = Json>(
+    queue: string,
+    id: string,
+    options?: CallOptions & { wait?: number },
+  ): Promise<JobInfo<T, R> | undefined>;
+  /** Iterates over the jobs in one state, oldest first. It fetches them in pages. */
+  jobs<T = Json, R = Json>(queue: string, options?: JobsOptions): AsyncIterable<JobInfo<T, R>>;
+  /** Removes a job. Returns the state that it had, or undefined if it is unknown. */
+  cancel(queue: string, id: string, options?: CallOptions): Promise<JobState | undefined>;
+  /** Requeues a dead letter with all its attempts. Throws `Conflict` if it is not dead. */
+  retry(queue: string, id: string, options?: CallOptions): Promise<void>;
+  /** Stops deliveries to all workers. The queue still accepts jobs. */
+  pause(queue: string, options?: CallOptions): Promise<void>;
+  resume(queue: string, options?: CallOptions): Promise<void>;
+  /** Allows all workers together `rate` deliveries in `per` (default: 1), or any if null. */
+  setRateLimit(
+    queue: string,
+    rate: number | null,
+    options?: CallOptions & { per?: number },
+  ): Promise<void>;
+  /**
+   * Runs `handler` for each job, until SIGTERM, SIGINT, `signal` or `close()`. What it returns is
+   * the job's result. If it throws, the job is retried, unless the error is a `PermanentError`.
+   */
   work<T = Json>(
     queue: string,
     handler: (job: Job<T>) => unknown,
@@ -120,6 +150,8 @@ export interface Cache {
   set(key: string, value: unknown, options?: WriteOptions & { ttl?: number }): Promise<number>;
   /** Without `version`, succeeds even if the key is absent. */
   delete(key: string, options?: WriteOptions): Promise<void>;
+  /** Adds `by` (default: 1) and returns the sum. `ttl` applies only if the key was absent. */
+  increment(key: string, options?: CallOptions & { by?: number; ttl?: number }): Promise<number>;
   /** Returns the value. On a miss, stores and returns the result of `loader`. */
   load<T>(
     key: string,
@@ -159,23 +191,139 @@ export interface LockOptions extends CallOptions {
   keep?: number;
 }
 
-export interface SendOptions extends CallOptions {
-  delay?: number;
+export interface JobOptions {
   /** 0 to 9; the highest comes first. */
   priority?: number;
-  /** Messages with the same key are deduplicated for five minutes. Must not be empty. */
-  dedup?: string;
-  /** After this many deliveries the message becomes a dead letter. Default: 5. */
+  /** After this many deliveries the job becomes a dead letter. Default: 5. */
   attempts?: number;
+  /** The jobs of a group run one at a time, in the order of sending. */
+  group?: string;
+  /** How long the job and its result can be looked up after it is done. Default: 0. */
+  keep?: number;
+  /** A delivery fails after this time, although its lease is renewed. */
+  timeLimit?: number;
+  /** The delay after the first failure. It doubles with each further one. */
+  backoff?: number;
 }
 
+export interface SendOptions extends CallOptions, JobOptions {
+  delay?: number;
+  /** Messages with the same key are deduplicated for five minutes. Must not be empty. */
+  dedup?: string;
+}
+
+/** A job that is canceled or past its time limit counts as lost. */
 export interface Job<T = Json> extends Leased {
   readonly id: string;
   readonly data: T;
   /** 1 on the first delivery. */
   readonly deliveries: number;
+  /** The maximum number of deliveries. Null with older nodes. */
+  readonly attempts: number | null;
+  readonly group: string | null;
+  /** The ID of the schedule that sent the job. */
+  readonly schedule: string | null;
+  /** The due time for which the schedule sent it, in ISO 8601. */
+  readonly scheduledAt: string | null;
+  /** Stores up to 4 KiB of JSON for lookups, or throws `LeaseLost`. */
+  progress(value: unknown): Promise<void>;
   /** Applies the operations and acknowledges the job atomically, or throws `LeaseLost`. */
-  commit(operations: readonly Operation[], options?: CallOptions): Promise<Json[]>;
+  commit(
+    operations: readonly Operation[],
+    options?: CallOptions & { result?: unknown },
+  ): Promise<Json[]>;
+}
+
+export type JobState = "ready" | "delayed" | "active" | "dead" | "done";
+
+export interface JobsOptions extends CallOptions {
+  /** Default: "ready". */
+  state?: JobState;
+}
+
+/** A job as the cluster saw it at the time of the lookup. */
+export interface JobInfo<T = Json, R = Json> {
+  id: string;
+  queue: string;
+  /** Only a lookup that waits can see "canceled". */
+  state: JobState | "canceled";
+  /** Null if the job ended during a wait and was not kept. */
+  data: T | null;
+  deliveries: number;
+  attempts: number;
+  priority: number;
+  group: string | null;
+  schedule: string | null;
+  /** ISO 8601. */
+  scheduledAt: string | null;
+  age: number;
+  startedAgo: number | null;
+  finishedAgo: number | null;
+  /** Until its delay, its lease or `keep` ends. */
+  dueIn: number | null;
+  error: string | null;
+  progress: Json;
+  result: R | null;
+  /** The cluster could not store the result. */
+  resultDropped: boolean;
+  /** The last five failures, oldest first. */
+  history: FailedDelivery[];
+}
+
+export interface FailedDelivery {
+  /** 1 for the first delivery. */
+  delivery: number;
+  ago: number;
+  outcome: "failed" | "expired" | "timed_out";
+  error: string | null;
+}
+
+export interface Schedules {
+  /**
+   * Creates or replaces a schedule. Unchanged timing keeps the next run, so every process may call
+   * this at startup.
+   */
+  set(queue: string, id: string, data: object, options: ScheduleOptions): Promise<Schedule>;
+  get(queue: string, id: string, options?: CallOptions): Promise<Schedule | undefined>;
+  list(queue: string, options?: CallOptions): AsyncIterable<Schedule>;
+  /** Succeeds even if the schedule does not exist. The jobs that it has sent stay. */
+  delete(queue: string, id: string, options?: CallOptions): Promise<void>;
+}
+
+/** Either `cron` or `every` is required. */
+export interface ScheduleOptions extends CallOptions, JobOptions {
+  /** Five fields, such as "0 3 * * *". */
+  cron?: string;
+  /** For `cron`, such as "Europe/Berlin". Default: UTC. */
+  timezone?: string;
+  /** At least 1. */
+  every?: number;
+  /** Due times that pass during an outage get one job together (the default), or none. */
+  missed?: "once" | "skip";
+}
+
+export interface Schedule {
+  id: string;
+  queue: string;
+  data: Json;
+  cron: string | null;
+  timezone: string | null;
+  every: number | null;
+  missed: "once" | "skip";
+  priority: number;
+  attempts: number;
+  group: string | null;
+  keep: number | null;
+  timeLimit: number | null;
+  backoff: number | null;
+  /** ISO 8601. */
+  nextRun: string | null;
+  lastRun: string | null;
+  /** The ID of the latest job. */
+  lastJob: string | null;
+  runs: number;
+  /** How many due times got no job of their own. */
+  skipped: number;
 }
 
 export interface WorkOptions extends CallOptions {
@@ -289,3 +437,6 @@ export class Locked extends ParleyError {}
 export class LeaseLost extends ParleyError {}
 /** The queue, the room or the cluster has reached its limit. */
 export class Full extends ParleyError {}
+
+/** Throw this in a handler if a retry cannot help. The job becomes a dead letter at once. */
+export class PermanentError extends Error {}

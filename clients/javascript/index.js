@@ -5,6 +5,7 @@ export {
   Locked,
   OutcomeUnknown,
   ParleyError,
+  PermanentError,
   Unavailable,
 } from "./errors.js";
 export { Parley } from "./parley.js";

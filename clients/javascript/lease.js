@@ -10,6 +10,7 @@ import { after, now, onAbort, Scope, sleep } from "./time.js";
  * @property {string} what Used in messages, such as 'lock "report"'.
  * @property {number} seconds
  * @property {import("./request.js").Request} renewal
+ * @property {number} [deadline] The lease is lost at this time, however often it is renewed.
  */
 
 /** The statuses of a renewal or release that comes too late. */
@@ -58,9 +59,11 @@ export class Lease {
     this.signal = this.#work.signal;
     this.#renewals.defer(onAbort(client.closed, () => this.lose("the client is closed")));
     this.#keepRenewing();
+    this.#enforceDeadline();
   }
 
   get lost() {
+    if (now() >= (this.#spec.deadline ?? Infinity)) this.lose("time limit exceeded");
     if (!this.#renewals.signal.aborted && now() >= this.#expiresAt) this.lose(this.#lastFailure);
     return this.#isLost;
   }
@@ -95,6 +98,14 @@ export class Lease {
   end() {
     this.stopRenewing();
     this.#work.abort(new LeaseLost(`The ${this.#spec.what} was given back.`));
+  }
+
+  async #enforceDeadline() {
+    const { deadline = Infinity } = this.#spec;
+    // A timer may fire early, and cannot run for longer than 24 days.
+    while (deadline < Infinity && !this.lost && !this.isOver) {
+      await sleep(deadline - now(), this.#renewals.signal);
+    }
   }
 
   async #keepRenewing() {

@@ -4,6 +4,7 @@ import { requireObject } from "./arguments.js";
 import { batch, call } from "./call.js";
 import { Client } from "./client.js";
 import { deleteImage, download, upload } from "./images.js";
+import { cancel, configure, createSchedules, listJobs, lookUp, rateLimit } from "./jobs.js";
 import { withLock } from "./lock.js";
 import { build, isBytes, uniqueId } from "./request.js";
 import { listRooms, Room } from "./room.js";
@@ -30,6 +31,7 @@ export class Parley {
     this.#client = new Client(nodes, options);
     this.cache = createCache(this.#client);
     this.registers = createRegisters(this.#client);
+    this.schedules = createSchedules(this.#client);
   }
 
   get node() {
@@ -106,6 +108,68 @@ export class Parley {
     const parameters = { ...others, dedup: key ?? uniqueId(), body: data };
     const request = build("queue.send", queue, parameters);
     return (await this.#client.request(request, { signal, timeout, isMutation: true })).json.id;
+  }
+
+  /**
+   * @param {string} queue
+   * @param {string} id
+   * @param {CallOptions & {wait?: number}} [options]
+   */
+  job(queue, id, options) {
+    return lookUp(this.#client, queue, id, options);
+  }
+
+  /**
+   * @param {string} queue
+   * @param {import("./index.js").JobsOptions} [options]
+   */
+  jobs(queue, options) {
+    return listJobs(this.#client, queue, options);
+  }
+
+  /**
+   * @param {string} queue
+   * @param {string} id
+   * @param {CallOptions} [options]
+   */
+  cancel(queue, id, options) {
+    return cancel(this.#client, queue, id, options);
+  }
+
+  /**
+   * @param {string} queue
+   * @param {string} id
+   * @param {CallOptions} [options]
+   */
+  async retry(queue, id, options) {
+    const { signal, timeout } = this.#client.check("retry", options);
+    await call(this.#client, "queue.retry", queue, { id, signal, timeout });
+  }
+
+  /**
+   * @param {string} queue
+   * @param {CallOptions} [options]
+   */
+  async pause(queue, options) {
+    await configure(this.#client, queue, { paused: true }, this.#client.check("pause", options));
+  }
+
+  /**
+   * @param {string} queue
+   * @param {CallOptions} [options]
+   */
+  async resume(queue, options) {
+    await configure(this.#client, queue, { paused: false }, this.#client.check("resume", options));
+  }
+
+  /**
+   * @param {string} queue
+   * @param {number | null} rate
+   * @param {CallOptions & {per?: number}} [options]
+   */
+  async setRateLimit(queue, rate, options) {
+    const { per = 1, ...others } = this.#client.check("setRateLimit", options);
+    await configure(this.#client, queue, rateLimit(rate, per), others);
   }
 
   /**

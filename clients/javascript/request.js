@@ -21,11 +21,13 @@ import { routes } from "./routes.js";
 export function build(id, name, { body, ...parameters } = {}) {
   if (!Object.hasOwn(routes, id)) throw new TypeError(`There is no operation "${id}".`);
   const route = routes[id];
+  // The routes of a job or a schedule have its ID after the name of the queue.
+  const hasId = /\}.*\{id\}/.test(route.path);
   const query = [];
   /** @type {Record<string, string>} */
   const headers = {};
   for (const [given, value] of Object.entries(parameters)) {
-    if (value === undefined || value === null) continue;
+    if (value === undefined || value === null || (hasId && given === "id")) continue;
     /** @param {string} known */
     const matches = (known) => normalize(known) === normalize(given);
     const inQuery = route.query.find(matches);
@@ -41,8 +43,10 @@ export function build(id, name, { body, ...parameters } = {}) {
     }
   }
   if (name !== undefined && !route.path.includes("{")) throw new TypeError(`${id} takes no name.`);
-  const path = route.path.replace(/\{(\w+)\}/, (_, kind) =>
-    kind === "file" ? String(name).split("/").map(segment).join("/") : segment(name));
+  const path = route.path.replace(/\{(\w+)\}/g, (_, kind) => {
+    if (kind === "file") return String(name).split("/").map(segment).join("/");
+    return segment(hasId && kind === "id" ? parameters.id : name);
+  });
   const search = query.length > 0 ? `?${query.join("&")}` : "";
   return { method: route.method, path: path + search, headers, body };
 }

@@ -1,6 +1,7 @@
 // The cache and the registers.
 
 import { checkFunction } from "./arguments.js";
+import { call } from "./call.js";
 import { Conflict } from "./errors.js";
 import { build } from "./request.js";
 import { race } from "./time.js";
@@ -37,6 +38,11 @@ export function createCache(client) {
     async delete(key, options, ...rest) {
       const checked = client.check("cache.delete", unlessIndex(options, rest));
       await write(client, "cache.delete", key, {}, checked, [404]);
+    },
+
+    async increment(key, options) {
+      const { by, ttl, signal, timeout } = client.check("cache.increment", options);
+      return (await call(client, "cache.increment", key, { by, ttl, signal, timeout })).data;
     },
 
     async load(key, loader, options) {

@@ -1,19 +1,15 @@
 // Receives jobs from a queue and runs a handler for each.
 
 import { checkFunction } from "./arguments.js";
-import { batch } from "./call.js";
 import { MAX_WAIT, CLOSE_TIMEOUT } from "./client.js";
+import { Delivery } from "./delivery.js";
 import { LeaseLost, ParleyError, Unavailable } from "./errors.js";
-import { confirm, Lease, STALE } from "./lease.js";
 import { onTerminate } from "./platform.js";
 import { build } from "./request.js";
 import { after, backoff, checkSeconds, Condition, onAbort, race, Scope, sleep } from "./time.js";
 
-/** @typedef {{id: string, message: unknown, receipt: string, deliveries: number}} Delivery */
-
 /** The maximum number of messages that a node delivers in one response. */
 const MAX_BATCH_SIZE = 100;
-const MAX_RETRY_DELAY = 60;
 
 export class Worker {
   #client;
@@ -108,16 +104,17 @@ export class Worker {
   }
 
   /**
-   * @param {Delivery} delivery
+   * @param {import("./index.js").Json} json
    * @param {number} sentAt
    */
-  async #start(delivery, sentAt) {
-    const what = `job ${delivery.id} of "${this.#queue}"`;
+  async #start(json, sentAt) {
+    const policy = { timeout: this.#timeout, until: this.#requests.signal };
+    const delivery = new Delivery(this.#client, this.#queue, json, this.#lease, policy);
     this.#running += 1;
     try {
-      await this.#process(what, delivery, sentAt);
+      await this.#process(delivery, sentAt);
     } catch (error) {
-      this.#client.log(`Parley could not finish the ${what}. It may run again.`, error);
+      this.#client.log(`Parley could not finish the ${delivery.what}. It may run again.`, error);
     } finally {
       this.#running -= 1;
       this.#jobEnded.notify();
@@ -125,82 +122,32 @@ export class Worker {
   }
 
   /**
-   * @param {string} what
    * @param {Delivery} delivery
    * @param {number} sentAt
    */
-  async #process(what, { id, message, receipt, deliveries }, sentAt) {
-    const [client, queue, body] = [this.#client, this.#queue, { receipt }];
-    const policy = { timeout: this.#timeout, until: this.#requests.signal };
-    const renewal = build("queue.extend", queue, { body, visibility: this.#lease });
-    const acknowledgement = build("queue.ack", queue, { body });
-    const spec = { what, seconds: this.#lease, renewal };
-    const since = await confirm(client, spec, sentAt, policy);
-    if (since === undefined) return;
-    const lease = new Lease(client, spec, since, this.#handlers.signal);
-    let isCommitted = false;
-
-    /** @type {import("./index.js").Job["commit"]} */
-    const commit = async (operations, options) => {
-      if (lease.lost) throw lease.error();
-      try {
-        const limits = { timeout: this.#timeout, ...client.check("commit", options) };
-        const answers = await batch(client, operations, limits, acknowledgement);
-        isCommitted = true;
-        lease.stopRenewing();
-        return answers;
-      } catch (error) {
-        if (error instanceof LeaseLost) lease.lose(error.detail, error.node);
-        throw error;
-      }
-    };
-    const job = {
-      id,
-      data: message,
-      deliveries,
-      signal: lease.signal,
-      get lost() {
-        return lease.lost;
-      },
-      /** @type {typeof commit} */
-      commit: (operations, options) => lease.ending = commit(operations, options),
-    };
-
-    let end = () => client.request(acknowledgement, policy, STALE);
+  async #process(delivery, sentAt) {
+    const lease = await delivery.start(sentAt, this.#handlers.signal);
+    if (!lease) return;
+    let settle;
     try {
       lease.signal.throwIfAborted();
-      await race(this.#handler(job), this.#handlers.signal);
+      const result = await race(this.#handler(delivery.job(lease)), this.#handlers.signal);
       // A handler that was told to stop may return with half of its work done.
-      if (!isCommitted && (lease.lost || lease.signal.aborted)) throw lease.signal.reason;
+      if (!delivery.isCommitted && (lease.lost || lease.signal.aborted)) throw lease.signal.reason;
+      settle = () => delivery.acknowledge(result);
     } catch (error) {
-      const isStopped = this.#handlers.signal.aborted || client.closing.aborted;
-      if (!isStopped) client.log(`The ${what} failed.`, error);
-      const delay = isStopped ? 0 : Math.min(MAX_RETRY_DELAY, 2 ** (deliveries - 1));
-      end = () => this.#nack(build("queue.nack", queue, { body, delay }), isStopped, policy);
+      const isStopped = this.#handlers.signal.aborted || this.#client.closing.aborted;
+      if (!isStopped) this.#client.log(`The ${delivery.what} failed.`, error);
+      // After a loss, the error is often only an AbortError that does not say why.
+      const cause = lease.lost ? lease.error() : error;
+      settle = () => isStopped ? delivery.refund() : delivery.fail(cause);
     }
-    // Keep renewing meanwhile: the acknowledgement may need several attempts.
-    const ended = isCommitted ? undefined : end();
-    lease.ending = ended;
     try {
-      await ended;
+      // Keep renewing meanwhile: the acknowledgement may need several attempts.
+      if (!delivery.isCommitted) await (lease.ending = settle());
     } finally {
       lease.end();
     }
-  }
-
-  /**
-   * @param {import("./request.js").Request} nack
-   * @param {boolean} refund The job has not failed, so this delivery must not count as an attempt.
-   * @param {import("./client.js").Policy} policy
-   */
-  async #nack(nack, refund, policy) {
-    if (refund) {
-      const request = { ...nack, path: `${nack.path}&refund=true` };
-      const answer = await this.#client.request(request, policy, [400, ...STALE]);
-      // Older nodes refuse the parameter.
-      if (answer.status !== 400) return answer;
-    }
-    return this.#client.request(nack, policy, STALE);
   }
 }
 

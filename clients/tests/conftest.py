@@ -3,17 +3,34 @@
 `make test` runs several files at a time, each in one process. Take ports from ports.py.
 """
 
+import contextlib
+import itertools
 import os
+import secrets
+import signal
+import sys
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from cluster import Cluster
+from cluster import ROOT, Cluster
+from driving import DRIVERS, Driver, Start
+from gateway import Gateway
 from installing import Installations
 
 #: These files start first, so that none of them is left to run alone at the end.
-SLOW_FILES = ["behaviors", "javascript", "swift", "console", "trial", "compatibility", "documents"]
+SLOW_FILES = [
+    "behaviors",
+    "jobs",
+    "javascript",
+    "swift",
+    "console",
+    "trial",
+    "compatibility",
+    "documents",
+]
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -55,3 +72,53 @@ def swift_scenarios(installations: Installations) -> Path:
     if built := os.environ.get("SWIFT_SCENARIOS"):
         return Path(built).resolve()
     return installations.swift_scenarios()
+
+
+# For the tests that run once with each library
+
+
+@pytest.fixture(scope="module", params=["python", "javascript", "swift"])
+def driver_command(request: pytest.FixtureRequest) -> list[str]:
+    if request.param == "swift":
+        return [str(request.getfixturevalue("swift_scenarios")), "driver"]
+    if request.param == "javascript":
+        return [os.environ.get("NODE", "node"), str(DRIVERS / "driver.js")]
+    return [sys.executable, str(DRIVERS / "driver.py")]
+
+
+@pytest.fixture
+def start(driver_command: list[str], tmp_path: Path) -> Iterator[Start]:
+    """Starts a driver. Keywords in upper case are its variables, the others its options."""
+    numbers = itertools.count()
+    with contextlib.ExitStack() as stack:
+
+        def start(nodes: str, **settings: Any) -> Driver:
+            variables = {name: str(value) for name, value in settings.items() if name.isupper()}
+            options = {name: value for name, value in settings.items() if name.islower()}
+            environment = {
+                **{name: value for name, value in os.environ.items() if "PARLEY" not in name},
+                "PYTHONPATH": str(ROOT / "clients/python"),
+                "PARLEY_HTTP_NODES": nodes,
+                **variables,
+            }
+            log = tmp_path / f"driver{next(numbers)}.log"
+            return stack.enter_context(
+                Driver(driver_command, {"timeout": 30} | options, environment, log)
+            )
+
+        # A shell makes background jobs ignore SIGINT, and children would inherit that.
+        previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+        yield start
+        signal.signal(signal.SIGINT, previous)
+
+
+@pytest.fixture
+def name() -> str:
+    """For the keys, queues, locks and rooms of one test."""
+    return f"row-{secrets.token_hex(4)}"
+
+
+@pytest.fixture
+def gateway(cluster: Cluster) -> Iterator[Gateway]:
+    with Gateway(cluster.url(1)) as gateway:
+        yield gateway

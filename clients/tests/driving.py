@@ -11,9 +11,11 @@ import json
 import queue
 import subprocess
 import threading
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Self
 
+DRIVERS = Path(__file__).parent / "drivers"
 #: Only a test that fails waits this long.
 TIMEOUT = 60
 
@@ -84,3 +86,7 @@ class Driver:
         for line in self.process.stdout:
             self._lines.put(line)
         self._lines.put("")
+
+
+#: The fixture `start`.
+Start = Callable[..., Driver]

@@ -1,26 +1,31 @@
 """Runs programs that use the libraries while they and the nodes are killed and paused.
 
 Each program (in trial/) sends jobs, processes them, increments a counter under a lock and another
-with conditional writes, chats and uploads. It prints one line of JSON for each acknowledged
-operation. verdict.py compares those with the final state of the cluster.
+with conditional writes, chats and uploads. On a second queue, it sends, cancels and processes jobs
+in groups, and those of a schedule. It prints one line of JSON for each acknowledged operation.
+verdict.py compares those with the final state of the cluster.
 """
 
+import http.client
 import json
 import random
 import signal
 import subprocess
+import threading
 import time
 from collections import Counter
 from pathlib import Path
 
 from cluster import NODES, Cluster, until
 from installing import Program
+from job_verdict import JobState
 from verdict import Event, FinalState
 
 
 class Trial:
     #: The events that the loops of a program print.
     EVENTS = frozenset({"sent", "done", "locked", "swapped", "posted", "received", "uploaded"})
+    EVENTS |= {"ordered", "canceled", "scheduled", "held"}
 
     def __init__(self, cluster: Cluster, programs: dict[str, Program], seed: int) -> None:
         self.cluster = cluster
@@ -28,10 +33,15 @@ class Trial:
         self.random = random.Random(seed)
         self.faults: Counter[str] = Counter()
         self.logs: dict[str, Path] = {}
+        #: When each successful write of `_probe` began and ended.
+        self._writes: list[tuple[float, float]] = []
         self._running: dict[str, subprocess.Popen[bytes]] = {}
 
     def run(self, seconds: float) -> None:
         """Injects faults for `seconds`, checks that the programs recover, and stops them."""
+        is_over = threading.Event()
+        prober = threading.Thread(target=self._probe, args=[is_over])
+        prober.start()
         try:
             for kind in self.programs:
                 self._start(kind)
@@ -54,6 +64,8 @@ class Trial:
             for kind, process in self._running.items():
                 assert process.wait(90) == 0, self._describe_exit(kind)
         finally:
+            is_over.set()
+            prober.join()
             for process in self._running.values():
                 process.kill()
                 process.wait()
@@ -79,6 +91,37 @@ class Trial:
             image={id: self.cluster.request("GET", f"/images/{id}")[1] for id in images},
             chat=self.cluster.history("trial"),
         )
+
+    def job_state(self) -> JobState:
+        """Reads the queue with the groups and the schedule, without a client library."""
+        path = "/queue/trial-ordered"
+        schedule = self.cluster.request("GET", f"{path}/schedules/tick")[1]
+        jobs: dict[str, Event] = {}
+        # Without workers, a job can only move on to a later state of this list.
+        for state in ["done", "active", "delayed", "ready", "dead"]:
+            after = ""
+            while True:
+                page = self.cluster.request("GET", f"{path}/messages?state={state}{after}")[1]
+                jobs |= {job["id"]: job for job in page["messages"]}
+                if page["next"] is None:
+                    break
+                after = f"&after={page['next']}"
+        commits = [each["id"] for each in self._drain("trial-commits")]
+        return JobState(list(jobs.values()), commits, schedule, self._writes)
+
+    def _probe(self, is_over: threading.Event) -> None:
+        """Records when the cluster accepts writes. The schedule must not miss those seconds."""
+        node = 1
+        while not is_over.wait(0.2):
+            start = time.time()
+            try:
+                status, _ = self.cluster.request("POST", "/cache/probe", {"data": 1}, node, 1)
+            except (OSError, http.client.HTTPException):
+                status = 0
+            if status == 200:
+                self._writes.append((start, time.time()))
+            else:
+                node = node % len(NODES) + 1
 
     def _drain(self, queue: str) -> list[Event]:
         def is_settled() -> bool:

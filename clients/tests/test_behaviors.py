@@ -5,10 +5,8 @@ import itertools
 import json
 import os
 import re
-import secrets
 import signal
 import subprocess
-import sys
 import textwrap
 import threading
 import time
@@ -20,11 +18,10 @@ import pytest
 from websockets.sync.client import connect
 
 from cluster import ROOT, Cluster, Proxy, until
-from driving import TIMEOUT, Driver
+from driving import TIMEOUT, Start
 from gateway import Gateway, Request, page
 from parley import Parley
 
-DRIVERS = Path(__file__).parent / "drivers"
 #: What proxies, load balancers and captive portals send in place of a node's response.
 FOREIGN = [
     page(404, "404 page not found", "text/plain"),
@@ -35,52 +32,6 @@ FOREIGN = [
     page(409, "[]", "application/problem+json"),
     page(530, "<h1>Origin is unreachable</h1>"),
 ]
-Start = Callable[..., Driver]
-
-
-@pytest.fixture(scope="module", params=["python", "javascript", "swift"])
-def command(request: pytest.FixtureRequest) -> list[str]:
-    if request.param == "swift":
-        return [str(request.getfixturevalue("swift_scenarios")), "driver"]
-    if request.param == "javascript":
-        return [os.environ.get("NODE", "node"), str(DRIVERS / "driver.js")]
-    return [sys.executable, str(DRIVERS / "driver.py")]
-
-
-@pytest.fixture
-def start(command: list[str], tmp_path: Path) -> Iterator[Start]:
-    """Starts a driver. Keywords in upper case are its variables, the others its options."""
-    numbers = itertools.count()
-    with contextlib.ExitStack() as stack:
-
-        def start(nodes: str, **settings: Any) -> Driver:
-            variables = {name: str(value) for name, value in settings.items() if name.isupper()}
-            options = {name: value for name, value in settings.items() if name.islower()}
-            environment = {
-                **{name: value for name, value in os.environ.items() if "PARLEY" not in name},
-                "PYTHONPATH": str(ROOT / "clients/python"),
-                "PARLEY_HTTP_NODES": nodes,
-                **variables,
-            }
-            log = tmp_path / f"driver{next(numbers)}.log"
-            return stack.enter_context(Driver(command, {"timeout": 30} | options, environment, log))
-
-        # A shell makes background jobs ignore SIGINT, and children would inherit that.
-        previous = signal.signal(signal.SIGINT, signal.default_int_handler)
-        yield start
-        signal.signal(signal.SIGINT, previous)
-
-
-@pytest.fixture
-def name() -> str:
-    """For the keys, queues, locks and rooms of one test."""
-    return f"row-{secrets.token_hex(4)}"
-
-
-@pytest.fixture
-def gateway(cluster: Cluster) -> Iterator[Gateway]:
-    with Gateway(cluster.url(1)) as gateway:
-        yield gateway
 
 
 @pytest.fixture(scope="session")

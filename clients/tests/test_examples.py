@@ -76,49 +76,55 @@ def test_each_photo_gets_a_thumbnail(own_cluster: Cluster, start: Start, tmp_pat
     assert [worker.wait(TIMEOUT) for worker in workers] == [0, 0]
 
 
-def test_the_nightly_job_makes_one_report(
+def test_each_due_time_of_the_nightly_job_gets_one_report(
     own_cluster: Cluster, start: Start, tmp_path: Path
 ) -> None:
     def host() -> subprocess.Popen[bytes]:
         # The command runs until the test closes the host's standard input.
         return start("nightly.py", "sh", "-c", "echo >>runs; cat; echo all is well")
 
-    doomed = host()
-    until((tmp_path / "runs").exists, "the first host to run the command")
+    def stat(queue: str, name: str) -> int:
+        return int(own_cluster.request("GET", f"/queue/{queue}/stats")[1].get(name, 0))
+
+    doomed, path = host(), "/queue/nightly/schedules/report"
+    until(lambda: stat("nightly", "waiting_consumers"), "the first host")
+    schedule = own_cluster.request("GET", path)[1]
+    assert "T03:00:00" in schedule["next_run"]
+    own_cluster.request("PUT", path, {"data": {}, "every": 1, "group": schedule["group"]})
+    until(lambda: stat("nightly", "depth") >= 2 and (tmp_path / "runs").exists(), "three due times")
+    own_cluster.request("DELETE", path)
+    count = stat("nightly", "depth") + 1
+
     others = [host(), host()]
-    until(lambda: own_cluster.request("GET", "/lock/nightly")[1]["waiter_count"] == 2, "the others")
+    until(lambda: stat("nightly", "waiting_consumers") == 2, "the others")
+    assert (tmp_path / "runs").read_text() == "\n"
     own_cluster.kill(own_cluster.leader())
     doomed.kill()
-
-    outputs = []
     for each in others:
         assert each.stdin
         each.stdin.close()
-    for each in others:
-        assert each.wait(TIMEOUT) == 0 and each.stdout
-        outputs.append(each.stdout.read().split()[-1])
-    assert sorted(outputs) == [b"exists.", b"host."]
-    assert host().communicate(timeout=TIMEOUT)[0].endswith(b"already exists.\n")
-    reports = own_cluster.request("POST", "/queue/reports/receive?max=10")[1]["messages"]
-    assert [report["message"]["text"] for report in reports] == ["all is well\n"]
-    assert (tmp_path / "runs").read_text() == "\n\n"
+    until(lambda: stat("reports", "depth") == count, "the reports")
+    messages = own_cluster.request("POST", "/queue/reports/receive?max=100")[1]["messages"]
+    times = [each["message"]["due"] for each in messages]
+    assert times == sorted(set(times))
+    assert [each["message"]["text"] for each in messages] == ["all is well\n"] * count
 
 
 def test_a_stopped_nightly_job_ends_its_command_and_a_long_output_is_cut(
     own_cluster: Cluster, start: Start, tmp_path: Path
 ) -> None:
     os.mkfifo(tmp_path / "alive")
+    own_cluster.request("POST", "/queue/nightly", {})
     # The output is more than a pipe holds, so the host reads it by the time that `sleep` begins.
     host = start("nightly.py", "sh", "-c", "seq 100000; sleep 60 3>alive; true")
     with (tmp_path / "alive").open("rb") as alive:
         host.terminate()
         assert select.select([alive], [], [], 30)[0], "the command's child still runs"
-    assert host.wait(TIMEOUT) == 1
-    assert own_cluster.request("GET", "/lock/nightly")[1]["owners"] == []
+    assert host.wait(TIMEOUT) == 0
 
-    assert start("nightly.py", "seq", 400_000).wait(TIMEOUT) == 0
-    report = own_cluster.request("POST", "/queue/reports/receive")[1]["message"]
-    assert report["text"].endswith("\n400000\n")
+    start("nightly.py", "seq", 400_000)
+    answer = own_cluster.request("POST", "/queue/reports/receive?wait=60", timeout=TIMEOUT)[1]
+    assert answer["message"]["text"].endswith("\n400000\n")
 
 
 def test_no_shop_shows_an_outdated_price(own_cluster: Cluster, start: Start) -> None:

@@ -98,7 +98,9 @@ def program(cluster: Cluster, code: str) -> Iterator[subprocess.Popen[str]]:
 # Values and calls
 
 
-@pytest.mark.parametrize("kind", ["Parley", "Cache", "Registers", "Lock", "Job", "Room"])
+@pytest.mark.parametrize(
+    "kind", ["Parley", "Cache", "Registers", "Schedules", "Lock", "Job", "Room"]
+)
 def test_the_sync_and_async_classes_have_the_same_methods(kind: str) -> None:
     def methods(of: type) -> dict[str, object]:
         return {

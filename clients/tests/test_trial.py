@@ -9,6 +9,7 @@ from collections import Counter
 from cluster import ROOT, Cluster
 from faults import Trial
 from installing import Installations
+from job_verdict import find_job_violations
 from verdict import find_violations
 
 PROGRAMS = {
@@ -41,4 +42,8 @@ def test_trial(closed_cluster: Cluster, installations: Installations) -> None:
             for word in each.keys() & {"failed", *Trial.EVENTS}
         )
         print(f"{kind}:", dict(sorted(counts.items())))
-    assert find_violations(events, trial.final_state()) == []
+    jobs = trial.job_state()
+    print("schedule:", {name: jobs.schedule[name] for name in ["runs", "skipped"]})
+    print("commits of groups and the schedule:", len(jobs.commits))
+    every = [each for lines in events.values() for each in lines]
+    assert find_violations(events, trial.final_state()) + find_job_violations(every, jobs) == []

@@ -89,6 +89,9 @@ END
 BEGIN("/clients/javascript/client.js")
 #embed "../../../clients/javascript/client.js"
 END
+BEGIN("/clients/javascript/delivery.js")
+#embed "../../../clients/javascript/delivery.js"
+END
 BEGIN("/clients/javascript/errors.js")
 #embed "../../../clients/javascript/errors.js"
 END
@@ -97,6 +100,9 @@ BEGIN("/clients/javascript/images.js")
 END
 BEGIN("/clients/javascript/index.js")
 #embed "../../../clients/javascript/index.js"
+END
+BEGIN("/clients/javascript/jobs.js")
+#embed "../../../clients/javascript/jobs.js"
 END
 BEGIN("/clients/javascript/lease.js")
 #embed "../../../clients/javascript/lease.js"

@@ -7,7 +7,7 @@ import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable, Mapping
 from typing import Any, ParamSpec, Self, TypeVar, cast
 
-from . import _calls, _images, _queues, _rooms, _values
+from . import _calls, _images, _jobs, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, check_has_run, seconds
 from ._client import (
     BaseClient,
@@ -22,10 +22,13 @@ from ._client import (
 from ._cluster import Cluster
 from ._errors import ParleyError
 from ._guard import LeaseGuard
+from ._jobs import JobInfo, JobState
 from ._locks import Hold
+from ._outcomes import error_fields
 from ._queues import Delivery, Worker
 from ._requests import Operation, Parameter
 from ._rooms import Membership, Message, RoomInfo
+from ._schedules import AsyncSchedules
 from ._signals import on_stop_signals
 from ._values import Entry, Register
 
@@ -87,14 +90,19 @@ class AsyncLock(BaseLock):
 class AsyncJob(BaseJob):
     """A queue message that a handler is processing."""
 
-    def __init__(self, delivery: Delivery, guard: LeaseGuard) -> None:
-        super().__init__(delivery)
+    def __init__(self, delivery: Delivery, core: Core, guard: LeaseGuard) -> None:
+        super().__init__(delivery, core)
         self._guard = guard
 
-    async def commit(self, operations: Iterable[Operation]) -> list[Any]:
+    async def progress(self, value: object) -> None:
+        """Stores up to 4 KiB of JSON for lookups, or raises `LeaseLost`."""
+        await _run(self._delivery.cluster, self._delivery.report_progress, self._core.value(value))
+
+    async def commit(self, operations: Iterable[Operation], *, result: object = None) -> list[Any]:
         """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
+        delivery, outcome = self._delivery, self._core.result(result)
         with self._guard.shielded():
-            answers = await _run(self._delivery.cluster, self._delivery.commit, list(operations))
+            answers = await _run(delivery.cluster, delivery.commit, list(operations), outcome)
             self._guard.disarm()
             return answers
 
@@ -167,6 +175,11 @@ class AsyncCache:
         cluster = self._core.cluster
         await _run(cluster, _values.delete_value, cluster, key, version)
 
+    async def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None) -> int:
+        """Adds to an integer and returns the sum. `ttl` applies only if the key was absent."""
+        cluster = self._core.cluster
+        return await _run(cluster, _values.increment, cluster, key, by, ttl)
+
     async def load(
         self, key: str, loader: Callable[[], Awaitable[T]], *, ttl: Duration | None = None
     ) -> T:
@@ -223,6 +236,7 @@ class AsyncParley(BaseClient):
         super().__init__(_AsyncCore(nodes, source, timeout, ca, json_default))
         self.cache = AsyncCache(self._core)
         self.registers = AsyncRegisters(self._core)
+        self.schedules = AsyncSchedules(self._core)
 
     async def call(
         self,
@@ -283,11 +297,58 @@ class AsyncParley(BaseClient):
         priority: int | None = None,
         dedup: str | None = None,
         attempts: int | None = None,
+        group: str | None = None,
+        keep: Duration | None = None,
+        time_limit: Duration | None = None,
+        backoff: Duration | None = None,
     ) -> str:
-        """Enqueues a JSON object and returns the message ID."""
-        options = {"delay": delay, "priority": priority, "attempts": attempts}
+        """Enqueues a JSON object and returns the job's ID.
+
+        The jobs of a `group` run one at a time, in order. `keep` retains the finished job with its
+        result. `time_limit` bounds each delivery. `backoff` is the delay after the first failure,
+        and doubles with each further one.
+        """
+        options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
+        options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
         body = self._core.body(data)
         return await _run(self._cluster, _queues.send, self._cluster, queue, body, dedup, options)
+
+    async def job(self, queue: str, id: str, *, wait: Duration = 0) -> JobInfo | None:
+        """Returns a job once it has ended or `wait` is over, or None if it is unknown.
+
+        A job that was sent without `keep` is unknown as soon as it is done.
+        """
+        return await _run(self._cluster, _jobs.look_up, self._cluster, queue, id, wait)
+
+    async def jobs(self, queue: str, state: JobState = "ready") -> AsyncIterator[JobInfo]:
+        """Iterates over the jobs in one state, oldest first. It fetches them in pages."""
+        after = None
+        while True:
+            jobs, after = await _run(self._cluster, _jobs.page, self._cluster, queue, state, after)
+            for job in jobs:
+                yield job
+            if after is None:
+                return
+
+    async def cancel(self, queue: str, id: str) -> JobState | None:
+        """Removes a job. Returns the state that it had, or None if it is unknown."""
+        return await _run(self._cluster, _jobs.cancel, self._cluster, queue, id)
+
+    async def retry(self, queue: str, id: str) -> None:
+        """Requeues a dead letter with all its attempts. Raises `Conflict` if it is not dead."""
+        await self.call("queue.retry", queue, id=id)
+
+    async def pause(self, queue: str) -> None:
+        """Stops deliveries to all workers. The queue still accepts jobs."""
+        await self.call("queue.configure", queue, {"paused": True})
+
+    async def resume(self, queue: str) -> None:
+        """Ends a pause."""
+        await self.call("queue.configure", queue, {"paused": False})
+
+    async def set_rate_limit(self, queue: str, rate: int | None, *, per: Duration = 1) -> None:
+        """Allows `rate` deliveries in `per` seconds, across all workers. None removes the limit."""
+        await self.call("queue.configure", queue, _jobs.rate_limit(rate, per))
 
     async def work(
         self,
@@ -301,8 +362,9 @@ class AsyncParley(BaseClient):
     ) -> None:
         """Runs `handler` for each job, in `concurrency` tasks, until SIGTERM, Ctrl-C or `stop`.
 
-        Returning acknowledges the job; an exception requeues it. On shutdown, running handlers have
-        `grace` seconds to finish. Cancellation or a second Ctrl-C requeues their jobs.
+        Returning acknowledges the job, with the return value as its result. An exception requeues
+        it, unless it is a `PermanentError`. On shutdown, running handlers have `grace` seconds to
+        finish. Cancellation or a second Ctrl-C requeues their jobs.
         """
         if isinstance(stop, threading.Event):
             raise TypeError("stop must be an asyncio.Event. A threading.Event blocks the loop.")
@@ -311,7 +373,8 @@ class AsyncParley(BaseClient):
         if stop and stop.is_set():
             return
         tasks = [
-            asyncio.create_task(_run_handlers(cluster, worker, handler)) for _ in range(concurrency)
+            asyncio.create_task(_run_handlers(self._core, worker, handler))
+            for _ in range(concurrency)
         ]
         if stop:
             tasks.append(asyncio.create_task(_stop_on(stop, worker)))
@@ -382,24 +445,26 @@ class AsyncParley(BaseClient):
 
 
 async def _run_handlers(
-    cluster: Cluster, worker: Worker, handler: Callable[[AsyncJob], Awaitable[object]]
+    core: Core, worker: Worker, handler: Callable[[AsyncJob], Awaitable[object]]
 ) -> None:
+    cluster = core.cluster
     with cluster.unless_closed():
         while delivery := await _run(cluster, worker.take):
             try:
                 with LeaseGuard(delivery.lease) as guard:
-                    result = handler(AsyncJob(delivery, guard))
+                    result: object = handler(AsyncJob(delivery, core, guard))
                     if inspect.isawaitable(result):
-                        await result
+                        result = await result
                     else:
                         check_has_run(result, "handler")
             except (Exception, asyncio.CancelledError) as error:
                 # A handler may also raise CancelledError because one of its subtasks was cancelled.
                 if (task := asyncio.current_task()) and task.cancelling():
                     raise
-                await _run(cluster, worker.finish, delivery, error)
+                await _run(cluster, worker.finish, delivery, error, error_fields(error))
             else:
-                await _run(cluster, worker.finish, delivery, None)
+                outcome = {} if delivery.is_committed else core.result(result)
+                await _run(cluster, worker.finish, delivery, None, outcome)
 
 
 async def _stop_on(event: asyncio.Event, worker: Worker) -> None:

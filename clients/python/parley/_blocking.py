@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import Any, ParamSpec, Self, TypeVar, cast
 
-from . import _calls, _images, _queues, _rooms, _values
+from . import _calls, _images, _jobs, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, check_has_run
 from ._client import (
     BaseClient,
@@ -20,12 +20,14 @@ from ._client import (
     Nodes,
     Progress,
 )
-from ._cluster import Cluster
 from ._errors import ParleyError
+from ._jobs import JobInfo, JobState
 from ._locks import Hold
+from ._outcomes import error_fields
 from ._queues import Worker
 from ._requests import Operation, Parameter
 from ._rooms import Membership, Message, RoomInfo
+from ._schedules import Schedules
 from ._signals import on_stop_signals
 from ._values import Entry, Register
 
@@ -85,9 +87,14 @@ class Locking(contextlib.AbstractContextManager[Lock]):
 class Job(BaseJob):
     """A queue message that a handler is processing."""
 
-    def commit(self, operations: Iterable[Operation]) -> list[Any]:
+    def progress(self, value: object) -> None:
+        """Stores up to 4 KiB of JSON for lookups, or raises `LeaseLost`."""
+        self._delivery.cluster.run(self._delivery.report_progress, self._core.value(value))
+
+    def commit(self, operations: Iterable[Operation], *, result: object = None) -> list[Any]:
         """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
-        return self._delivery.cluster.run(self._delivery.commit, list(operations))
+        delivery = self._delivery
+        return delivery.cluster.run(delivery.commit, list(operations), self._core.result(result))
 
 
 class Room(BaseRoom):
@@ -148,6 +155,11 @@ class Cache:
         cluster = self._core.cluster
         cluster.run(_values.delete_value, cluster, key, version)
 
+    def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None) -> int:
+        """Adds to an integer and returns the sum. `ttl` applies only if the key was absent."""
+        cluster = self._core.cluster
+        return cluster.run(_values.increment, cluster, key, by, ttl)
+
     def load(self, key: str, loader: Callable[[], T], *, ttl: Duration | None = None) -> T:
         """Returns the value. On a miss, one caller runs `loader` while the others wait."""
         if entry := self.entry(key):
@@ -201,6 +213,7 @@ class Parley(BaseClient):
         super().__init__(Core(nodes, token, timeout, ca, json_default))
         self.cache = Cache(self._core)
         self.registers = Registers(self._core)
+        self.schedules = Schedules(self._core)
 
     def call(
         self,
@@ -243,11 +256,57 @@ class Parley(BaseClient):
         priority: int | None = None,
         dedup: str | None = None,
         attempts: int | None = None,
+        group: str | None = None,
+        keep: Duration | None = None,
+        time_limit: Duration | None = None,
+        backoff: Duration | None = None,
     ) -> str:
-        """Enqueues a JSON object and returns the message ID."""
-        options = {"delay": delay, "priority": priority, "attempts": attempts}
+        """Enqueues a JSON object and returns the job's ID.
+
+        The jobs of a `group` run one at a time, in order. `keep` retains the finished job with its
+        result. `time_limit` bounds each delivery. `backoff` is the delay after the first failure,
+        and doubles with each further one.
+        """
+        options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
+        options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
         body = self._core.body(data)
         return self._cluster.run(_queues.send, self._cluster, queue, body, dedup, options)
+
+    def job(self, queue: str, id: str, *, wait: Duration = 0) -> JobInfo | None:
+        """Returns a job once it has ended or `wait` is over, or None if it is unknown.
+
+        A job that was sent without `keep` is unknown as soon as it is done.
+        """
+        return self._cluster.run(_jobs.look_up, self._cluster, queue, id, wait)
+
+    def jobs(self, queue: str, state: JobState = "ready") -> Iterator[JobInfo]:
+        """Iterates over the jobs in one state, oldest first. It fetches them in pages."""
+        after = None
+        while True:
+            jobs, after = self._cluster.run(_jobs.page, self._cluster, queue, state, after)
+            yield from jobs
+            if after is None:
+                return
+
+    def cancel(self, queue: str, id: str) -> JobState | None:
+        """Removes a job. Returns the state that it had, or None if it is unknown."""
+        return self._cluster.run(_jobs.cancel, self._cluster, queue, id)
+
+    def retry(self, queue: str, id: str) -> None:
+        """Requeues a dead letter with all its attempts. Raises `Conflict` if it is not dead."""
+        self.call("queue.retry", queue, id=id)
+
+    def pause(self, queue: str) -> None:
+        """Stops deliveries to all workers. The queue still accepts jobs."""
+        self.call("queue.configure", queue, {"paused": True})
+
+    def resume(self, queue: str) -> None:
+        """Ends a pause."""
+        self.call("queue.configure", queue, {"paused": False})
+
+    def set_rate_limit(self, queue: str, rate: int | None, *, per: Duration = 1) -> None:
+        """Allows `rate` deliveries in `per` seconds, across all workers. None removes the limit."""
+        self.call("queue.configure", queue, _jobs.rate_limit(rate, per))
 
     def work(
         self,
@@ -261,8 +320,9 @@ class Parley(BaseClient):
     ) -> None:
         """Runs `handler` for each job, in `concurrency` threads, until SIGTERM, Ctrl-C or `stop`.
 
-        Returning acknowledges the job; an exception requeues it. On shutdown, running handlers have
-        `grace` seconds to finish. A second Ctrl-C requeues their jobs immediately.
+        Returning acknowledges the job, with the return value as its result. An exception requeues
+        it, unless it is a `PermanentError`. On shutdown, running handlers have `grace` seconds to
+        finish. A second Ctrl-C requeues their jobs immediately.
         """
         cluster = self._cluster
         worker = Worker(cluster, queue, concurrency, lease, grace)
@@ -272,7 +332,7 @@ class Parley(BaseClient):
             supervisor = cluster.start(worker.supervise)
             try:
                 for _ in range(concurrency):
-                    arguments = (cluster, worker, handler)
+                    arguments = (self._core, worker, handler)
                     threading.Thread(
                         None, _run_handlers, f"parley-{queue}", arguments, daemon=True
                     ).start()
@@ -366,13 +426,15 @@ def _hold(hold: Hold) -> Iterator[Lock]:
     hold.end().wait()
 
 
-def _run_handlers(cluster: Cluster, worker: Worker, handler: Callable[[Job], object]) -> None:
+def _run_handlers(core: Core, worker: Worker, handler: Callable[[Job], object]) -> None:
+    cluster = core.cluster
     with cluster.unless_closed():
         while delivery := cluster.run(worker.take):
             try:
                 # Otherwise the job would be acknowledged although nothing has run.
-                check_has_run(handler(Job(delivery)), "handler")
+                check_has_run(result := handler(Job(delivery, core)), "handler")
             except BaseException as error:
-                cluster.run(worker.finish, delivery, error)
+                cluster.run(worker.finish, delivery, error, error_fields(error))
             else:
-                cluster.run(worker.finish, delivery, None)
+                outcome = {} if delivery.is_committed else core.result(result)
+                cluster.run(worker.finish, delivery, None, outcome)

@@ -8,6 +8,7 @@ import ssl
 import threading
 import weakref
 from collections.abc import Callable, Iterable
+from datetime import datetime
 from typing import Any
 
 from ._addresses import parse_addresses
@@ -16,6 +17,7 @@ from ._cluster import Cluster, Settings
 from ._credentials import tls_context, token_source
 from ._locks import Hold
 from ._loop import background_loop, submit
+from ._outcomes import result_fields
 from ._queues import Delivery
 from ._requests import operation, operation_with
 from ._rooms import Membership
@@ -70,6 +72,9 @@ class Core:
     def body(self, body: object) -> object:
         return json_body(body, self.json_default)
 
+    def result(self, result: object) -> dict[str, Any]:
+        return result_fields(result, self.json_default)
+
 
 class BaseClient:
     operation = staticmethod(operation)
@@ -100,14 +105,21 @@ class BaseLock:
 
 
 class BaseJob:
-    def __init__(self, delivery: Delivery) -> None:
+    def __init__(self, delivery: Delivery, core: Core) -> None:
         self._delivery = delivery
+        self._core = core
         self.id: str = delivery.id
         #: The JSON object that was sent.
         self.data = delivery.data
         #: How many times the job has been delivered, including this time.
         self.deliveries: int = delivery.count
-        #: Set when another worker may have the job.
+        #: The maximum number of deliveries. None with older nodes.
+        self.attempts: int | None = delivery.attempts
+        self.group: str | None = delivery.group
+        #: The ID of the schedule that sent the job, and the time for which it did.
+        self.schedule: str | None = delivery.schedule
+        self.scheduled_at: datetime | None = delivery.scheduled_at
+        #: Set when the job is canceled or past its time limit, or another worker may have it.
         self.lost: threading.Event = delivery.lease.lost
 
 

@@ -49,6 +49,10 @@ class Full(ParleyError):
     """A queue, a room or the cluster has reached its limit. Nothing was changed."""
 
 
+class PermanentError(Exception):
+    """Raise this in a handler if a retry cannot help. The job becomes a dead letter at once."""
+
+
 BY_STATUS: dict[int, type[ParleyError]] = {
     409: Conflict,
     412: Conflict,

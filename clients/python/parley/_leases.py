@@ -64,6 +64,7 @@ class Lease:
         self._seconds = seconds
         self._cause = "it expired before it was renewed"
         self._renewal_task: asyncio.Task[None] | None = None
+        self._time_limit: asyncio.TimerHandle | None = None
 
     @property
     def remaining(self) -> float:
@@ -80,9 +81,22 @@ class Lease:
             if not answer or answer.status != 200:
                 return False
             sent_at = answer.sent_at
+        if self.is_ended:
+            return False
         self.lost.at = sent_at + self._seconds
         self._renewal_task = self.cluster.spawn(self._keep_renewing())
         return True
+
+    def limit(self, seconds: float) -> None:
+        """Loses the lease after `seconds`, however often it is renewed."""
+        self._time_limit = self.cluster.loop.call_later(seconds, self.lose, "time limit exceeded")
+
+    def check(self) -> None:
+        """Raises `LeaseLost` unless the lease is held."""
+        if self.lost:
+            raise self.error()
+        if self.is_ended:
+            raise LeaseLost(f"The lease of {self._subject} has already been released.")
 
     def end(self) -> None:
         if not self.lost:
@@ -90,6 +104,8 @@ class Lease:
         self.is_ended = True
         if self._renewal_task:
             self._renewal_task.cancel()
+        if self._time_limit:
+            self._time_limit.cancel()
 
     def lose(self, cause: str = "") -> None:
         if not self.is_ended:
@@ -100,10 +116,7 @@ class Lease:
 
     async def commit(self, lease_check: Operation, operations: Iterable[Operation]) -> list[Any]:
         """Applies a batch that starts with `lease_check`, which succeeds only for the holder."""
-        if self.lost:
-            raise self.error()
-        if self.is_ended:
-            raise LeaseLost(f"The lease of {self._subject} has already been released.")
+        self.check()
         try:
             return (await batch(self.cluster, [lease_check, *operations]))[1:]
         except ParleyError as error:

@@ -8,15 +8,17 @@ import asyncio
 import contextlib
 import signal
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from ._arguments import Duration, log, seconds
 from ._calls import new_key
 from ._cluster import Cluster, RetryState
 from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Unavailable
+from ._jobs import parse_time
 from ._leases import Lease
-from ._requests import MAX_WAIT, Answer, Operation, Parameter, build_request, operation
+from ._outcomes import error_fields
+from ._requests import MAX_WAIT, Answer, Operation, Parameter, Request, build_request, operation
 
 #: How long a stopping worker tries to requeue its unfinished jobs.
 _FINAL_NACK_SECONDS = 3
@@ -32,55 +34,98 @@ async def send(
 
 
 class Delivery:
-    """A job that this worker holds."""
+    """A job that this worker holds.
+
+    `outcome` is the `result` of an ack, or the `error` and `final` of a nack. Older nodes ignore
+    these fields.
+    """
 
     def __init__(self, cluster: Cluster, queue: str, taken: dict[str, Any], lease: float) -> None:
         self.cluster = cluster
         self.id: str = taken["id"]
         self.data: dict[str, Any] = taken["message"]
         self.count: int = taken["deliveries"]
+        self.attempts: int | None = taken.get("attempts")
+        self.group: str | None = taken.get("group")
+        self.schedule: str | None = taken.get("schedule")
+        self.scheduled_at = parse_time(taken.get("scheduled_at"))
         self.subject = f"job {self.id} of the queue {queue!r}"
         self.is_committed = False
         self._queue = queue
         self._receipt = {"receipt": taken["receipt"]}
-        extension = build_request("queue.extend", queue, self._receipt, visibility=lease)
-        self.lease = Lease(cluster, self.subject, extension, lease)
+        self._has_backoff = taken.get("backoff") is not None
+        self._visibility = lease
+        self.lease = Lease(cluster, self.subject, self._extension({}), lease)
+        if time_limit := taken.get("time_limit"):
+            self.lease.limit(time_limit)
 
-    async def commit(self, operations: Iterable[Operation]) -> list[Any]:
-        acknowledgement = operation("queue.ack", self._queue, self._receipt)
+    def _extension(self, fields: Mapping[str, object]) -> Request:
+        body = {**self._receipt, **fields}
+        return build_request("queue.extend", self._queue, body, visibility=self._visibility)
+
+    async def report_progress(self, value: object) -> None:
+        self.lease.check()
+        retry = RetryState(self.cluster, min(self.cluster.timeout, self.lease.remaining))
+        try:
+            answer = await self.cluster.send(self._extension({"progress": value}), retry)
+        except (Unavailable, OutcomeUnknown) as error:
+            log.warning("The progress of %s may not be stored: %s", self.subject, error)
+        else:
+            if not answer.is_error(409):
+                answer.check()
+            elif not self.lease.is_ending:
+                self.lease.lose(f"{answer.node} refused to renew it")
+        self.lease.check()
+
+    async def commit(self, operations: list[Operation], outcome: Mapping[str, object]) -> list[Any]:
+        acknowledgement = operation("queue.ack", self._queue, {**self._receipt, **outcome})
         self.lease.is_ending = True
         try:
             answers = await self.lease.commit(acknowledgement, operations)
+        except ParleyError as error:
+            # The result may make the batch too deep or too large.
+            if not outcome or error.status not in (400, 413) or not error.answer:
+                raise
+            return await self.commit(operations, {})
         finally:
             self.lease.is_ending = False
         self.is_committed = True
         self.lease.end()
         return answers
 
-    async def acknowledge(self) -> None:
-        if not await self._settle("queue.ack"):
+    async def acknowledge(self, outcome: Mapping[str, object]) -> None:
+        if not await self._settle("queue.ack", outcome):
             log.warning("The lease of %s expired too early; the job may run again.", self.subject)
 
-    async def nack(self, delay: float = 0) -> None:
-        await self._settle("queue.nack", False, delay=delay)
+    async def fail(self, outcome: Mapping[str, object]) -> None:
+        # An explicit delay would override the job's own backoff.
+        delay = None if self._has_backoff else min(60, 2 ** (self.count - 1))
+        await self._settle("queue.nack", outcome, delay)
+
+    async def requeue(self) -> None:
+        await self._settle("queue.nack", {}, delay=0)
 
     async def refund(self) -> None:
         """Requeues the job without using up an attempt, because it has not failed."""
-        await self._settle("queue.nack", refund=True)
+        await self._settle("queue.nack", {}, delay=0, refund=True)
 
     async def _settle(
-        self, operation_id: str, refund: bool = False, **parameters: Parameter
+        self,
+        operation_id: str,
+        outcome: Mapping[str, object],
+        delay: float | None = None,
+        refund: bool | None = None,
     ) -> bool:
         """Returns False if the job is known to have been lost."""
         self.lease.is_ending = True
         retry = RetryState(self.cluster)
         try:
-            request = build_request(operation_id, self._queue, self._receipt, **parameters)
-            request.query |= {"refund": "true"} if refund else {}
+            body = {**self._receipt, **outcome}
+            request = build_request(operation_id, self._queue, body, delay=delay, refund=refund)
             answer = await self.cluster.send(request, retry)
-            # Older nodes do not support the parameter.
-            if refund and answer.is_error(400):
-                del request.query["refund"]
+            # Older nodes do not support `refund`, and a result may be nested too deeply.
+            if (refund or outcome) and answer.is_error(400, 413):
+                request = build_request(operation_id, self._queue, self._receipt, delay=delay)
                 answer = await self.cluster.send(request, retry)
             if answer.is_error(409):
                 return retry.in_doubt_since is not None
@@ -204,24 +249,26 @@ class Worker:
         self._may_end.clear()
         if await delivery.lease.start(answer.sent_at) and not self._stopping.is_set():
             return delivery
-        await (delivery.refund() if self._stopping.is_set() else delivery.nack())
+        await (delivery.refund() if self._stopping.is_set() else delivery.requeue())
         self._drop(delivery)
         return None
 
-    async def finish(self, delivery: Delivery, error: BaseException | None) -> None:
+    async def finish(
+        self, delivery: Delivery, error: BaseException | None, outcome: Mapping[str, object]
+    ) -> None:
         """Settles a job whose handler has returned or raised `error`."""
         if delivery not in self._held:
             return
         # A handler that was told to stop may return with half of its work done.
         if not error and delivery.lease.lost and not delivery.is_committed:
             error = delivery.lease.error()
+            outcome = error_fields(error)
         if isinstance(error, LeaseLost):
             log.warning("The handler of %s stopped: %s", delivery.subject, error)
         elif error:
             log.error("The handler of %s failed.", delivery.subject, exc_info=error)
         if not delivery.is_committed:
-            delay = min(60, 2 ** (delivery.count - 1))
-            await (delivery.nack(delay) if error else delivery.acknowledge())
+            await (delivery.fail(outcome) if error else delivery.acknowledge(outcome))
         self._drop(delivery)
 
     def _drop(self, delivery: Delivery) -> None:

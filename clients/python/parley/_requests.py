@@ -173,11 +173,17 @@ def encode(value: object) -> bytes:
 def build_request(
     operation_id: str, name: str | None = None, body: object = None, /, **parameters: Parameter
 ) -> Request:
-    """Puts the name into the path, and each parameter into the query or a header field."""
+    """Puts the name and `id` into the path, and other parameters into the query or the header."""
     if not (route := ROUTES.get(operation_id)):
         raise ValueError(f"There is no operation {operation_id!r}, only {', '.join(ROUTES)}.")
     is_read = route.method in ("GET", "HEAD") and operation_id != "queue.take"
-    request = Request(route.method, _path(operation_id, route.path, name), is_mutation=not is_read)
+    path = _path(operation_id, route.path, name)
+    if "{id}" in path:
+        id = parameters.pop("id", None)
+        if id is None or id == "":
+            raise ValueError(f"{operation_id} needs an id, not {id!r}.")
+        path = path.replace("{id}", quote(str(id), safe=""))
+    request = Request(route.method, path, is_mutation=not is_read)
     headers = {header.lower().replace("-", "_"): header for header in route.headers}
     for key, value in parameters.items():
         if value is None:
@@ -213,9 +219,8 @@ def _path(operation_id: str, template: str, name: str | None) -> str:
         return template
     if not isinstance(name, str) or not name:
         raise ValueError(f"{operation_id} needs a name as a non-empty string, not {name!r}.")
-    return re.sub(
-        r"\{\w+\}", quote(name, safe="/" if operation_id == "node.file" else ""), template
-    )
+    segment = quote(name, safe="/" if operation_id == "node.file" else "")
+    return re.sub(r"\{\w+\}", segment, template, count=1)
 
 
 def operation(

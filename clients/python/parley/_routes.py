@@ -13,6 +13,7 @@ class Route(NamedTuple):
     takes_key: bool
 
 
+# ruff: noqa: E501
 # fmt: off
 ROUTES: dict[str, Route] = {
     "register.get": Route(

@@ -4,6 +4,7 @@ import json
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from ._arguments import Duration
+from ._calls import call
 from ._cluster import Cluster
 from ._errors import Unavailable
 from ._requests import Answer, Request, build_request, encode
@@ -66,6 +67,10 @@ async def delete_value(cluster: Cluster, key: str, version: int | None) -> None:
     answer = await _write(cluster, build_request("cache.delete", key, version=version), version)
     if not answer.is_error(404):
         answer.check()
+
+
+async def increment(cluster: Cluster, key: str, by: int, ttl: Duration | None) -> int:
+    return int((await call(cluster, "cache.increment", key, None, {"by": by, "ttl": ttl}))["data"])
 
 
 async def set_if_absent(cluster: Cluster, key: str, value: object, ttl: Duration | None) -> Any:

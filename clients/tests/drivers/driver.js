@@ -1,10 +1,10 @@
-// Runs the commands of test_behaviors.py with the JavaScript library: one JSON line in, one out.
+// Runs the commands of the shared tests with the JavaScript library: one JSON line in, one out.
 
 import { existsSync } from "node:fs";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Parley } from "../../javascript/index.js";
+import { Parley, PermanentError } from "../../javascript/index.js";
 
 /** @typedef {import("../../javascript/index.js").Json} Json */
 
@@ -21,9 +21,54 @@ let messages;
 const print = (value) => console.log(JSON.stringify(value));
 
 /** @param {import("../../javascript/index.js").Job} job */
-async function handle({ data, deliveries, signal }) {
-  print({ job: data, deliveries });
+async function handle(job) {
+  const { data, attempts, group, schedule, signal } = job;
+  if (data.progress) await job.progress(data.progress);
+  print({ job: data, attempts, group, schedule, due: seconds(job.scheduledAt) });
   while (data.until && !existsSync(data.until)) await sleep(50, undefined, { signal });
+  while (data.until_lost) {
+    try {
+      await sleep(50, undefined, { signal });
+      if (data.until_lost === "reporting") await job.progress(1);
+    } catch (error) {
+      print({ lost: job.lost });
+      throw error;
+    }
+  }
+  if (data.error) throw new (data.final ? PermanentError : Error)(data.error);
+  let result = data.nan ? NaN : data.result;
+  for (let depth = 0; depth < (data.nesting ?? 0); depth++) result = [result];
+  if (data.commit) {
+    await job.commit([new Parley().operation("cache.increment", data.commit)], { result });
+  }
+  return result;
+}
+
+/** @param {string | null} time */
+const seconds = (time) => time && Date.parse(time) / 1000;
+
+/** @param {import("../../javascript/index.js").JobInfo} job */
+function describeJob({ state, data, error, progress, result, startedAgo, history }) {
+  const outcomes = history.map(({ outcome }) => outcome);
+  const has_started = typeof startedAgo === "number";
+  return { state, data, error, progress, result, has_started, history: outcomes };
+}
+
+/** @param {import("../../javascript/index.js").Schedule} schedule */
+function describeSchedule({ data, cron, every, timeLimit, nextRun }) {
+  return { data, cron, every, time_limit: timeLimit, next_run: seconds(nextRun) };
+}
+
+/** @param {Json} command */
+function options({ do: _, queue: _queue, id: _id, data: _data, time_limit, ...others }) {
+  return { ...others, timeLimit: time_limit };
+}
+
+/** @param {AsyncIterable<{id: string}>} list */
+async function ids(list) {
+  const all = [];
+  for await (const { id } of list) all.push(id);
+  return all;
 }
 
 /** @type {Record<string, (parley: Parley, command: Json) => Promise<unknown>>} */
@@ -35,9 +80,30 @@ const commands = {
     const create = (/** @type {string} */ key) => parley.cache.set(key, 1, { version: 0 });
     await Promise.all(keys.map(create));
   },
-  send: (parley, { queue, data, dedup }) => parley.send(queue, data, { dedup }),
+  increment: (parley, { key, by, ttl }) => parley.cache.increment(key, { by, ttl }),
+  send: (parley, command) => parley.send(command.queue, command.data, options(command)),
+  async job(parley, { queue, id, wait }) {
+    const job = await parley.job(queue, id, { wait });
+    return job && describeJob(job);
+  },
+  jobs: (parley, { queue, state }) => ids(parley.jobs(queue, { state })),
+  cancel: (parley, { queue, id }) => parley.cancel(queue, id),
+  retry: (parley, { queue, id }) => parley.retry(queue, id),
+  pause: (parley, { queue }) => parley.pause(queue),
+  resume: (parley, { queue }) => parley.resume(queue),
+  limit: (parley, { queue, rate, per }) => parley.setRateLimit(queue, rate, { per }),
+  async schedule(parley, command) {
+    const { queue, id, data } = command;
+    return describeSchedule(await parley.schedules.set(queue, id, data, options(command)));
+  },
+  async get_schedule(parley, { queue, id }) {
+    const schedule = await parley.schedules.get(queue, id);
+    return schedule && describeSchedule(schedule);
+  },
+  schedules: (parley, { queue }) => ids(parley.schedules.list(queue)),
+  unschedule: (parley, { queue, id }) => parley.schedules.delete(queue, id),
   lock: (parley, { name }) => parley.lock(name, ({ fence }) => fence),
-  work: (parley, { queue, grace }) => parley.work(queue, handle, { grace }),
+  work: (parley, { queue, grace, lease }) => parley.work(queue, handle, { grace, lease }),
   join(parley, { room: name, user, since, history }) {
     room = parley.room(name, { user, since, history });
     messages = room[Symbol.asyncIterator]();

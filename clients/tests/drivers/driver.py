@@ -1,4 +1,4 @@
-"""The Python library's driver for test_behaviors.py. driving.py describes the protocol."""
+"""The Python library's driver for the shared tests. driving.py describes the protocol."""
 
 import functools
 import itertools
@@ -8,7 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from parley import Job, Parley, ParleyError, Room
+from parley import Job, JobInfo, Parley, ParleyError, PermanentError, Room, Schedule
 
 options = json.loads(sys.argv[1])
 rooms: list[Room] = []
@@ -26,11 +26,81 @@ def emit(**fields: object) -> None:
     print(json.dumps(fields), flush=True)
 
 
-def handle(job: Job) -> None:
-    emit(job=job.data, deliveries=job.deliveries)
-    while "until" in job.data and not os.path.exists(job.data["until"]):
+def handle(job: Job) -> object:
+    """Does what the job's data says."""
+    data, due = job.data, job.scheduled_at and job.scheduled_at.timestamp()
+    if "progress" in data:
+        job.progress(data["progress"])
+    emit(job=data, attempts=job.attempts, group=job.group, schedule=job.schedule, due=due)
+    while "until" in data and not os.path.exists(data["until"]):
         if job.lost.wait(0.05):
-            return
+            return None
+    if "until_lost" in data:
+        try:
+            while not job.lost.wait(0.05):
+                if data["until_lost"] == "reporting":
+                    job.progress(1)
+        finally:
+            emit(lost=job.lost.is_set())
+    if "error" in data:
+        raise (PermanentError if "final" in data else Exception)(data["error"])
+    result = float("nan") if "nan" in data else data.get("result")
+    for _ in range(data.get("nesting", 0)):
+        result = [result]
+    if "commit" in data:
+        job.commit([Parley.operation("cache.increment", data["commit"])], result=result)
+    return result
+
+
+def describe_job(job: JobInfo) -> object:
+    return {
+        **{name: getattr(job, name) for name in ["state", "data", "error", "progress", "result"]},
+        "has_started": job.started_ago is not None,
+        "history": [each.outcome for each in job.history],
+    }
+
+
+def describe_schedule(schedule: Schedule) -> object:
+    return {
+        **{name: getattr(schedule, name) for name in ["data", "cron", "every", "time_limit"]},
+        "next_run": schedule.next_run and schedule.next_run.timestamp(),
+    }
+
+
+def run_on_queue(parley: Parley, queue: str, command: dict[str, Any]) -> object:
+    options = {name: command[name] for name in command.keys() - {"do", "queue", "id", "data"}}
+    match command:
+        case {"do": "send", "data": data}:
+            return parley.send(queue, data, **options)
+        case {"do": "work"}:
+            parley.work(queue, handle, **options)
+        case {"do": "job", "id": id}:
+            job = parley.job(queue, id, **options)
+            return job and describe_job(job)
+        case {"do": "jobs"}:
+            return [job.id for job in parley.jobs(queue, **options)]
+        case {"do": "cancel", "id": id}:
+            return parley.cancel(queue, id)
+        case {"do": "retry", "id": id}:
+            parley.retry(queue, id)
+        case {"do": "pause"}:
+            parley.pause(queue)
+        case {"do": "resume"}:
+            parley.resume(queue)
+        case {"do": "limit"}:
+            parley.set_rate_limit(queue, **options)
+        case {"do": "schedule", "id": id, "data": data}:
+            return describe_schedule(parley.schedules.set(queue, id, data, **options))
+        case {"do": "get_schedule", "id": id}:
+            schedule = parley.schedules.get(queue, id)
+            return schedule and describe_schedule(schedule)
+        case {"do": "schedules"}:
+            return [schedule.id for schedule in parley.schedules.list(queue)]
+        case {"do": "unschedule", "id": id}:
+            parley.schedules.delete(queue, id)
+        case _:
+            sys.exit(f"unknown command: {command}")
+    return None
 
 
 def run(parley: Parley, command: dict[str, Any]) -> object:
@@ -42,13 +112,13 @@ def run(parley: Parley, command: dict[str, Any]) -> object:
         case {"do": "create_all", "keys": keys}:
             with ThreadPoolExecutor(len(keys)) as pool:
                 list(pool.map(lambda key: parley.cache.set(key, 1, version=0), keys))
-        case {"do": "send", "queue": queue, "data": data}:
-            return parley.send(queue, data, dedup=command.get("dedup"))
+        case {"do": "increment", "key": key}:
+            return parley.cache.increment(key, command.get("by", 1), ttl=command.get("ttl"))
+        case {"queue": queue}:
+            return run_on_queue(parley, queue, command)
         case {"do": "lock", "name": name}:
             with parley.lock(name) as lock:
                 return lock.fence
-        case {"do": "work", "queue": queue, "grace": grace}:
-            parley.work(queue, handle, grace=grace)
         case {"do": "join", "room": name, "user": user}:
             since, history = command.get("since"), command.get("history")
             rooms.append(parley.room(name, user, since=since, history=history))

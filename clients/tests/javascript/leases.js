@@ -145,6 +145,25 @@ export async function aFailedJobIsRedeliveredAndCommitsOnce() {
   assert.equal(depth + in_flight + delayed, 0);
 }
 
+export async function aHandlerMayThrowAnyValueAndNeedNotAwaitItsProgress() {
+  const stop = new AbortController();
+  const thrown = ["text", { code: 7 }, Object.create(null), new RangeError("🍵".slice(0, 1))];
+  const ids = [];
+  for (const n of thrown.keys()) ids.push(await other.send(name, { n }, { attempts: 1 }));
+  const working = connect().work(name, (job) => {
+    aborted(job.signal).then(() => void job.progress("too late"));
+    throw thrown[job.data.n];
+  }, { signal: stop.signal });
+  const jobs = await Promise.all(ids.map((id) => other.job(name, id, { wait: Infinity })));
+  stop.abort();
+  await working;
+  const unprintable = "The handler threw a value that cannot be printed.";
+  assert.deepEqual(
+    jobs.map((job) => job?.error),
+    ["text", '{"code":7}', unprintable, "RangeError: \uFFFD"],
+  );
+}
+
 export async function sigtermKeepsLeasesAndRequeuesUnfinishedJobs() {
   for (const kind of ["slow", "endless"]) await other.send(name, { kind });
   let started = 0;

@@ -18,12 +18,21 @@ export async function program(file: File, signal: AbortSignal): Promise<unknown[
     return lock.commit([parley.operation("cache.set", "a", { body: { data: 1 }, ttl: 9 })]);
   });
   await parley.work<{ file: string }>("photos", (job) => job.data.file.length, { signal });
+  const jobId = await parley.send("photos", {}, { group: "ann", keep: 60, timeLimit: 9 });
+  const size: number | null | undefined =
+    (await parley.job<object, number>("photos", jobId, { wait: 9 }))?.result;
+  for await (const job of parley.jobs("photos", { state: "dead" })) {
+    await parley.retry("photos", job.id);
+  }
+  await parley.schedules.set("photos", "nightly", { size }, { cron: "0 3 * * *", attempts: 1 });
   for await (const { gap } of parley.room("tea", { user: "ann" })) if (gap) break;
   const id: string = await parley.upload(file, { progress: (done, total) => done / total });
   const metrics = await parley.call<Uint8Array>("node.metrics", { accept: "text/plain" });
 
   // @ts-expect-error: a value may be missing
   const text: string = await parley.cache.get<string>("a");
+  // @ts-expect-error: canceled jobs cannot be listed
+  parley.jobs("photos", { state: "canceled" });
   // @ts-expect-error: a room needs a user
   parley.room("tea", {});
   // @ts-expect-error: a message is an object

@@ -1,4 +1,4 @@
-// Runs the commands of test_behaviors.py: one JSON object on each line, and one result for each.
+// Runs the commands of the shared tests: one JSON object on each line, and one result for each.
 
 import Foundation
 import ParleyClient
@@ -23,7 +23,7 @@ func drive(options text: String) async throws {
     await driver.parley.close()
 }
 
-private func emit(_ line: JSON) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }
+func emit(_ line: JSON) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }
 
 private func makeClient(_ options: JSON) -> Parley {
     let timeout = options["timeout"].double ?? 30
@@ -44,6 +44,7 @@ private struct Driver {
 
     mutating func run(_ command: JSON) async throws -> JSON {
         func string(_ field: String) -> String { command[field].string! }
+        if let queue = command["queue"].string { return try await parley.run(command, on: queue) }
         switch string("do") {
         case "get": return try await parley.cache.get(string("key")) ?? .null
         case "set":
@@ -56,18 +57,11 @@ private struct Driver {
                     group.addTask { try await parley.cache.set(key.string!, 1, version: 0) }
                 }
             }
-        case "send":
-            return .string(
-                try await parley.send(
-                    string("queue"), command["data"], dedup: command["dedup"].string))
+        case "increment":
+            return .int(
+                try await parley.cache.increment(
+                    string("key"), by: command["by"].int ?? 1, ttl: command["ttl"].double))
         case "lock": return .int(try await parley.lock(string("name")) { $0.fence })
-        case "work":
-            try await parley.work(string("queue"), grace: command["grace"].double!) { job in
-                emit(["job": job.data, "deliveries": .int(job.deliveries)])
-                while let path = job.data["until"].string, access(path, F_OK) != 0 {
-                    try await Task.sleep(for: .milliseconds(50))
-                }
-            }
         case "join":
             room = parley.room(
                 string("room"), user: string("user"), since: command["since"].int,

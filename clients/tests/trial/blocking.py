@@ -11,10 +11,13 @@ import threading
 import time
 import traceback
 from collections.abc import Callable
+from typing import Any
 
 from parley import Job, Parley, ParleyError, Room
 
 NAME = sys.argv[1]
+QUEUE = "trial-ordered"
+OPTIONS: dict[str, Any] = {"keep": 86_400, "backoff": 0.1, "attempts": 1000}
 parley = Parley()
 stop = threading.Event()
 printing = threading.Lock()
@@ -69,6 +72,33 @@ def work(_: str) -> None:
     parley.work("trial", handle, concurrency=4, lease=3, stop=stop)
 
 
+def order(_: str) -> None:
+    group = random.choice("abc")
+    for _number in range(3):
+        emit(ordered=(job := parley.send(QUEUE, {}, group=group, **OPTIONS)))
+    emit(canceling=job)
+    emit(canceled=job, state=parley.cancel(QUEUE, job))
+
+
+def schedule(_: str) -> None:
+    emit(scheduled=parley.schedules.set(QUEUE, "tick", {}, every=1, **OPTIONS).runs)
+
+
+def handle_ordered(job: Job) -> None:
+    start = time.monotonic()
+    time.sleep(0.1)
+    end = time.monotonic()
+    if not job.lost.is_set():
+        emit(held=job.id, group=job.group, start=start, end=end)
+    if random.random() < 0.1:
+        raise RuntimeError("as planned")
+    job.commit([parley.operation("queue.send", "trial-commits", {"id": job.id})], result=job.id)
+
+
+def work_ordered(_: str) -> None:
+    parley.work(QUEUE, handle_ordered, concurrency=2, lease=3, stop=stop)
+
+
 def lock(_: str) -> None:
     with parley.lock("trial", ttl=3, wait=10) as held:
         count = (parley.cache.get("trial-count") or 0) + 1
@@ -114,7 +144,8 @@ def upload(name: str) -> None:
 
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: stop.set())
-    pauses = {send: 0.5, lock: 0.3, swap: 0.5, post: 1, upload: 5, work: 1, listen: 1}
+    pauses: dict[Callable[[str], None], float] = {order: 2, schedule: 5, work_ordered: 1}
+    pauses |= {send: 0.5, lock: 0.3, swap: 0.5, post: 1, upload: 5, work: 1, listen: 1}
     threads = [threading.Thread(target=repeat, args=loop) for loop in pauses.items()]
     for thread in threads:
         thread.start()

@@ -8,12 +8,16 @@ import os
 import random
 import signal
 import sys
+import time
 import traceback
 from collections.abc import Awaitable, Callable
+from typing import Any
 
 from parley import AsyncJob, AsyncParley, AsyncRoom, ParleyError
 
 NAME = sys.argv[1]
+QUEUE = "trial-ordered"
+OPTIONS: dict[str, Any] = {"keep": 86_400, "backoff": 0.1, "attempts": 1000}
 parley = AsyncParley()
 stop = asyncio.Event()
 joining = asyncio.Lock()
@@ -69,6 +73,34 @@ async def work(_: str) -> None:
     await parley.work("trial", handle, concurrency=4, lease=3, stop=stop)
 
 
+async def order(_: str) -> None:
+    group = random.choice("abc")
+    for _number in range(3):
+        emit(ordered=(job := await parley.send(QUEUE, {}, group=group, **OPTIONS)))
+    emit(canceling=job)
+    emit(canceled=job, state=await parley.cancel(QUEUE, job))
+
+
+async def schedule(_: str) -> None:
+    emit(scheduled=(await parley.schedules.set(QUEUE, "tick", {}, every=1, **OPTIONS)).runs)
+
+
+async def handle_ordered(job: AsyncJob) -> None:
+    start = time.monotonic()
+    await asyncio.sleep(0.1)
+    end = time.monotonic()
+    if not job.lost.is_set():
+        emit(held=job.id, group=job.group, start=start, end=end)
+    if random.random() < 0.1:
+        raise RuntimeError("as planned")
+    record = parley.operation("queue.send", "trial-commits", {"id": job.id})
+    await job.commit([record], result=job.id)
+
+
+async def work_ordered(_: str) -> None:
+    await parley.work(QUEUE, handle_ordered, concurrency=2, lease=3, stop=stop)
+
+
 async def lock(_: str) -> None:
     async with parley.lock("trial", ttl=3, wait=10) as held:
         count = (await parley.cache.get("trial-count") or 0) + 1
@@ -114,7 +146,8 @@ async def upload(name: str) -> None:
 
 async def main() -> None:
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
-    pauses = {send: 0.5, lock: 0.3, swap: 0.5, post: 1, upload: 5, work: 1, listen: 1}
+    pauses: dict[Callable[[str], Awaitable[None]], float] = {order: 2, schedule: 5, work_ordered: 1}
+    pauses |= {send: 0.5, lock: 0.3, swap: 0.5, post: 1, upload: 5, work: 1, listen: 1}
     tasks = [asyncio.create_task(repeat(*loop)) for loop in pauses.items()]
     await stop.wait()
     # The last task listens until the client is closed.

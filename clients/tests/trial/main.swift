@@ -9,6 +9,9 @@ enum Program {
     static let isStopping = Atomic(false)
     private static let output = Mutex(FileHandle.standardOutput)
 
+    /// The clock that all programs share.
+    static var monotonic: Double { Double(DispatchTime.now().uptimeNanoseconds) / 1e9 }
+
     static func report(_ line: JSON) {
         output.withLock { $0.write(Data("\(line)\n".utf8)) }
     }
@@ -26,9 +29,12 @@ enum Program {
     }
 }
 
+struct PlannedFailure: Error {}
+
 struct Trial {
     let name: String
     let parley = Parley()
+    let queue = "trial-ordered"
 
     func loop(
         _ loop: String, pause: Double, _ step: @escaping @Sendable (String) async throws -> Void
@@ -65,6 +71,42 @@ struct Trial {
                 throw error
             }
             Program.report(["done": "\(id)"])
+        }
+    }
+
+    func order(_: String) async throws {
+        let group = ["a", "b", "c"].randomElement()
+        var id = ""
+        for _ in 0..<3 {
+            id = try await parley.send(
+                queue, [:] as JSON, attempts: 1000, group: group, keep: 86_400, backoff: 0.1)
+            Program.report(["ordered": "\(id)"])
+        }
+        Program.report(["canceling": "\(id)"])
+        let state = try await parley.cancel(queue, id).map { JSON.string($0.rawValue) }
+        Program.report(["canceled": "\(id)", "state": state ?? .null])
+    }
+
+    func schedule(_: String) async throws {
+        let schedule = try await parley.schedules.set(
+            queue, "tick", [:] as JSON, every: 1, attempts: 1000, keep: 86_400, backoff: 0.1)
+        Program.report(["scheduled": .int(schedule.runs)])
+    }
+
+    func workOrdered(_: String) async throws {
+        try await parley.work(queue, concurrency: 2, lease: 3) { job in
+            let start = Program.monotonic
+            try await Task.sleep(for: .seconds(0.1))
+            let end = Program.monotonic
+            if !job.lost {
+                Program.report([
+                    "held": "\(job.id)", "group": job.group.map(JSON.string) ?? .null,
+                    "start": .double(start), "end": .double(end),
+                ])
+            }
+            if Int.random(in: 0..<10) == 0 { throw PlannedFailure() }
+            let record = try parley.operation("queue.send", "trial-commits", body: ["id": job.id])
+            try await job.commit([record], result: job.id)
         }
     }
 
@@ -115,16 +157,18 @@ struct Trial {
                 ])
             }
         }
-        let worker = loop("work", pause: 1, work)
-        let loops = [
-            poster, worker, loop("send", pause: 0.5, send), loop("lock", pause: 0.3, lock),
-            loop("swap", pause: 0.5, swap), loop("upload", pause: 5, upload),
-        ]
+        let workers = [loop("work", pause: 1, work), loop("work_ordered", pause: 1, workOrdered)]
+        let loops =
+            workers + [
+                loop("order", pause: 2, order), loop("schedule", pause: 5, schedule),
+                poster, loop("send", pause: 0.5, send), loop("lock", pause: 0.3, lock),
+                loop("swap", pause: 0.5, swap), loop("upload", pause: 5, upload),
+            ]
         while !Program.isStopping.load(ordering: .relaxed) {
             try await Task.sleep(for: .seconds(0.1))
         }
-        // The signal may have come before the worker listened for it.
-        worker.cancel()
+        // The signal may have come before the workers listened for it.
+        for worker in workers { worker.cancel() }
         // Steps in progress may finish, unless the cluster is down.
         Task {
             try await Task.sleep(for: .seconds(25))

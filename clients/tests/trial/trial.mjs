@@ -7,6 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Parley, ParleyError } from "parley-client";
 
 const name = process.argv[2];
+const QUEUE = "trial-ordered";
+const OPTIONS = { keep: 86_400, backoff: 0.1, attempts: 1000 };
 const parley = new Parley();
 const stop = new AbortController();
 const { signal } = stop;
@@ -52,6 +54,41 @@ async function handle(job) {
     throw error;
   }
   print({ done: id });
+}
+
+async function order() {
+  const group = "abc"[randomInt(3)];
+  let id = "";
+  for (let count = 0; count < 3; count++) {
+    id = await parley.send(QUEUE, {}, { group, ...OPTIONS });
+    print({ ordered: id });
+  }
+  print({ canceling: id });
+  print({ canceled: id, state: await parley.cancel(QUEUE, id) ?? null });
+}
+
+async function schedule() {
+  const { runs } = await parley.schedules.set(QUEUE, "tick", {}, { every: 1, ...OPTIONS });
+  print({ scheduled: runs });
+}
+
+/** The clock that all programs share. */
+const monotonic = () => Number(process.hrtime.bigint()) / 1e9;
+
+/** @param {import("parley-client").Job} job */
+async function handleOrdered(job) {
+  const { id, group } = job;
+  const start = monotonic();
+  await sleep(100);
+  const end = monotonic();
+  if (!job.lost) print({ held: id, group, start, end });
+  if (randomInt(10) === 0) throw new Error("as planned");
+  const record = parley.operation("queue.send", "trial-commits", { body: { id } });
+  await job.commit([record], { result: id });
+}
+
+function workOrdered() {
+  return parley.work(QUEUE, handleOrdered, { concurrency: 2, lease: 3, signal });
 }
 
 function lock() {
@@ -100,6 +137,9 @@ const listening = repeat("listen", 0, listen);
 await Promise.all([
   repeat("send", 0.5, send),
   repeat("work", 0, () => parley.work("trial", handle, { concurrency: 4, lease: 3, signal })),
+  repeat("order", 2, order),
+  repeat("schedule", 5, schedule),
+  repeat("work_ordered", 0, workOrdered),
   repeat("lock", 0.3, lock),
   repeat("swap", 0.5, swap),
   repeat("post", 1, post),

@@ -35,6 +35,10 @@ extension Parley.Answer {
         return (json["title"].string ?? "", detail)
     }
 
+    /// The job or schedule does not exist. The excluded title means that an older node lacks the
+    /// route.
+    var isUnknown: Bool { status == 404 && problem.title != "No such resource" }
+
     /// A retry may succeed.
     var isTemporary: Bool {
         if isForeign { return true }

@@ -53,6 +53,14 @@ extension Parley {
             try await cluster.perform(request).checked(allowing: 404)
         }
 
+        /// Adds to an integer and returns the sum. `ttl` applies only if the key was absent.
+        @discardableResult
+        public func increment(_ key: String, by: Int = 1, ttl: Double? = nil) async throws -> Int {
+            let request = try Request("cache.increment", key, ["by": by, "ttl": ttl])
+            let answer = try await cluster.performOnce(request).checked()
+            return try answer.required(answer.json["data"].int)
+        }
+
         /// Returns the value. On a miss, calls `loader` and stores its result for `ttl`.
         ///
         /// Only one loader runs per key at a time; other callers of this client wait for it. If

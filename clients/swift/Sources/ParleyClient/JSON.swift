@@ -31,6 +31,18 @@ public enum JSON: Sendable, Hashable {
     public var array: [JSON]? { if case .array(let value) = self { value } else { nil } }
     public var object: [String: JSON]? { if case .object(let value) = self { value } else { nil } }
 
+    /// Converts the value to a type of your own.
+    public func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        try JSONDecoder().decode(type, from: Self.encode(self))
+    }
+
+    /// Joins values that are already encoded, so numbers keep their digits. Names are not escaped.
+    static func object(ofEncoded fields: [String: Data]) -> Data {
+        let sorted = fields.sorted { $0.key < $1.key }
+        let members: [Data] = sorted.map { Data("\"\($0.key)\":".utf8) + $0.value }
+        return Data("{".utf8) + Data(members.joined(separator: Data(",".utf8))) + Data("}".utf8)
+    }
+
     /// Sorts the keys, so that equal values make identical requests for an `Idempotency-Key`.
     static func encode(_ value: some Encodable) throws -> Data {
         let encoder = JSONEncoder()

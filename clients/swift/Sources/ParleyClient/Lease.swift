@@ -19,7 +19,9 @@ final class Lease {
     private let duration: Double
     private let renewal: Request
     private nonisolated let state: Mutex<State>
+    private nonisolated let isPastTimeLimit = Atomic(false)
     private var renewalTask: Task<Void, any Error>?
+    private var timeLimitTask: Task<Void, any Error>?
     private var onLoss: (@Loop () -> Void)?
     /// The number of in-flight commits that end the lease, and so make renewals fail.
     private var finalCommits = 0
@@ -43,7 +45,10 @@ final class Lease {
 
     var isEnded: Bool { state.withLock { if case .ended = $0 { true } else { false } } }
 
-    nonisolated var lossError: ParleyError { ParleyError("\(subject) is lost.", kind: .leaseLost) }
+    nonisolated var lossError: ParleyError {
+        let cause = isPastTimeLimit.load(ordering: .relaxed) ? ": time limit exceeded" : ""
+        return ParleyError("\(subject) is lost\(cause).", kind: .leaseLost)
+    }
 
     /// Seconds until it expires.
     var remaining: Double {
@@ -76,6 +81,28 @@ final class Lease {
         }
     }
 
+    /// Loses the lease at `deadline`, however often it is renewed.
+    func limit(until deadline: Double) {
+        timeLimitTask = spawn { [self] in
+            try await cluster.sleep(until: deadline)
+            guard !cluster.isClosed else { return }
+            isPastTimeLimit.store(true, ordering: .relaxed)
+            lose()
+        }
+    }
+
+    /// Sends an extra renewal that carries a job's progress. An outage is only logged.
+    func report(_ progress: Request) async throws {
+        guard !isLost, !isEnded else { throw lossError }
+        do {
+            let answer = try await send(progress, within: min(remaining, cluster.timeout))
+            if try answer.checked(allowing: 409).status == 409, finalCommits == 0 { lose() }
+        } catch let error as ParleyError where error.isTemporary {
+            cluster.log("\(subject): its progress may not be stored. \(error)")
+        }
+        if isLost { throw lossError }
+    }
+
     /// False if the cluster reports the lease as gone. Other failures can still be retried.
     private func renew() async -> Bool {
         guard let answer = try? await send(renewal, within: remaining) else { return true }
@@ -104,7 +131,8 @@ final class Lease {
     func end() {
         if !isLost { state.withLock { $0 = .ended } }
         renewalTask?.cancel()
-        (renewalTask, onLoss) = (nil, nil)
+        timeLimitTask?.cancel()
+        (renewalTask, timeLimitTask, onLoss) = (nil, nil, nil)
     }
 
     /// Applies a batch that starts with `leaseCheck`, an operation that fails without the lease.

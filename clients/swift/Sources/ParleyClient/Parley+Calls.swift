@@ -29,6 +29,7 @@ extension Parley {
     /// - Parameters:
     ///   - name: the lock, queue, key or ID in the path.
     ///   - body: `Data` is sent unchanged, anything else as JSON.
+    ///   - parameters: the routes of one job or schedule take its ID as `id`.
     @discardableResult
     public func call(
         _ id: String, _ name: String? = nil, body: (any Encodable)? = nil,

@@ -47,3 +47,12 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
 
     public var errorDescription: String? { description }
 }
+
+/// Throw this in a handler if a retry cannot help. The job becomes a dead letter at once.
+public struct PermanentError: Error, CustomStringConvertible, LocalizedError {
+    public let description: String
+
+    public init(_ description: String) { self.description = description }
+
+    public var errorDescription: String? { description }
+}

@@ -1,3 +1,5 @@
+import Foundation
+
 extension Parley {
     /// A queue message that a handler is processing.
     public struct Job<Value: Sendable>: Sendable {
@@ -6,18 +8,47 @@ extension Parley {
         public let data: Value
         /// How many times the job has been delivered, including this time.
         public let deliveries: Int
+        /// The maximum number of deliveries. Nil with older nodes.
+        public let attempts: Int?
+        public let group: String?
+        /// The ID of the schedule that sent the job.
+        public let schedule: String?
+        /// The due time for which the schedule sent it.
+        public let scheduledAt: Date?
         let lease: Lease
-        let acknowledgement: Request
+        let receipt: Receipt
 
-        /// True once the job may belong to another worker. Blocking code, which misses its
-        /// cancellation, can poll this.
+        /// True once the job is canceled or past its time limit, or may belong to another worker.
+        /// Blocking code, which misses its cancellation, can poll this.
         public var lost: Bool { lease.isLost }
+
+        /// Stores up to 4 KiB of JSON for lookups, or throws `leaseLost`.
+        public func progress(_ value: some Encodable) async throws {
+            try await lease.report(receipt.extend(progress: JSON.encode(value)))
+        }
 
         /// Applies a batch and acknowledges the job atomically, and returns the results. If you no
         /// longer hold the job, it changes nothing and throws `leaseLost`.
         @discardableResult
         public func commit(_ operations: [Operation]) async throws -> [JSON] {
-            try await lease.commit(operations, leaseCheck: acknowledgement, isFinal: true)
+            try await lease.commit(operations, leaseCheck: receipt.ack(), isFinal: true)
+        }
+
+        /// Commits, and stores the job's result.
+        @discardableResult
+        public func commit(_ operations: [Operation], result: some Encodable) async throws -> [JSON]
+        {
+            if let json = receipt.encode(result: result) {
+                do {
+                    let ack = try receipt.ack(result: json)
+                    return try await lease.commit(operations, leaseCheck: ack, isFinal: true)
+                } catch let error as ParleyError
+                    where error.kind == .other && [400, 413].contains(error.status)
+                {
+                    // The result may make the batch too deep or too large.
+                }
+            }
+            return try await commit(operations)
         }
     }
 
@@ -29,17 +60,23 @@ extension Parley {
     ///   - priority: 0 to 9; the highest is taken first.
     ///   - dedup: messages with the same key are deduplicated for five minutes.
     ///   - attempts: it becomes a dead letter after this many deliveries, by default 5.
+    ///   - group: the jobs of a group run one at a time, in the order of sending.
+    ///   - keep: how long the job and its result can be looked up after it is done.
+    ///   - timeLimit: a delivery fails after this time, although its lease is renewed.
+    ///   - backoff: the delay after the first failure. It doubles with each further one.
     @discardableResult
     public func send(
         _ queue: String, _ data: some Encodable, delay: Double? = nil, priority: Int? = nil,
-        dedup: String? = nil, attempts: Int? = nil
+        dedup: String? = nil, attempts: Int? = nil, group: String? = nil, keep: Double? = nil,
+        timeLimit: Double? = nil, backoff: Double? = nil
     ) async throws -> String {
         guard dedup != "" else {
             throw ParleyError("dedup is empty. Give it a value, or pass nil.")
         }
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts,
-            "dedup": dedup ?? uniqueName(),
+            "dedup": dedup ?? uniqueName(), "group": group, "keep": keep, "time_limit": timeLimit,
+            "backoff": backoff,
         ]
         var request = try Request("queue.send", queue, parameters)
         try request.setBody(data)
@@ -51,8 +88,9 @@ extension Parley {
     /// receives SIGTERM or SIGINT.
     ///
     /// Returning acknowledges the job. If the handler throws, or the message does not decode as
-    /// `Value`, the error is logged and the job is requeued with a delay that doubles from 1 to 60
-    /// seconds. A handler whose job is lost is cancelled.
+    /// `Value`, the error is logged and stored with the job. Unless it is a `PermanentError`, the
+    /// job is requeued after its `backoff`, or else a delay that doubles from 1 to 60 seconds. A
+    /// handler whose job is lost is cancelled.
     ///
     /// Throws if it reaches no node at startup, or is refused. Later outages are only logged.
     ///
@@ -68,11 +106,24 @@ extension Parley {
         grace: Double = 25, stopsOnSIGTERM: Bool = true,
         handler: @escaping @Sendable (Job<Value>) async throws -> Void
     ) async throws {
-        guard concurrency >= 1, grace >= 0 else {
-            throw ParleyError("concurrency must be at least 1, and grace at least 0.")
+        let worker = await Worker<Value>(
+            cluster, queue: queue, concurrency: concurrency, leaseDuration: lease
+        ) { job in
+            try await handler(job)
+            return nil
         }
-        let worker = await Worker(
-            cluster, queue: queue, concurrency: concurrency, leaseDuration: lease, handler: handler)
+        try await worker.run(grace: grace, stopsOnSIGTERM: stopsOnSIGTERM)
+    }
+
+    /// Runs a worker whose handler returns the job's result.
+    public func work<Value: Decodable & Sendable, Output: Encodable & SendableMetatype>(
+        _ queue: String, as type: Value.Type, concurrency: Int = 1, lease: Double = 30,
+        grace: Double = 25, stopsOnSIGTERM: Bool = true,
+        handler: @escaping @Sendable (Job<Value>) async throws -> Output
+    ) async throws {
+        let worker = await Worker<Value>(
+            cluster, queue: queue, concurrency: concurrency, leaseDuration: lease
+        ) { job in job.receipt.encode(result: try await handler(job)) }
         try await worker.run(grace: grace, stopsOnSIGTERM: stopsOnSIGTERM)
     }
 
@@ -80,6 +131,16 @@ extension Parley {
     public func work(
         _ queue: String, concurrency: Int = 1, lease: Double = 30, grace: Double = 25,
         stopsOnSIGTERM: Bool = true, handler: @escaping @Sendable (Job<JSON>) async throws -> Void
+    ) async throws {
+        try await work(
+            queue, as: JSON.self, concurrency: concurrency, lease: lease, grace: grace,
+            stopsOnSIGTERM: stopsOnSIGTERM, handler: handler)
+    }
+
+    /// Runs a worker that receives messages as `JSON`, and whose handler returns the job's result.
+    public func work<Output: Encodable & SendableMetatype>(
+        _ queue: String, concurrency: Int = 1, lease: Double = 30, grace: Double = 25,
+        stopsOnSIGTERM: Bool = true, handler: @escaping @Sendable (Job<JSON>) async throws -> Output
     ) async throws {
         try await work(
             queue, as: JSON.self, concurrency: concurrency, lease: lease, grace: grace,

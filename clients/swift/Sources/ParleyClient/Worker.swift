@@ -7,7 +7,8 @@ final class Worker<Value: Decodable & Sendable> {
     private let queue: String
     private let concurrency: Int
     private let leaseDuration: Double
-    private let handler: @Sendable (Parley.Job<Value>) async throws -> Void
+    /// Returns the encoded result, if there is one to store.
+    private let handler: @Sendable (Parley.Job<Value>) async throws -> Data?
     private let changed = AsyncCondition()
     private var jobs: [Int: Task<Void, any Error>] = [:]
     private var jobCount = 0
@@ -19,7 +20,7 @@ final class Worker<Value: Decodable & Sendable> {
 
     init(
         _ cluster: Cluster, queue: String, concurrency: Int, leaseDuration: Double,
-        handler: @escaping @Sendable (Parley.Job<Value>) async throws -> Void
+        handler: @escaping @Sendable (Parley.Job<Value>) async throws -> Data?
     ) {
         (self.cluster, self.queue, self.concurrency, self.leaseDuration) = (
             cluster, queue, concurrency, leaseDuration
@@ -28,6 +29,9 @@ final class Worker<Value: Decodable & Sendable> {
     }
 
     func run(grace: Double, stopsOnSIGTERM: Bool) async throws {
+        guard concurrency >= 1, grace >= 0 else {
+            throw ParleyError("concurrency must be at least 1, and grace at least 0.")
+        }
         guard !cluster.isClosed else { throw ParleyError.closed }
         try Task.checkCancellation()
         // Stopping cancels only the receiver. Jobs have their own tasks, and keep their leases.
@@ -132,54 +136,52 @@ final class Worker<Value: Decodable & Sendable> {
     }
 
     private func process(_ delivery: Delivery<Value>, takenAfter start: Double) async throws {
-        func request(_ id: String, _ parameters: [String: Any?] = [:]) throws -> Request {
-            var request = try Request(id, queue, parameters)
-            try request.setBody(["receipt": delivery.receipt])
-            return request
-        }
-        let acknowledgement = try request("queue.ack")
+        let receipt = Receipt(
+            queue: queue, text: delivery.receipt, leaseDuration: leaseDuration, cluster: cluster)
         let lease = Lease(
             cluster, of: "Job \(delivery.id) of \(queue)", duration: leaseDuration, from: start,
-            renewal: try request("queue.extend", ["visibility": leaseDuration]))
-        var settlement = acknowledgement
-        var refund: Request?
+            renewal: try receipt.extend())
+        let deadline = delivery.timeLimit.map { now() + $0 }
+        // `plain` is sent if the node refuses `full`: older nodes do not know `refund`, and a result
+        // may be nested too deeply.
+        var settlement: (full: Request, plain: Request)
+        var isAcknowledgement = false
         do {
             try Task.checkCancellation()
             guard try await lease.confirm() else { throw lease.lossError }
-            try await handle(
-                Parley.Job(
-                    id: delivery.id, data: delivery.message.get(), deliveries: delivery.count,
-                    lease: lease, acknowledgement: acknowledgement))
+            let job = Parley.Job(
+                id: delivery.id, data: try delivery.message.get(), deliveries: delivery.count,
+                attempts: delivery.attempts, group: delivery.group, schedule: delivery.schedule,
+                scheduledAt: delivery.scheduledAt, lease: lease, receipt: receipt)
+            if let deadline { lease.limit(until: deadline) }
+            settlement = (try receipt.ack(result: await handle(job)), try receipt.ack())
+            isAcknowledgement = true
+        } catch  where Task.isCancelled {
+            cluster.log("Job \(delivery.id) of \(queue) is requeued: the worker is stopping.")
+            // The job has not failed, so it keeps its attempts.
+            settlement = (try receipt.nack(delay: 0, refund: true), try receipt.nack(delay: 0))
         } catch {
             let cause = error is CancellationError && lease.isLost ? lease.lossError : error
-            let outcome =
-                Task.isCancelled ? "is requeued: the worker is stopping." : "failed: \(cause)"
-            cluster.log("Job \(delivery.id) of \(queue) \(outcome)")
-            let delay = Task.isCancelled ? 0 : min(60, pow(2, Double(delivery.count - 1)))
-            settlement = try request("queue.nack", ["delay": delay])
-            // The job has not failed, so it keeps its attempts.
-            if Task.isCancelled {
-                refund = try request("queue.nack", ["delay": 0, "refund": true])
-            }
+            cluster.log("Job \(delivery.id) of \(queue) failed: \(cause)")
+            let delay = delivery.hasBackoff ? nil : min(60, pow(2, Double(delivery.count - 1)))
+            settlement = (
+                try receipt.nack(delay: delay, error: cause), try receipt.nack(delay: delay)
+            )
         }
         guard !lease.isEnded, !cluster.isClosed else { return lease.end() }
         lease.end()
         // Even if the lease has expired by our clock, the cluster may still accept this.
-        let answer = try await spawn { [settlement, refund, cluster] in
-            if let refund {
-                let answer = try await lease.send(refund, within: cluster.timeout)
-                // Older nodes may refuse the parameter.
-                if answer.status != 400 { return answer }
-            }
-            return try await lease.send(settlement, within: cluster.timeout)
+        let answer = try await spawn { [settlement, cluster] in
+            let answer = try await lease.send(settlement.full, within: cluster.timeout)
+            guard [400, 413].contains(answer.status) else { return answer }
+            return try await lease.send(settlement.plain, within: cluster.timeout)
         }.value
-        let isAcknowledgement = settlement.target == acknowledgement.target
         if answer.status == 409, isAcknowledgement, !answer.isRetryInDoubt { throw lease.lossError }
         try answer.checked(allowing: 409)
     }
 
     /// When cancelled, this does not wait for the handler, which may never return.
-    private func handle(_ job: Parley.Job<Value>) async throws {
+    private func handle(_ job: Parley.Job<Value>) async throws -> Data? {
         let done = AsyncCondition()
         let task = ExternalTask(notifying: done) { [handler] in try await handler(job) }
         job.lease.startRenewing { task.cancel() }
@@ -190,20 +192,31 @@ final class Worker<Value: Decodable & Sendable> {
             task.cancel()
             throw error
         }
-        try task.result?.get()
+        let result = try task.result?.get()
         // A handler that was told to stop may return with half of its work done.
         if job.lease.isLost { throw job.lease.lossError }
+        return result
     }
 }
 
 /// One message as the node delivers it. If it does not decode as `Value`, only this job fails.
 private struct Delivery<Value: Decodable & Sendable>: Decodable {
-    enum CodingKeys: CodingKey { case id, receipt, deliveries, message }
+    enum CodingKeys: String, CodingKey {
+        case id, receipt, deliveries, message, attempts, group, schedule, backoff
+        case scheduledAt = "scheduled_at"
+        case timeLimit = "time_limit"
+    }
 
     let id: String
     let receipt: String
     let count: Int
     let message: Result<Value, any Error>
+    let attempts: Int?
+    let group: String?
+    let schedule: String?
+    let scheduledAt: Date?
+    let timeLimit: Double?
+    let hasBackoff: Bool
 
     init(from decoder: any Decoder) throws {
         let fields = try decoder.container(keyedBy: CodingKeys.self)
@@ -211,6 +224,12 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         receipt = try fields.decode(String.self, forKey: .receipt)
         count = try fields.decode(Int.self, forKey: .deliveries)
         message = Result { try fields.decode(Value.self, forKey: .message) }
+        attempts = try fields.decodeIfPresent(Int.self, forKey: .attempts)
+        group = try fields.decodeIfPresent(String.self, forKey: .group)
+        schedule = try fields.decodeIfPresent(String.self, forKey: .schedule)
+        scheduledAt = Date(rfc3339: try fields.decodeIfPresent(String.self, forKey: .scheduledAt))
+        timeLimit = try fields.decodeIfPresent(Double.self, forKey: .timeLimit)
+        hasBackoff = try fields.decodeIfPresent(Double.self, forKey: .backoff) != nil
     }
 }
 

@@ -46,16 +46,10 @@ struct Inbox {
             Parley.Message(
                 id: fields.messageId ?? "", username: fields.username ?? "",
                 content: fields.content ?? "", sequence: sequence, epoch: newEpoch,
-                timestamp: Self.date(fields.timestamp ?? ""),
+                timestamp: Date(rfc3339: fields.timestamp) ?? .distantPast,
                 gap: hasGap || sequence - 1 != since || newEpoch != epoch))
         (self.since, epoch, hasGap) = (sequence, newEpoch, false)
     }
 
     mutating func take() -> Parley.Message? { messages.popFirst() }
-
-    /// Legacy nodes in a federation may omit fractional seconds.
-    private static func date(_ text: String) -> Date {
-        let style = Date.ISO8601FormatStyle(includingFractionalSeconds: text.contains("."))
-        return (try? style.parse(text)) ?? .distantPast
-    }
 }

@@ -15,6 +15,7 @@ final class Cluster {
     /// Notified when the client is closed, and when a token arrives.
     private let changed = AsyncCondition()
     private(set) var isClosed = false
+    private var loggedOnce: Set<String> = []
     /// The keys that `cache.load` is loading. `String` would treat two encodings of é as equal.
     var loading: [Data: LoadQueue] = [:]
 
@@ -35,7 +36,18 @@ final class Cluster {
         changed.notify()
     }
 
+    func logOnce(_ message: String) {
+        if loggedOnce.insert(message).inserted { log(message) }
+    }
+
     // MARK: - Requests
+
+    /// Performs a write whose retries get the first response, instead of being applied again.
+    func performOnce(_ request: Request) async throws -> Parley.Answer {
+        var request = request
+        request.addKey()
+        return try await perform(request)
+    }
 
     /// Returns the first response that is not retryable. The caller checks its status.
     func perform(_ request: Request) async throws -> Parley.Answer {

@@ -29,12 +29,20 @@ struct Request: Sendable {
         guard let route = Route.all[id] else { throw ParleyError("There is no operation \(id).") }
         self.route = route
         isRead = (route.method == "GET" || route.method == "HEAD") && id != "queue.take"
+        var parameters = parameters
         if let placeholder = route.path.firstRange(of: #/\{\w+\}/#) {
             guard let name, !name.isEmpty else { throw ParleyError("\(id) needs a name.") }
             // A file name keeps the slashes between its directories.
             let parts = id == "node.file" ? name.components(separatedBy: "/") : [name]
             let text = parts.map(Self.escaped).joined(separator: "/")
-            path = route.path.replacingCharacters(in: placeholder, with: text)
+            var path = route.path.replacingCharacters(in: placeholder, with: text)
+            // The routes of a job or a schedule have its ID after the name of the queue.
+            if path.contains("{id}") {
+                guard case let value?? = parameters.removeValue(forKey: "id"), "\(value)" != ""
+                else { throw ParleyError("\(id) needs an id.") }
+                path.replace("{id}", with: Self.escaped("\(value)"))
+            }
+            self.path = path
         } else {
             guard name == nil else { throw ParleyError("\(id) takes no name.") }
             path = route.path

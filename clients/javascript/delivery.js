@@ -1,0 +1,210 @@
+// One delivery of a job: its lease, what its handler can do, and how it is settled.
+
+import { toJSON, warnOnce } from "./arguments.js";
+import { batch } from "./call.js";
+import { LeaseLost, OutcomeUnknown, ParleyError, Unavailable } from "./errors.js";
+import { confirm, Lease, STALE } from "./lease.js";
+import { build } from "./request.js";
+import { now } from "./time.js";
+
+/**
+ * @typedef {import("./index.js").Json} Json
+ * @typedef {import("./index.js").Job} Job
+ * @typedef {{timeout: number, until: AbortSignal}} Policy
+ */
+
+const MAX_RETRY_DELAY = 60;
+const MAX_RESULT_BYTES = 64 << 10;
+/** A node keeps 2 KiB. */
+const MAX_ERROR_LENGTH = 2048;
+/** The statuses for a parameter that an older node lacks, or for a result that is too deep. */
+const REFUSED = [400, 413];
+
+/** Older nodes ignore `result`, `progress`, `error` and `final`. */
+export class Delivery {
+  #client;
+  #queue;
+  #json;
+  #spec;
+  #policy;
+  isCommitted = false;
+
+  /**
+   * @param {import("./client.js").Client} client
+   * @param {string} queue
+   * @param {Json} json The job as a node has just delivered it.
+   * @param {number} seconds The duration of the lease.
+   * @param {Policy} policy
+   */
+  constructor(client, queue, json, seconds, policy) {
+    this.#client = client;
+    this.#queue = queue;
+    this.#json = json;
+    this.#policy = policy;
+    this.what = `job ${json.id} of "${queue}"`;
+    this.#spec = {
+      what: this.what,
+      seconds,
+      renewal: this.#request("queue.extend", {}, { visibility: seconds }),
+      deadline: now() + (json.time_limit || Infinity),
+    };
+  }
+
+  /**
+   * Starts to renew the lease. Returns undefined if it has already expired.
+   * @param {number} sentAt When the request that received the job was sent.
+   * @param {AbortSignal} signal Tells the handler to stop.
+   */
+  async start(sentAt, signal) {
+    const since = await confirm(this.#client, this.#spec, sentAt, this.#policy);
+    return since === undefined ? undefined : new Lease(this.#client, this.#spec, since, signal);
+  }
+
+  /**
+   * The argument of the handler.
+   * @param {Lease} lease
+   * @returns {Job}
+   */
+  job(lease) {
+    const json = this.#json;
+    return {
+      id: json.id,
+      data: json.message,
+      deliveries: json.deliveries,
+      attempts: json.attempts ?? null,
+      group: json.group ?? null,
+      schedule: json.schedule ?? null,
+      scheduledAt: json.scheduled_at ?? null,
+      signal: lease.signal,
+      get lost() {
+        return lease.lost;
+      },
+      progress: (value) => {
+        const reported = this.#reportProgress(lease, value);
+        // If the handler does not await it, a rejection must not end the process.
+        reported.catch(() => {});
+        return reported;
+      },
+      commit: (operations, options) => lease.ending = this.#commit(lease, operations, options),
+    };
+  }
+
+  /** @param {unknown} result */
+  acknowledge(result) {
+    const request = this.#request("queue.ack", this.#resultFields(result));
+    return this.#settle(request, this.#request("queue.ack", {}));
+  }
+
+  /** @param {unknown} error */
+  fail(error) {
+    const { backoff = null, deliveries } = this.#json;
+    // An explicit delay would override the job's own backoff.
+    const delay = backoff === null ? Math.min(MAX_RETRY_DELAY, 2 ** (deliveries - 1)) : undefined;
+    const request = this.#request("queue.nack", errorFields(error), { delay });
+    return this.#settle(request, this.#request("queue.nack", {}, { delay }));
+  }
+
+  /** Requeues the job without using up an attempt, because it has not failed. */
+  refund() {
+    const request = this.#request("queue.nack", {}, { delay: 0, refund: true });
+    return this.#settle(request, this.#request("queue.nack", {}, { delay: 0 }));
+  }
+
+  /**
+   * @param {Lease} lease
+   * @param {unknown} progress
+   */
+  async #reportProgress(lease, progress) {
+    if (lease.lost || lease.isOver) throw lease.error();
+    const request = this.#request("queue.extend", { progress }, { visibility: this.#spec.seconds });
+    try {
+      const policy = { timeout: this.#policy.timeout, signal: lease.signal };
+      const { status, json, node } = await this.#client.request(request, policy, STALE);
+      if (status < 300) return;
+      await lease.ending?.catch(() => {});
+      lease.lose(json.detail, node);
+      throw lease.error(node);
+    } catch (error) {
+      if (!(error instanceof Unavailable || error instanceof OutcomeUnknown)) throw error;
+      this.#client.log(`The progress of the ${this.what} may not be stored.`, error);
+    }
+  }
+
+  /**
+   * @param {Lease} lease
+   * @param {Parameters<Job["commit"]>[0]} operations
+   * @param {Parameters<Job["commit"]>[1]} options
+   */
+  async #commit(lease, operations, options) {
+    if (lease.lost) throw lease.error();
+    const { result, ...others } = this.#client.check("job.commit", options);
+    const limits = { timeout: this.#policy.timeout, ...others };
+    const fields = this.#resultFields(result);
+    const apply = (/** @type {object} */ fields) =>
+      batch(this.#client, operations, limits, this.#request("queue.ack", fields));
+    try {
+      const answers = await apply(fields).catch((error) => {
+        // The result may make the batch too deep or too large.
+        const isRefused = error instanceof ParleyError && error.answer &&
+          REFUSED.includes(error.status ?? 0);
+        if (!isRefused || !("result" in fields)) throw error;
+        return apply({});
+      });
+      this.isCommitted = true;
+      lease.stopRenewing();
+      return answers;
+    } catch (error) {
+      if (error instanceof LeaseLost) lease.lose(error.detail, error.node);
+      throw error;
+    }
+  }
+
+  /**
+   * @param {import("./request.js").Request} request
+   * @param {import("./request.js").Request} plain Sent instead if the node refuses `request`.
+   */
+  async #settle(request, plain) {
+    const { status } = await this.#client.request(request, this.#policy, [...REFUSED, ...STALE]);
+    if (REFUSED.includes(status)) await this.#client.request(plain, this.#policy, STALE);
+  }
+
+  /**
+   * @param {string} id
+   * @param {object} fields
+   * @param {object} [parameters]
+   */
+  #request(id, fields, parameters) {
+    const body = { receipt: this.#json.receipt, ...fields };
+    return build(id, this.#queue, { ...parameters, body });
+  }
+
+  /** @param {unknown} result */
+  #resultFields(result) {
+    if (result === undefined || result === null) return {};
+    let reason = "it is larger than 64 KiB";
+    try {
+      const text = toJSON(result);
+      const isSmall = new TextEncoder().encode(text).length <= MAX_RESULT_BYTES;
+      if (isSmall) return { result: JSON.parse(text) };
+    } catch {
+      reason = "it is not JSON";
+    }
+    warnOnce(this.#client.log, `The result of a job is dropped, because ${reason}.`);
+    return {};
+  }
+}
+
+/** @param {Json} error A handler can throw any value. */
+function errorFields(error) {
+  try {
+    const isPlain = typeof error === "object" && String(error) === "[object Object]";
+    const text = (isPlain ? JSON.stringify(error) : String(error)).slice(0, MAX_ERROR_LENGTH);
+    return {
+      error: text.replace(/\p{Surrogate}/gu, "\uFFFD"),
+      // Unlike `instanceof`, this works if a program has both the ESM and the CommonJS library.
+      final: error?.[Symbol.for("parley.permanent")],
+    };
+  } catch {
+    return { error: "The handler threw a value that cannot be printed." };
+  }
+}

@@ -1,0 +1,154 @@
+// Looks up, lists and cancels jobs, and manages schedules.
+
+import { call } from "./call.js";
+import { ParleyError } from "./errors.js";
+import { checkSeconds } from "./time.js";
+
+/**
+ * @typedef {import("./client.js").Client} Client
+ * @typedef {import("./index.js").CallOptions} CallOptions
+ * @typedef {import("./index.js").Json} Json
+ */
+
+/**
+ * @param {Client} client
+ * @param {string} queue
+ * @param {string} id
+ * @param {CallOptions & {wait?: number}} [options]
+ */
+export async function lookUp(client, queue, id, options) {
+  const { signal, timeout, wait } = client.check("job", options);
+  const json = await unlessUnknown(call(client, "queue.job", queue, { id, wait, signal, timeout }));
+  return json && jobInfo(json);
+}
+
+/**
+ * @param {Client} client
+ * @param {string} queue
+ * @param {import("./index.js").JobsOptions} [options]
+ */
+export async function* listJobs(client, queue, options) {
+  const { signal, timeout, state } = client.check("jobs", options);
+  const parameters = { state, limit: 100, signal, timeout };
+  for await (const page of pages(client, "queue.jobs", queue, parameters)) {
+    yield* page.messages.map(jobInfo);
+  }
+}
+
+/**
+ * @param {Client} client
+ * @param {string} queue
+ * @param {string} id
+ * @param {CallOptions} [options]
+ */
+export async function cancel(client, queue, id, options) {
+  const { signal, timeout } = client.check("cancel", options);
+  return (await unlessUnknown(call(client, "queue.cancel", queue, { id, signal, timeout })))?.state;
+}
+
+/**
+ * @param {Client} client
+ * @param {string} queue
+ * @param {object} body The settings to change.
+ * @param {CallOptions} options
+ */
+export async function configure(client, queue, body, { signal, timeout }) {
+  await call(client, "queue.configure", queue, { body, signal, timeout });
+}
+
+/**
+ * @param {number | null} rate
+ * @param {number} per
+ */
+export function rateLimit(rate, per) {
+  if (rate === null) return { rate };
+  if (typeof rate !== "number") throw new TypeError(`rate must be a number or null, not ${rate}.`);
+  return { rate, per: checkSeconds("per", per) };
+}
+
+/**
+ * @param {Client} client
+ * @returns {import("./index.js").Schedules}
+ */
+export function createSchedules(client) {
+  return {
+    async set(queue, id, data, given) {
+      const options = client.check("schedules.set", given);
+      const { cron, timezone, every, missed, priority, attempts, group, keep, backoff } = options;
+      const { signal, timeout, timeLimit: time_limit } = options;
+      const body = {
+        data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff,
+      };
+      return camelCase(await call(client, "queue.schedule", queue, { id, body, signal, timeout }));
+    },
+
+    async get(queue, id, options) {
+      const { signal, timeout } = client.check("schedules.get", options);
+      const request = call(client, "queue.getSchedule", queue, { id, signal, timeout });
+      const json = await unlessUnknown(request);
+      return json && camelCase(json);
+    },
+
+    async *list(queue, options) {
+      const { signal, timeout } = client.check("schedules.list", options);
+      for await (const page of pages(client, "queue.schedules", queue, { signal, timeout })) {
+        yield* page.schedules.map(camelCase);
+      }
+    },
+
+    async delete(queue, id, options) {
+      const { signal, timeout } = client.check("schedules.delete", options);
+      await unlessUnknown(call(client, "queue.unschedule", queue, { id, signal, timeout }));
+    },
+  };
+}
+
+/**
+ * @param {Client} client
+ * @param {string} id
+ * @param {string} queue
+ * @param {import("./index.js").RouteOptions} options
+ * @returns {AsyncGenerator<Json>}
+ */
+async function* pages(client, id, queue, options) {
+  /** @type {string | null} */
+  let after = null;
+  do {
+    /** @type {Json} */
+    const page = await call(client, id, queue, { ...options, after });
+    yield page;
+    after = page.next ?? null;
+  } while (after !== null);
+}
+
+/**
+ * Returns undefined if the job or schedule does not exist.
+ * @param {Promise<Json>} request
+ */
+async function unlessUnknown(request) {
+  try {
+    return await request;
+  } catch (error) {
+    const title = error instanceof ParleyError && error.status === 404 && error.answer?.title;
+    // This title comes from an older node that lacks the route.
+    if (!title || title === "No such resource") throw error;
+  }
+}
+
+/**
+ * @param {Json} json
+ * @returns {import("./index.js").JobInfo}
+ */
+function jobInfo({ message, ...fields }) {
+  return { resultDropped: false, ...camelCase(fields), data: message };
+}
+
+/**
+ * Renames only the fields of the object itself, because the values may be the caller's data.
+ * @param {object} json
+ * @returns {Json}
+ */
+function camelCase(json) {
+  const rename = (/** @type {string} */ name) => name.replace(/_(.)/g, (_, c) => c.toUpperCase());
+  return Object.fromEntries(Object.entries(json).map(([name, value]) => [rename(name), value]));
+}

@@ -1,0 +1,128 @@
+"""Looks up, lists and cancels jobs, and changes the settings of a queue."""
+
+import time
+from collections.abc import Awaitable
+from dataclasses import dataclass, fields
+from datetime import datetime
+from typing import Any, Literal, TypeVar
+
+from ._arguments import Duration, seconds
+from ._calls import call
+from ._cluster import Cluster
+from ._errors import ParleyError
+from ._requests import MAX_WAIT
+
+T = TypeVar("T")
+JobState = Literal["ready", "delayed", "active", "dead", "done", "canceled"]
+
+
+@dataclass(frozen=True)
+class FailedDelivery:
+    """An entry in the history of a job."""
+
+    #: 1 for the first delivery.
+    delivery: int
+    #: Seconds since it failed.
+    ago: float
+    outcome: Literal["failed", "expired", "timed_out"]
+    error: str | None
+
+
+@dataclass(frozen=True)
+class JobInfo:
+    """A job as the cluster saw it at the time of the lookup. Times are in seconds."""
+
+    id: str
+    queue: str
+    #: Only a lookup that waits can see "canceled".
+    state: JobState
+    #: None if the job ended during a wait and was not kept.
+    data: Any
+    deliveries: int
+    attempts: int
+    priority: int
+    group: str | None
+    #: The ID of the schedule that sent the job, and the time for which it did.
+    schedule: str | None
+    scheduled_at: datetime | None
+    age: float
+    started_ago: float | None
+    finished_ago: float | None
+    #: Until its delay, its lease or `keep` ends.
+    due_in: float | None
+    error: str | None
+    progress: Any
+    result: Any
+    #: The cluster could not store the result.
+    result_dropped: bool
+    #: The last five failures, oldest first.
+    history: list[FailedDelivery]
+
+    @property
+    def has_ended(self) -> bool:
+        return self.state in ("done", "dead", "canceled")
+
+
+def parse_time(text: str | None) -> datetime | None:
+    return datetime.fromisoformat(text) if text else None
+
+
+def record(kind: type[T], answer: dict[str, Any], **converted: object) -> T:
+    """Fills a dataclass from a response. Newer nodes may send more fields."""
+    known = {each.name: answer.get(each.name) for each in fields(kind)}  # type: ignore[arg-type]
+    return kind(**known | converted)
+
+
+async def unless_unknown(request: Awaitable[T]) -> T | None:
+    """Returns None if the job or schedule does not exist."""
+    try:
+        return await request
+    except ParleyError as error:
+        # This title comes from an older node that lacks the route.
+        if error.status != 404 or error.answer.get("title") in (None, "No such resource"):
+            raise
+        return None
+
+
+def _job_info(answer: dict[str, Any]) -> JobInfo:
+    return record(
+        JobInfo,
+        answer,
+        data=answer.get("message"),
+        scheduled_at=parse_time(answer.get("scheduled_at")),
+        result_dropped=bool(answer.get("result_dropped")),
+        history=[record(FailedDelivery, each) for each in answer.get("history") or []],
+    )
+
+
+async def look_up(cluster: Cluster, queue: str, id: str, wait: Duration) -> JobInfo | None:
+    remaining = seconds(wait)
+    end = time.monotonic() + remaining
+    while True:
+        request = call(
+            cluster, "queue.job", queue, None, {"id": id, "wait": min(remaining, MAX_WAIT)}
+        )
+        if not (answer := await unless_unknown(request)):
+            return None
+        job, remaining = _job_info(answer), end - time.monotonic()
+        if job.has_ended or remaining <= 0:
+            return job
+
+
+async def page(
+    cluster: Cluster, queue: str, state: JobState, after: str | None
+) -> tuple[list[JobInfo], str | None]:
+    """Returns some jobs, and the value of `after` for the next page if there is one."""
+    answer = await call(
+        cluster, "queue.jobs", queue, None, {"state": state, "after": after, "limit": 100}
+    )
+    return [_job_info(each) for each in answer["messages"]], answer["next"]
+
+
+async def cancel(cluster: Cluster, queue: str, id: str) -> JobState | None:
+    answer = await unless_unknown(call(cluster, "queue.cancel", queue, None, {"id": id}))
+    return answer["state"] if answer else None
+
+
+def rate_limit(rate: int | None, per: Duration) -> dict[str, object]:
+    return {"rate": None} if rate is None else {"rate": rate, "per": seconds(per)}

@@ -1,0 +1,149 @@
+import Foundation
+
+extension Parley {
+    /// Where a job is in its life.
+    public enum JobState: String, Sendable {
+        case ready, delayed, active, dead, done
+        /// Only a lookup that waits can see this state.
+        case canceled
+    }
+
+    /// An entry in the history of a job.
+    public struct FailedDelivery: Sendable {
+        /// 1 for the first delivery.
+        public let delivery: Int
+        /// Seconds since it failed.
+        public let ago: Double
+        /// `failed`, `expired` or `timed_out`.
+        public let outcome: String
+        public let error: String?
+    }
+
+    /// A job as the cluster saw it at the time of the lookup. Times are in seconds.
+    public struct JobInfo: Sendable {
+        public let id: String
+        public let queue: String
+        public let state: JobState
+        /// `null` if the job ended during a wait and was not kept.
+        public let data: JSON
+        public let deliveries: Int
+        public let attempts: Int
+        public let priority: Int
+        public let group: String?
+        /// The ID of the schedule that sent the job.
+        public let schedule: String?
+        /// The due time for which the schedule sent it.
+        public let scheduledAt: Date?
+        public let age: Double
+        public let startedAgo: Double?
+        public let finishedAgo: Double?
+        /// Until its delay, its lease or `keep` ends.
+        public let dueIn: Double?
+        public let error: String?
+        public let progress: JSON
+        public let result: JSON
+        /// The cluster could not store the result.
+        public let resultDropped: Bool
+        /// The last five failures, oldest first.
+        public let history: [FailedDelivery]
+
+        public var hasEnded: Bool { [.done, .dead, .canceled].contains(state) }
+    }
+
+    /// Returns a job once it has ended or `wait` is over, or nil if it is unknown.
+    ///
+    /// A job that was sent without `keep` is unknown as soon as it is done.
+    public func job(_ queue: String, _ id: String, wait: Double = 0) async throws -> JobInfo? {
+        let deadline = now() + wait
+        var remaining = wait
+        while true {
+            let parameters: [String: Any?] = ["id": id, "wait": min(remaining, Request.maxWait)]
+            let answer = try await cluster.perform(Request("queue.job", queue, parameters))
+            guard !answer.isUnknown else { return nil }
+            let job = try answer.checked().required(JobInfo(answer.json))
+            remaining = deadline - now()
+            if job.hasEnded || remaining <= 0 { return job }
+        }
+    }
+
+    /// The jobs in one state, oldest first.
+    public func jobs(_ queue: String, state: JobState = .ready) -> Listing<JobInfo> {
+        Listing { [cluster] after in
+            let parameters: [String: Any?] = [
+                "state": state.rawValue, "after": after, "limit": 100,
+            ]
+            let answer = try await cluster.perform(Request("queue.jobs", queue, parameters))
+            return try answer.page("messages", JobInfo.init)
+        }
+    }
+
+    /// Removes a job. Returns the state that it had, or nil if it is unknown.
+    @discardableResult
+    public func cancel(_ queue: String, _ id: String) async throws -> JobState? {
+        let answer = try await cluster.performOnce(Request("queue.cancel", queue, ["id": id]))
+        guard !answer.isUnknown else { return nil }
+        let state: JobState = try answer.checked().required(
+            answer.json["state"].string.flatMap(JobState.init))
+        return state
+    }
+
+    /// Requeues a dead letter with all its attempts. Throws `conflict` if it is not dead.
+    public func retry(_ queue: String, _ id: String) async throws {
+        try await call("queue.retry", queue, parameters: ["id": id])
+    }
+
+    /// Stops deliveries to all workers. The queue still accepts jobs.
+    public func pause(_ queue: String) async throws {
+        try await call("queue.configure", queue, body: ["paused": true])
+    }
+
+    /// Ends a pause.
+    public func resume(_ queue: String) async throws {
+        try await call("queue.configure", queue, body: ["paused": false])
+    }
+
+    /// Allows `rate` deliveries in `per` seconds, across all workers. Nil removes the limit.
+    public func setRateLimit(_ queue: String, _ rate: Int?, per: Double = 1) async throws {
+        var body: JSON = ["rate": .null]
+        if let rate { body = ["rate": .int(rate), "per": .double(per)] }
+        try await call("queue.configure", queue, body: body)
+    }
+}
+
+extension Parley.JobInfo {
+    fileprivate init?(_ json: JSON) {
+        guard let id = json["id"].string, let queue = json["queue"].string,
+            let state = json["state"].string.flatMap(Parley.JobState.init)
+        else { return nil }
+        (self.id, self.queue, self.state, data) = (id, queue, state, json["message"])
+        deliveries = json["deliveries"].int ?? 0
+        attempts = json["attempts"].int ?? 0
+        priority = json["priority"].int ?? 0
+        group = json["group"].string
+        schedule = json["schedule"].string
+        scheduledAt = Date(rfc3339: json["scheduled_at"].string)
+        age = json["age"].double ?? 0
+        startedAgo = json["started_ago"].double
+        finishedAgo = json["finished_ago"].double
+        dueIn = json["due_in"].double
+        error = json["error"].string
+        progress = json["progress"]
+        result = json["result"]
+        resultDropped = json["result_dropped"].bool ?? false
+        history = (json["history"].array ?? []).map { entry in
+            Parley.FailedDelivery(
+                delivery: entry["delivery"].int ?? 0, ago: entry["ago"].double ?? 0,
+                outcome: entry["outcome"].string ?? "", error: entry["error"].string)
+        }
+    }
+}
+
+extension Date {
+    /// Fractional seconds are optional.
+    init?(rfc3339 text: String?) {
+        guard let text else { return nil }
+        let style = ISO8601FormatStyle(includingFractionalSeconds: text.contains("."))
+        guard let date = try? style.parse(text) else { return nil }
+        self = date
+    }
+}

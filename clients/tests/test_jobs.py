@@ -1,0 +1,210 @@
+"""Results, errors, lookups, groups and schedules. Each test runs once for each library."""
+
+import json
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cluster import Cluster, Proxy, until
+from driving import TIMEOUT, Driver, Start
+from gateway import Gateway, page
+
+
+@pytest.fixture
+def client(start: Start, cluster: Cluster) -> Driver:
+    return start(cluster.nodes)
+
+
+def work(start: Start, nodes: str, queue: str, **options: float) -> Driver:
+    worker = start(nodes)
+    worker.begin("work", queue=queue, grace=0, **options)
+    return worker
+
+
+def ended(client: Driver, queue: str, id: str) -> dict[str, Any]:
+    return dict(client.call("job", queue=queue, id=id, wait=TIMEOUT))
+
+
+# Handlers
+
+
+def test_progress_and_a_result_can_be_looked_up(
+    start: Start, client: Driver, cluster: Cluster, name: str, tmp_path: Path
+) -> None:
+    data = {"progress": {"files_done": 3}, "until": str(tmp_path / "end"), "result": {"a_b": "猫"}}
+    id = client.call("send", queue=name, data=data, keep=600, group="ann", attempts=7)
+    ready = {"state": "ready", "data": data, "has_started": False, "history": []}
+    ready |= dict.fromkeys(["error", "progress", "result"])
+    assert client.call("job", queue=name, id=id, wait=0.1) == ready
+    job = work(start, cluster.nodes, name).read()
+    assert job == {"job": data, "attempts": 7, "group": "ann", "schedule": None, "due": None}
+    active = ready | {"state": "active", "has_started": True, "progress": data["progress"]}
+    assert client.call("job", queue=name, id=id) == active
+    (tmp_path / "end").touch()
+    done = ended(client, name, id)
+    assert (done["state"], done["result"]) == ("done", data["result"])
+    assert client.call("job", queue=name, id="999999999") is None
+
+
+def test_a_commit_carries_a_result(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    id = client.call("send", queue=name, data={"commit": name, "result": 0}, keep=600)
+    work(start, cluster.nodes, name)
+    assert (ended(client, name, id)["result"], client.call("get", key=name)) == (0, 1)
+
+
+def test_a_result_that_cannot_be_stored_does_not_fail_its_job(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    results: list[dict[str, object]] = [{"nan": True}, {"result": "猫" * 22_000}]
+    results += [{"result": 1, "nesting": 80}]
+    jobs = results + [each | {"commit": name} for each in results]
+    ids = [client.call("send", queue=name, data=data, keep=600, attempts=1) for data in jobs]
+    worker = work(start, cluster.nodes, name)
+    outcomes = [(job["state"], job["result"]) for job in (ended(client, name, id) for id in ids)]
+    assert (outcomes, client.call("get", key=name)) == ([("done", None)] * 6, 3)
+    assert sum("result of a job is dropped" in line for line in worker.stderr.splitlines()) == 2
+
+
+def test_an_error_is_stored_and_a_permanent_one_is_not_retried(
+    start: Start, client: Driver, cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    again = client.call("send", queue=name, data={"error": "猫" * 9000}, attempts=2, backoff=0.01)
+    final = client.call("send", queue=name, data={"error": "no such file", "final": True})
+    work(start, gateway.url, name)
+    job = ended(client, name, again)
+    assert (job["state"], job["history"]) == ("dead", ["failed", "failed"])
+    assert job["error"].strip("猫") in ("Exception: ", "Error: ", "PlannedFailure: ")
+    job = ended(client, name, final)
+    assert (job["error"], job["history"]) == ("PermanentError: no such file", ["failed"])
+    # A delay would override the backoff.
+    assert sorted(each.query.get("delay", "") for each in gateway.seen("/nack")) == ["", "", "1"]
+
+
+@pytest.mark.parametrize(("activity", "lease"), [("sleeping", 2), ("reporting", 3600)])
+def test_a_canceled_job_stops_its_handler_and_releases_its_group(
+    start: Start, client: Driver, cluster: Cluster, name: str, activity: str, lease: float
+) -> None:
+    id = client.call("send", queue=name, data={"until_lost": activity}, group="ann")
+    client.call("send", queue=name, data={"n": 2}, group="ann")
+    worker = work(start, cluster.nodes, name, lease=lease)
+    assert "job" in worker.read()
+    assert [client.call("cancel", queue=name, id=id) for _ in range(2)] == ["active", None]
+    assert (worker.read(), worker.read()["job"]) == ({"lost": True}, {"n": 2})
+
+
+def test_a_time_limit_stops_its_handler_between_renewals(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    id = client.call("send", queue=name, data={"until_lost": "sleeping"}, time_limit=1, attempts=1)
+    worker = work(start, cluster.nodes, name, lease=3600)
+    assert ("job" in worker.read(), worker.read()) == (True, {"lost": True})
+    assert "time limit exceeded" in ended(client, name, id)["error"]
+
+
+# Calls
+
+
+def test_jobs_and_schedules_are_listed_across_pages(
+    client: Driver, cluster: Cluster, name: str
+) -> None:
+    def create(operations: list[dict[str, object]]) -> list[str]:
+        batches = [operations[index : index + 30] for index in range(0, len(operations), 30)]
+        answers = [cluster.request("POST", "/batch", {"operations": each})[1] for each in batches]
+        return [each["id"] for answer in answers for each in answer["answers"]]
+
+    ids = create([{"method": "POST", "path": f"/queue/{name}?delay=600", "body": {}}] * 210)
+    assert client.call("jobs", queue=name, state="delayed") == ids
+    assert client.call("jobs", queue=name) == []
+    path, body = f"/queue/{name}/schedules", {"data": {"text": "x" * 20_000}, "every": 9999}
+    ids = create([{"method": "PUT", "path": f"{path}/{n:03}", "body": body} for n in range(110)])
+    assert cluster.request("GET", path)[1]["next"]
+    assert client.call("schedules", queue=name) == ids
+
+
+def test_a_lost_response_neither_repeats_nor_hides_a_change(
+    start: Start, cluster: Cluster, name: str
+) -> None:
+    with Proxy(cluster.url(1)) as proxy:
+        client = start(proxy.url)
+        assert client.call("increment", key=name, ttl=600) == 1
+        proxy.lose(b'"version"')
+        assert client.call("increment", key=name, by=-5) == -4
+
+        id = client.call("send", queue=name, data={}, attempts=1)
+        assert client.failure("retry", queue=name, id=id)["error"] == "Conflict"
+        receipt = cluster.request("POST", f"/queue/{name}/receive")[1]["receipt"]
+        cluster.request("POST", f"/queue/{name}/nack", {"receipt": receipt})
+        proxy.lose(b"message sent again")
+        client.call("retry", queue=name, id=id)
+        proxy.lose(b"message canceled")
+        assert (client.call("cancel", queue=name, id=id), proxy.lost) == ("ready", 3)
+        assert client.failure("retry", queue=name, id=id)["status"] == 404
+    counter = cluster.request("POST", f"/cache/{name}/increment?by=0")[1]
+    assert (counter["data"], 0 < counter["ttl"] <= 600) == (-4, True)
+
+
+def test_a_queue_is_paused_and_limited(client: Driver, cluster: Cluster, name: str) -> None:
+    def after(do: str, **fields: object) -> tuple[bool, int | None, float | None]:
+        client.call(do, queue=name, **fields)
+        settings = cluster.request("GET", f"/queue/{name}/settings")[1]
+        return settings["paused"], settings["rate"], settings["rate"] and settings["per"]
+
+    assert after("pause") == (True, None, None)
+    assert after("limit", rate=10, per=0.5) == (True, 10, 0.5)
+    assert after("resume") == (False, 10, 0.5)
+    assert after("limit", rate=None) == (False, None, None)
+
+
+def test_a_schedule_is_set_and_sends_jobs(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    where, data = {"queue": name, "id": "a/b ü"}, {"a_b": 1}
+    timing = {"cron": "30 9 1 1 *", "timezone": "Asia/Tokyo"}
+    schedule = client.call("schedule", **where, data=data, **timing, time_limit=5)
+    assert client.call("get_schedule", **where) == schedule
+    assert schedule.pop("next_run") % 86_400 == 30 * 60
+    assert schedule == {"data": data, "cron": timing["cron"], "every": None, "time_limit": 5}
+    assert "hour" in client.failure("schedule", **where, data=data, cron="0 25 * * *")["detail"]
+
+    client.call("schedule", **where, data=data, every=1, group="ann")
+    path = f"/queue/{name}/messages"
+    first = until(lambda: cluster.request("GET", path)[1]["messages"], "a job")[0]
+    job = work(start, cluster.nodes, name).read()
+    assert (job["job"], job["group"], job["schedule"]) == (data, "ann", where["id"])
+    due = datetime.fromisoformat(first["scheduled_at"]).timestamp()
+    assert job["due"] == pytest.approx(due, abs=0.01)
+    for _ in range(2):
+        client.call("unschedule", **where)
+    assert client.call("get_schedule", **where) is None
+
+
+# Older nodes
+
+
+def test_a_missing_route_is_not_an_unknown_job(start: Start, gateway: Gateway, name: str) -> None:
+    problem = {"title": "No such resource", "status": 404, "detail": "There is no such route."}
+    gateway.intercept = lambda _: page(404, json.dumps(problem), "application/problem+json")
+    client = start(gateway.url)
+    for do in ["job", "cancel", "get_schedule", "unschedule"]:
+        assert client.failure(do, queue=name, id="1")["status"] == 404
+
+
+def test_a_worker_settles_plain_jobs_whatever_its_handler_reports(
+    start: Start, client: Driver, cluster: Cluster, name: str
+) -> None:
+    """This uses no route or option of cluster version 12, so it also runs with older programs."""
+
+    def counts() -> list[int]:
+        stats = cluster.request("GET", f"/queue/{name}/stats")[1]
+        return [stats[each] for each in ["depth", "delayed", "in_flight", "dead_letters"]]
+
+    jobs = [{"progress": 1, "result": 2}, {"nesting": 80}, {"error": "no", "final": True}]
+    for data in jobs:
+        client.call("send", queue=name, data=data, attempts=1)
+    worker = work(start, cluster.nodes, name)
+    assert [worker.read()["job"] for _ in jobs] == jobs
+    until(lambda: counts() == [0, 0, 0, 1], "the jobs to end")

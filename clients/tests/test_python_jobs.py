@@ -1,0 +1,102 @@
+"""What only the Python library does with jobs. test_jobs.py has what all libraries share."""
+
+import asyncio
+import math
+import threading
+from datetime import timedelta
+from decimal import Decimal
+
+import pytest
+
+from cluster import Cluster
+from parley import AsyncJob, AsyncParley, Job, Parley, PermanentError
+
+HOUR = timedelta(hours=1)
+
+
+def test_results_use_the_json_hook_and_any_exception_is_reported(
+    cluster: Cluster, name: str
+) -> None:
+    class Unprintable(Exception):
+        def __str__(self) -> str:
+            raise RuntimeError
+
+    def handle(job: Job) -> object:
+        outcome = outcomes[job.data["n"]]
+        if outcome is outcomes[-1]:
+            stop.set()
+        if isinstance(outcome, Exception):
+            raise outcome
+        return outcome
+
+    outcomes = [Decimal("1.5"), object(), Unprintable(), OSError("cut \udce4")]
+    stop = threading.Event()
+    with Parley(cluster.nodes, json_default=float) as parley:
+        ids = [parley.send(name, {"n": n}, keep=HOUR, attempts=1) for n in range(len(outcomes))]
+        parley.work(name, handle, stop=stop)
+        jobs = [parley.job(name, id) for id in ids]
+    assert [job and (job.state, job.result, job.error) for job in jobs] == [
+        ("done", 1.5, None),
+        ("done", None, None),
+        ("dead", None, "Unprintable"),
+        ("dead", None, "OSError: cut ?"),
+    ]
+
+
+def test_a_wait_outlasts_its_requests(
+    cluster: Cluster, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("parley._jobs.MAX_WAIT", 0.05)
+    with Parley(cluster.nodes) as parley:
+        id = parley.send(name, {}, attempts=1)
+        parley.call("queue.receive", name, visibility=1)
+        job = parley.job(name, id, wait=math.inf)
+    assert job and (job.state, job.error) == ("dead", "lease expired")
+
+
+def test_an_async_handler_reports_and_is_canceled(cluster: Cluster, name: str) -> None:
+    async def handle(job: AsyncJob) -> object:
+        await job.progress(job.deliveries)
+        if job.data["do"] == "fail":
+            raise PermanentError("no")
+        if job.data["do"] == "hang":
+            await asyncio.Event().wait()
+        if job.data["do"] == "commit":
+            await job.commit([], result="committed")
+        return "returned"
+
+    async def main() -> None:
+        async with AsyncParley(cluster.nodes) as parley:
+            await parley.set_rate_limit(name, 100, per=HOUR)
+            await parley.pause(name)
+            hang = await parley.send(name, {"do": "hang"}, time_limit=1, attempts=1)
+            ids = [
+                await parley.send(name, {"do": do}, keep=HOUR)
+                for do in ["fail", "commit", "return"]
+            ]
+            stop = asyncio.Event()
+            worker = asyncio.create_task(parley.work(name, handle, lease=HOUR, stop=stop))
+            await parley.resume(name)
+            jobs = [await parley.job(name, id, wait=60) for id in ids]
+            stop.set()
+            await worker
+            results = [job and (job.error, job.result) for job in jobs]
+            assert results == [
+                ("PermanentError: no", None),
+                (None, "committed"),
+                (None, "returned"),
+            ]
+            await parley.job(name, hang, wait=60)
+            dead = [(job.id, job.progress) async for job in parley.jobs(name, "dead")]
+            assert dead == [(hang, 1), (ids[0], 1)]
+            await parley.retry(name, hang)
+            assert await parley.cancel(name, hang) == "ready"
+            assert await parley.cache.increment(name, 2, ttl=HOUR) == 2
+
+            schedule = await parley.schedules.set(name, "a", {}, cron="0 0 1 1 *", keep=HOUR)
+            assert (schedule.keep, await parley.schedules.get(name, "a")) == (3600, schedule)
+            assert [each async for each in parley.schedules.list(name)] == [schedule]
+            await parley.schedules.delete(name, "a")
+            assert await parley.schedules.get(name, "a") is None
+
+    asyncio.run(main())
