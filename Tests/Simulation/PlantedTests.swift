@@ -101,11 +101,10 @@ struct PlantedTests {
 
     @Test("every required bug is planted exactly once")
     func requiredBugsExist() throws {
-        let required =
-            Array(1...37) + Array(39...56) + Array(60...63) + [70] + Array(80...95)
-            + Array(110...123) + Array(130...134) + Array(140...147) + Array(200...226)
-            + Array(230...246) + Array(260...265) + Array(300...305) + Array(310...315)
-            + Array(320...323) + Array(340...345)
+        let required = [
+            1...37, 39...56, 60...63, 70...70, 80...95, 110...123, 130...134, 140...147, 200...226,
+            230...246, 260...265, 300...305, 310...315, 320...323, 330...334, 340...345,
+        ].flatMap { (range: ClosedRange<Int>) in range }
         #expect(try Self.bugs().map(\.number).sorted() == required)
     }
 

@@ -31,6 +31,7 @@ public struct Checkers: Sendable {
     private var access = AccessChecker()
     private var isolation = IsolationChecker()
     private var failover = FailoverChecker()
+    private var imageAgents = ImageAgentChecker()
     private var deletion = DeletionChecker()
     /// Nil for a cluster that was not observed from its start.
     private var modelChecker: ModelChecker?
@@ -159,6 +160,9 @@ public struct Checkers: Sendable {
         try muted.filter(access.stepped(id, node.pointer, event, effects, at: localTime))
         try muted.filter(isolation.stepped(id, node.pointer, effects))
         try muted.filter(failover.stepped(id, node.pointer, event, localTime: localTime))
+        try muted.filter(
+            imageAgents.stepped(
+                id, node.pointer, event, effects, didApply: applied != before?.applied))
         if memory.isDue() { try muted.filter(memory.check(id, node.pointer)) }
     }
 
@@ -243,6 +247,7 @@ public struct Checkers: Sendable {
         access.crashed(id)
         isolation.crashed(id)
         failover.crashed(id)
+        imageAgents.crashed(id)
         deletion.crashed(id)
         modelChecker?.crashed(id)
     }

@@ -89,6 +89,11 @@ extension World: Driver {
             for step in steps { environment.hosts[host].disk.perform(step) }
             return try open(host)
         } catch {
+            if case .corrupt(let file, let length, .shortened) = error,
+                environment.hosts[host].disk.read(file)?.count != length
+            {
+                fail("recovery", "\(hosts[host].id) misjudges a length: \(error.description)")
+            }
             refuse(host, error.description)
             return nil
         }
@@ -273,6 +278,7 @@ extension World: Driver {
         else { return }
         push(.wallSecond, after: .seconds(1), host: host, epoch: event.epoch)
         if !imageChecks.clients.isEmpty { inspectImages() }
+        if host == 0 { checkCoordinator() }
         arrive(.wallClock, host)
     }
 

@@ -58,6 +58,18 @@ extension World {
                 + "them, or has other bytes")
     }
 
+    /// In a calm cluster, the member with the highest ID is the coordinator.
+    mutating func checkCoordinator() {
+        guard checkers.calm.isCalm(since: Instant(nanoseconds: now) - .seconds(2)),
+            environment.hosts.allSatisfy({ $0.status == .up }),
+            nodes[0].state.effectiveVersion >= Images.since,
+            case let coordinator = nodes[0].state.images.coordinator?.node,
+            coordinator != nodes[0].members.max(), nodes[0].members.contains(hosts[0].id),
+            !options.calm.allowedErrors.contains(.unavailable)
+        else { return }
+        failImages("in a calm cluster, the coordinator is \(coordinator as Any)")
+    }
+
     // MARK: Clients
 
     /// Judges what a client has just learned.

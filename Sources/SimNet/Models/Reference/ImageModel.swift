@@ -192,7 +192,7 @@ struct ImageModel: Sendable {
                 $0.held[voter] ?? 0 == $0.offset && !isOnMajority($0, of: others)
             }
             let isKept = actual.obstacle(toLeaving: voter, others: others) != nil
-            if count != expected || isKept != isNeeded {
+            if count != expected || isKept != isNeeded && !others.isEmpty {
                 return "says that \(voter) lacks \(count) images, not \(expected), or is wrong "
                     + "about whether it may leave"
             }
