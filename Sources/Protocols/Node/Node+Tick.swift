@@ -12,6 +12,7 @@ extension Node {
         endExpiredAccess()
         agents.resume(&core)
         continueDraining()
+        guard core.halted == nil else { return }
         core.expireState()
         guard core.maintenance.isDue(core.now) else { return }
         core.callers.removeIdle(core.now)

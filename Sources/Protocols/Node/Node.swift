@@ -35,7 +35,7 @@ public struct Node: Machine {
         let before = core.raft.status
         handle(event)
         afterEvent(since: before)
-        agents.afterStep(&core)
+        if core.halted == nil { agents.afterStep(&core) }
         core.end(&out)
         updateDeadline()
     }

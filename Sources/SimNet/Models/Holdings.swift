@@ -9,7 +9,9 @@ package enum Holdings {
         "configuration", "core.state", "core.peering", "core.validatedMembers",
         "core.failureDetector", "core.ledger", "core.maintenance", "raft.quorum", "raft.others",
         "raft.memberships", "raft.log", "raft.snapshot", "raft.progress", "raft.repair",
-        "federation.peerStatuses", "lists.foreign", "lists.reach", "bully",
+        "federation.peerStatuses", "lists.foreign", "lists.reach", "bully", "zones",
+        // An abandoned leave may never be applied. Their number is bounded.
+        "lateLeaves",
         // A node renews its session, and remembers each proposal until a retry would be due.
         "proposalRetries.attempts",
     ]

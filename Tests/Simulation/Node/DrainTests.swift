@@ -22,6 +22,18 @@ struct DrainTests {
         return clients.compactMap { closed[$0] }
     }
 
+    @Test("a node that halts in a tick does none of its periodic work afterward")
+    func nothingAfterHalt() {
+        var net = NodeNet.newest()
+        let id = net.followers[0]
+        _ = net.connectClient(id)
+        net.step(id, .drain)
+        net.now = net.now + .seconds(10)
+        net.step(id, .tick)
+        #expect(net[id].halted == .drained)
+        #expect(!net.hasEffectsAfterHalt)
+    }
+
     @Test("a draining leader transfers leadership, closes its clients with 1012 and halts")
     func drain() {
         var net = NodeNet.ready()

@@ -81,9 +81,9 @@ struct DrainModel: StepModel {
     private func checkStop(_ step: NodeStep) throws(Violation) {
         guard let schedule else { throw Violation(Self.name, "stops although nobody asked it to") }
         try require(connections == 0, "stops without closing \(connections) connections")
-        // The rest of the tick may submit more of the node's own requests.
+        try require(step.effects.last == .halt(.drained), "acts after it has drained")
         try require(
-            step.now >= schedule.deadline || step.isPeriodic || isIdle(step),
+            step.now >= schedule.deadline || isIdle(step),
             "stops before its work is done")
     }
 

@@ -87,6 +87,8 @@ struct RequestModel: StepModel {
         let pending = step.node.pointee.core.requests.commands
         guard !pending.isEmpty || !commands.isEmpty else { return }
         let window = UInt64(max(1, step.node.pointee.core.configuration.state.outcomesPerSession))
+        // A command may have been proposed again in the very step that decided it.
+        if step.didApply, step.isPeriodic || conditions.mayRetry { renewedAt.latest = step.now }
         var (position, oldest) = (0, UInt64.max)
         for (number, command) in pending {
             while position < commands.count, commands[position].number < number {

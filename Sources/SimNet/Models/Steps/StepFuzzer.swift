@@ -104,8 +104,11 @@ struct StepFuzzer: Sendable {
 
     private mutating func diskEvent(_ raft: RaftModel) -> NodeEvent? {
         let boot = prng.chance(1, in: 8) ? Boot(raft.boot.rawValue - 1) : raft.boot
-        if !raft.saving.isEmpty, prng.chance(1, in: 2) {
-            return .snapshotSaved(PersistToken(boot: boot, sequence: pick(raft.saving).sequence))
+        // A real leader's log has everything in a snapshot that it received, but this copy may have
+        // won with made-up votes.
+        let saving = raft.saving.filter { $0.isOwn || raft.role != .leader }
+        if !saving.isEmpty, prng.chance(1, in: 2) {
+            return .snapshotSaved(PersistToken(boot: boot, sequence: pick(saving).sequence))
         }
         guard !raft.disk.writes.isEmpty else { return nil }
         return .persisted(PersistToken(boot: boot, sequence: pick(raft.disk.writes).sequence))
