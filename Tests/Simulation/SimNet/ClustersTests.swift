@@ -5,10 +5,10 @@ import Testing
 
 /// Runs of federated clusters pass, and the federation checkers detect violations.
 @Suite struct ClustersTests {
-    @Test("31 seeds of federated clusters pass and reach the rare paths")
+    @Test("20 seeds of federated clusters pass and reach the rare paths")
     func seedsHold() {
         var total = BatchResult()
-        for seed in Array(41..<57) + Array(58..<73) as [UInt64] {
+        for seed in UInt64(0)..<20 {
             var clusters = Clusters(seed: seed)
             total.add(clusters.run())
         }

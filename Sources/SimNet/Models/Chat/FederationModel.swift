@@ -1,4 +1,4 @@
-/// What the log says about other clusters, from cluster version 7 on.
+/// What the log says about other clusters.
 struct FederationModel: Sendable {
     struct Peer: Equatable, Sendable {
         let name: ClusterName

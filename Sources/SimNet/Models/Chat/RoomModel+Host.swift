@@ -82,8 +82,10 @@ extension RoomModel {
         for case .memberEvent(_, var event) in federation[name].remove(where: { $0.eventRoom == id }
         )
         where !users.contains(TextKey(event.user)) {
+            let kind: MemberEvent.Kind = members.contains(TextKey(event.user)) ? .joined : .left
+            guard version >= 6 || kind != event.kind else { continue }
             users.append(TextKey(event.user))
-            event.kind = members.contains(TextKey(event.user)) ? .joined : .left
+            event.kind = kind
             event.memberCount = members.count
             federation[name].push(.memberEvent(room: id, event))
         }
@@ -128,7 +130,8 @@ extension RoomModel {
                 }
             }
             // Every user may have to rejoin at once.
-            let limit = existing.reduce(limits.outboxItems) { $0 + self[$1].seats.count }
+            let seats = version >= 7 ? existing.reduce(0) { $0 + self[$1].seats.count } : 0
+            let limit = limits.outboxItems + seats
             guard let full = federation.peers.first(where: { $0.outbox.count > limit }) else {
                 break
             }

@@ -27,7 +27,7 @@ struct RoomModel: Sendable {
     /// The entry that is being applied, or was applied last.
     private(set) var index = LogIndex.zero
     private(set) var stamp = ClusterTime.zero
-    private var version: UInt32 = 0
+    private(set) var version: UInt32 = 0
     private(set) var limits: StateLimits
 
     /// In order of first appearance, including deleted rooms.
@@ -249,30 +249,39 @@ struct RoomModel: Sendable {
         return .left(room: room)
     }
 
-    /// Removes the matching seats in order of room, connection and user, and returns their number.
+    /// Removes the matching seats, and returns their number. Before version 7, they are ordered
+    /// by connection first.
     @discardableResult
     mutating func removeSeats(
         _ reason: LeaveReason, _ at: WallTime, where matches: (UniqueID, RoomRecord.Seat) -> Bool
     ) -> Int {
-        var count = 0
+        var ended: [(room: UniqueID, number: Int, seat: RoomRecord.Seat)] = []
         for number in existing {
             let id = records[number].id
-            let seats = self[number].seats.filter { matches(id, $0) }
-            count += seats.count
-            for seat in seats.sorted(by: { ($0.connection, $0.user) < ($1.connection, $1.user) }) {
-                self[number].seats.removeAll {
-                    $0.connection == seat.connection && $0.user == seat.user
-                }
-                if self[number].hasSeat(seat.user) { continue }
-                if self[number].host == nil {
-                    removeMember(seat.user, from: number, reason, at)
-                } else {
-                    self[number].leaving.append(seat.user)
-                    reportLeave(of: seat.user.text, from: number, reason)
-                }
+            for seat in self[number].seats where matches(id, seat) {
+                ended.append((id, number, seat))
             }
         }
-        return count
+        let isByRoom = version >= 7
+        ended.sort { a, b in
+            if isByRoom, a.room != b.room { return a.room < b.room }
+            return (a.seat.connection, a.room, a.seat.user) < (
+                b.seat.connection, b.room, b.seat.user
+            )
+        }
+        for (_, number, seat) in ended {
+            self[number].seats.removeAll {
+                $0.connection == seat.connection && $0.user == seat.user
+            }
+            if self[number].hasSeat(seat.user) { continue }
+            if self[number].host == nil {
+                removeMember(seat.user, from: number, reason, at)
+            } else {
+                self[number].leaving.append(seat.user)
+                reportLeave(of: seat.user.text, from: number, reason)
+            }
+        }
+        return ended.count
     }
 
     mutating func addMember(

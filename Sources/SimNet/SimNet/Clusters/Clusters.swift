@@ -38,6 +38,7 @@ public struct Clusters: Sendable {
         let names = (0..<count).map { ClusterName(["amber", "birch", "cedar"][$0]) }
         let timeouts = Clusters.timeouts(&prng)
         let hasErraticPeer = prng.chance(2, in: 3)
+        let hasIdleUsers = prng.chance(2, in: 3)
         var settling = Interval.zero
         worlds = (0..<count).map { index in
             var stream = Stream.cluster(index).prng(seed)
@@ -45,6 +46,13 @@ public struct Clusters: Sendable {
             var options = Options.draw(mix: .clusters, seed: seed, duration: duration)
             options.leaveOut(ablation)
             options.load.only = []
+            // A guest who waits for a history in tiny pages would be removed as idle each time, and
+            // its mirror with it.
+            if hasIdleUsers {
+                options.limits.joinHistory = NodeLimits().joinHistory
+            } else {
+                options.limits.inactivityTimeout = .zero
+            }
             settling = options.settling
             var federation = timeouts
             federation.name = names[index]
