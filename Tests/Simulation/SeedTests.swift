@@ -19,7 +19,7 @@ func run(
 /// Seeded runs of the whole cluster pass all checkers and are deterministic.
 @Suite struct SeedTests {
     @Test(
-        "2,000 seeds of 60 simulated seconds pass",
+        "2,000 seeds of up to 60 simulated seconds pass",
         arguments: stride(from: UInt64(0), to: 2_000, by: 125).map { $0..<$0 + 125 })
     func seedsHold(seeds: Range<UInt64>) {
         let result = run(seeds: seeds, codecs: chatCodecs)

@@ -35,6 +35,19 @@ extension Options {
         }
     }
 
+    /// Omits simulated time that shows little.
+    ///
+    /// With few kinds of clients, each kind soon gets as many requests as in a whole mixed run.
+    /// Bytes and a greedy caller cost several times as much per second as the rest.
+    mutating func shorten() {
+        guard mix == .swarm, duration >= .seconds(60) else { return }
+        // After the clients have left, the cluster idles until their sessions expire.
+        if leaves { state.clientSessionLife = min(state.clientSessionLife, .seconds(20)) }
+        guard !load.focus.isEmpty || load.hasGreedyCaller || bytes else { return }
+        duration = duration / 2
+        settling = settling / 2
+    }
+
     /// Enables no faults at all, or one or two kinds that occur often.
     mutating func drawFewFaults(from prng: inout Prng) {
         guard prng.chance(6, in: 7) else { return }

@@ -193,6 +193,7 @@ public struct Options: Equatable, Sendable {
         options.load.tokens = mix != .clusters && access.chance(1, in: 6)
         options.drawGreedyCaller(from: &access)
         options.drawCallerLimits(from: &minimalLimits)
+        options.shorten()
         return options
     }
 
@@ -202,7 +203,7 @@ public struct Options: Equatable, Sendable {
             options.drawHour(from: &prng)
             return options
         }
-        options.nodes = prng.chance(1, in: 10) ? 1 : prng.chance(1, in: 6) ? 5 : 3
+        options.nodes = prng.chance(1, in: 10) ? 1 : prng.chance(1, in: 8) ? 5 : 3
         options.bytes = mix == .bytes || prng.chance(1, in: 8)
         options.drawTimeouts(from: &prng)
         options.drawLimits(from: &prng)

@@ -85,7 +85,7 @@ enum Usage {
         """
 
     private static let common = """
-          --for TIME        simulated time per run, such as 90s (default 60s)
+          --for TIME        longest simulated time per run, such as 90s (default 60s)
           --mix NAME        the mix of faults and clients (default swarm):
                             \(Mix.allCases.map(\.rawValue).joined(separator: ", "))
           --plant N         enable a planted bug (needs the build from 'make kill-matrix')

@@ -88,7 +88,7 @@ struct CalmTests {
         }
         let plain = Options(mix: .swarm)
         let fixed = [
-            "settling", "liveness-bound", "operations", "crowd", "garbage", "changes-members",
+            "liveness-bound", "operations", "crowd", "garbage", "changes-members",
             "stretch", "image-disk",
         ]
         for field in OptionField.all where !fixed.contains(field.name) {

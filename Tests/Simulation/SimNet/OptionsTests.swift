@@ -43,7 +43,7 @@ struct OptionsTests {
     func optionsAreWritten() {
         for options in Self.drawn {
             var copy = Options()
-            copy.nodes = options.nodes
+            (copy.nodes, copy.duration) = (options.nodes, options.duration)
             for field in OptionField.all { field.copy(from: options, to: &copy) }
             #expect(copy == options.asWritten)
         }
