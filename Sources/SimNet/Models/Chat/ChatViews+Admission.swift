@@ -59,6 +59,7 @@ extension ChatViews {
             let leave = connections[position].requests.last {
                 if case .leaveRoom = $0.request { true } else { false }
             }
+            new.waitsForLeave = leave != nil
             if leave?.hasTwin == false, !new.wasUnavailable { new.follows = leave?.serial }
         case .joinRoom(_, let user, _, _) where !connections[position].users.contains(TextKey(user)):
             connections[position].users.append(TextKey(user))

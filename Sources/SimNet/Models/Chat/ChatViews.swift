@@ -19,6 +19,7 @@ struct ChatViews: Sendable {
         var hasTwin = false
         /// For a list: the leave that must be answered first.
         var follows: Int?
+        var waitsForLeave = false
         /// For a deletion in progress.
         var transaction: UniqueID?
         /// For a message that goes to another cluster.
@@ -286,18 +287,19 @@ struct ChatViews: Sendable {
         let timeout = step.limits.requestTimeout
         // A list may wait for a leave, a request for a check of its token, and a join for a list of
         // rooms, for two entries and for the room's host. Each stage ends at a tick.
-        var longest = timeout * 2 + .seconds(1)
+        var longest = timeout + .seconds(1)
         if step.isFederated {
-            longest = longest + timeout + step.federation.listTimeout + step.federation.callTimeout
-            longest = longest + .seconds(1)
+            longest = longest + step.federation.listTimeout + step.federation.callTimeout
+            longest = longest + timeout * 2 + .seconds(1)
         }
         for connection in connections {
             // A deletion in progress may take arbitrarily long.
             for pending in connection.requests where pending.transaction == nil {
                 let hasStages = !step.isOpen || step.isFederated || pending.request.roomQuery != nil
+                let extra = pending.waitsForLeave || !step.isOpen ? timeout : .zero
                 try step.require(
                     hasStages
-                        ? uptime - pending.uptime <= longest
+                        ? uptime - pending.uptime <= longest + extra
                         : step.now - pending.arrivedAt <= timeout,
                     "\(connection.id) has no answer to \(pending.request) after "
                         + "\((step.now - pending.arrivedAt).milliseconds) ms")
