@@ -19,9 +19,9 @@ extension AccessChecker {
         try copy.step(.wallClock(wall))
         try copy.step(.connected(connection))
         if !prng.chance(1, in: 10) { try copy.step(.access(connection, token, lasts: false)) }
-        let (pending, applied) = (copy.node.pendingCount, copy.node.state.applied)
+        let pending = copy.node.pendingCount
         try copy.step(.request(connection, request))
-        guard copy.node.state.applied == applied else { return }
+        guard copy.node.state.applied == original.state.applied else { return }
         let answer = copy.takeMessages(for: connection).first
         let error = answer?.reportedError
         let isRefused = error == .forbidden || error == .unauthenticated

@@ -83,10 +83,12 @@ struct RevocationWorkload: ServiceWorkload {
             return ServiceMessage(Revocations.self, oldest, command: RevocationCommand.allow)
         }
         if prng.chance(1, in: 8) { return ServiceMessage(Revocations.self, "", query: Nothing()) }
+        // An old cluster refuses `revokeIssued` forever, which must not delay lifting others.
+        let isByTime = revoked.isEmpty && prng.chance(1, in: 3)
         if !revoked.contains(caller) { revoked.append(caller) }
         // The tokens of clients have no issue time, so both commands revoke them.
         let command: RevocationCommand =
-            prng.chance(1, in: 4) ? .revokeIssued(before: WallTime(milliseconds: 0)) : .revoke
+            isByTime ? .revokeIssued(before: WallTime(milliseconds: 0)) : .revoke
         return ServiceMessage(Revocations.self, caller, command: command)
     }
 
