@@ -199,9 +199,11 @@ export function checkUnicode(what, text) {
  * Like `JSON.stringify`, but throws for values that it would drop or replace. It still honors
  * `toJSON`, and omits `undefined` properties.
  * @param {unknown} root
+ * @param {(value: unknown, holder: object) => void} [visit] Sees each value, and may throw.
  */
-export function toJSON(root) {
+export function toJSON(root, visit) {
   return JSON.stringify(root, function (key, value) {
+    visit?.(value, this);
     checkUnicode("A key", key);
     if (typeof value === "string") return checkUnicode(`The value of "${key}"`, value);
     const isInvalidDate = value === null && tagOf(this[key]) === "Date";

@@ -15,6 +15,8 @@ import { now } from "./time.js";
 
 const MAX_RETRY_DELAY = 60;
 const MAX_RESULT_BYTES = 64 << 10;
+/** Far more than a node accepts, and far less than what overflows the stack in a later encoding. */
+const MAX_RESULT_DEPTH = 128;
 /** A node keeps 2 KiB. */
 const MAX_ERROR_LENGTH = 2048;
 /** The statuses for a parameter that an older node lacks, or for a result that is too deep. */
@@ -181,17 +183,41 @@ export class Delivery {
   /** @param {unknown} result */
   #resultFields(result) {
     if (result === undefined || result === null) return {};
-    let reason = "it is larger than 64 KiB";
+    let reason = "it is larger than 64 KiB, or too deep";
     try {
-      const text = toJSON(result);
+      const text = toBoundedJSON(result);
       const isSmall = new TextEncoder().encode(text).length <= MAX_RESULT_BYTES;
       if (isSmall) return { result: JSON.parse(text) };
-    } catch {
-      reason = "it is not JSON";
+    } catch (error) {
+      if (!(error instanceof TooLarge)) reason = "it is not JSON";
     }
     warnOnce(this.#client.log, `The result of a job is dropped, because ${reason}.`);
     return {};
   }
+}
+
+class TooLarge extends Error {}
+
+/**
+ * Gives up early: encoding a huge result would block the event loop until all leases have expired.
+ * @param {unknown} result
+ */
+function toBoundedJSON(result) {
+  let budget = MAX_RESULT_BYTES;
+  const depths = new Map();
+  // The `toJSON` of a Buffer would copy it into an array before it is visited.
+  const isHugeBuffer = (/** @type {unknown} */ value) =>
+    ArrayBuffer.isView(value) && value.byteLength > MAX_RESULT_BYTES;
+  if (isHugeBuffer(result)) throw new TooLarge();
+  return toJSON(result, (value, holder) => {
+    const depth = depths.get(holder) ?? 0;
+    if (typeof value === "string" || Array.isArray(value)) budget -= value.length;
+    if (value !== undefined && !Array.isArray(holder)) budget -= 1;
+    if (budget < 0 || depth > MAX_RESULT_DEPTH) throw new TooLarge();
+    if (typeof value !== "object" || value === null) return;
+    if (isHugeBuffer(value) || Object.values(value).some(isHugeBuffer)) throw new TooLarge();
+    depths.set(value, depth + 1);
+  });
 }
 
 /** @param {Json} error A handler can throw any value. */
@@ -202,7 +228,7 @@ function errorFields(error) {
     return {
       error: text.replace(/\p{Surrogate}/gu, "\uFFFD"),
       // Unlike `instanceof`, this works if a program has both the ESM and the CommonJS library.
-      final: error?.[Symbol.for("parley.permanent")],
+      final: error?.[Symbol.for("parley.permanent")] === true || undefined,
     };
   } catch {
     return { error: "The handler threw a value that cannot be printed." };

@@ -21,6 +21,10 @@ def test_results_use_the_json_hook_and_any_exception_is_reported(
         def __str__(self) -> str:
             raise RuntimeError
 
+    class Empty(Exception):
+        def __len__(self) -> int:
+            return 0
+
     def handle(job: Job) -> object:
         outcome = outcomes[job.data["n"]]
         if outcome is outcomes[-1]:
@@ -29,7 +33,7 @@ def test_results_use_the_json_hook_and_any_exception_is_reported(
             raise outcome
         return outcome
 
-    outcomes = [Decimal("1.5"), object(), Unprintable(), OSError("cut \udce4")]
+    outcomes = [Decimal("1.5"), object(), Unprintable(), Empty(), OSError("cut \udce4")]
     stop = threading.Event()
     with Parley(cluster.nodes, json_default=float) as parley:
         ids = [parley.send(name, {"n": n}, keep=HOUR, attempts=1) for n in range(len(outcomes))]
@@ -39,8 +43,35 @@ def test_results_use_the_json_hook_and_any_exception_is_reported(
         ("done", 1.5, None),
         ("done", None, None),
         ("dead", None, "Unprintable"),
+        ("dead", None, "Empty"),
         ("dead", None, "OSError: cut ?"),
     ]
+
+
+def test_a_huge_result_is_dropped_without_being_encoded(cluster: Cluster, name: str) -> None:
+    def handle(job: Job) -> object:
+        if job.data["n"] == len(results) - 1:
+            stop.set()
+        return results[job.data["n"]]
+
+    deep: object = object()
+    for _ in range(200):
+        deep = [deep]
+    largest = "x" * ((64 << 10) - 2)
+    results = [{"rows": [object()] * 100_000}, deep, largest]
+    encoded: list[object] = []
+    stop = threading.Event()
+    with Parley(cluster.nodes, json_default=encoded.append) as parley:
+        ids = [parley.send(name, {"n": n}, keep=HOUR) for n in range(len(results))]
+        parley.work(name, handle, stop=stop)
+        outcomes = [job and (job.state, job.result) for job in (parley.job(name, id) for id in ids)]
+    assert (outcomes, encoded) == ([("done", None), ("done", None), ("done", largest)], [])
+
+
+@pytest.mark.parametrize("id", ["", ".", ".."])
+def test_an_id_cannot_address_the_whole_queue(cluster: Cluster, name: str, id: str) -> None:
+    with Parley(cluster.nodes) as parley, pytest.raises(ValueError, match="needs an id"):
+        parley.cancel(name, id)
 
 
 def test_a_wait_outlasts_its_requests(

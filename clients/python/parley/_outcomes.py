@@ -12,6 +12,8 @@ from ._errors import PermanentError
 from ._requests import encode
 
 _MAX_RESULT_BYTES = 64 << 10
+#: Far more than a node accepts, and far less than what overflows the stack in a later encoding.
+_MAX_RESULT_DEPTH = 128
 #: A node keeps 2 KiB.
 _MAX_ERROR_LENGTH = 2048
 
@@ -20,14 +22,31 @@ def result_fields(result: object, default: JSONDefault | None) -> dict[str, Any]
     if result is None:
         return {}
     try:
-        text = encode(json_value(result, default))
-        if len(text) <= _MAX_RESULT_BYTES:
-            return {"result": json.loads(text)}
-        warn_once("The result of a job is dropped, because it is larger than 64 KiB.")
+        # The hook may turn a small value into a large one.
+        if _may_fit(result) and _may_fit(value := json_value(result, default)):
+            text = encode(value)
+            if len(text) <= _MAX_RESULT_BYTES:
+                return {"result": json.loads(text)}
+        warn_once("The result of a job is dropped, because it is larger than 64 KiB, or too deep.")
     except Exception:
         kind = type(result).__name__
         warn_once(f"The result of a job is dropped, because this {kind} is not JSON.")
     return {}
+
+
+def _may_fit(value: object) -> bool:
+    """Takes bounded time. Encoding a huge value would hold the GIL, and so delay all renewals."""
+    budget, pending = _MAX_RESULT_BYTES, [(value, 0)]
+    while pending:
+        item, depth = pending.pop()
+        if isinstance(item, str | dict | list | tuple):
+            budget -= len(item)
+            if budget < 0 or depth > _MAX_RESULT_DEPTH:
+                return False
+            if not isinstance(item, str):
+                children = item.values() if isinstance(item, dict) else item
+                pending += [(child, depth + 1) for child in children]
+    return True
 
 
 def error_fields(error: BaseException) -> dict[str, Any]:

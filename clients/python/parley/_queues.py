@@ -260,15 +260,17 @@ class Worker:
         if delivery not in self._held:
             return
         # A handler that was told to stop may return with half of its work done.
-        if not error and delivery.lease.lost and not delivery.is_committed:
+        if error is None and delivery.lease.lost and not delivery.is_committed:
             error = delivery.lease.error()
             outcome = error_fields(error)
         if isinstance(error, LeaseLost):
             log.warning("The handler of %s stopped: %s", delivery.subject, error)
-        elif error:
-            log.error("The handler of %s failed.", delivery.subject, exc_info=error)
+        elif error is not None:
+            # An exception with `__len__` may be false, and `logging` would then ignore it.
+            details = (type(error), error, error.__traceback__)
+            log.error("The handler of %s failed.", delivery.subject, exc_info=details)
         if not delivery.is_committed:
-            await (delivery.fail(outcome) if error else delivery.acknowledge(outcome))
+            await (delivery.acknowledge(outcome) if error is None else delivery.fail(outcome))
         self._drop(delivery)
 
     def _drop(self, delivery: Delivery) -> None:

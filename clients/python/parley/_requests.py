@@ -180,7 +180,8 @@ def build_request(
     path = _path(operation_id, route.path, name)
     if "{id}" in path:
         id = parameters.pop("id", None)
-        if id is None or id == "":
+        # A proxy would resolve "..", and so address the whole queue.
+        if id in (None, "", ".", ".."):
             raise ValueError(f"{operation_id} needs an id, not {id!r}.")
         path = path.replace("{id}", quote(str(id), safe=""))
     request = Request(route.method, path, is_mutation=not is_read)

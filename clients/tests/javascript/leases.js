@@ -164,6 +164,27 @@ export async function aHandlerMayThrowAnyValueAndNeedNotAwaitItsProgress() {
   );
 }
 
+export async function aHugeResultIsDroppedWithoutBeingEncoded() {
+  const stop = new AbortController();
+  let encoded = 0;
+  const counted = { toJSON: () => ++encoded };
+  const buffer = Object.assign(new Uint8Array(1 << 20), counted);
+  const deep = Array.from({ length: 200 }).reduce((inner) => [inner], counted);
+  const large = [buffer, { buffer }, Array(1 << 20).fill(counted), deep];
+  const largest = "x".repeat((64 << 10) - 2);
+  const results = [...large, largest];
+  const ids = [];
+  for (const n of results.keys()) ids.push(await other.send(name, { n }, { keep: 600 }));
+  const working = connect().work(name, (job) => results[job.data.n], { signal: stop.signal });
+  const jobs = await Promise.all(ids.map((id) => other.job(name, id, { wait: Infinity })));
+  stop.abort();
+  await working;
+  assert.deepEqual(
+    [encoded, ...jobs.map((job) => [job?.state, job?.result])],
+    [0, ...large.map(() => ["done", null]), ["done", largest]],
+  );
+}
+
 export async function sigtermKeepsLeasesAndRequeuesUnfinishedJobs() {
   for (const kind of ["slow", "endless"]) await other.send(name, { kind });
   let started = 0;

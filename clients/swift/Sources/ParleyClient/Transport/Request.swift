@@ -38,7 +38,9 @@ struct Request: Sendable {
             var path = route.path.replacingCharacters(in: placeholder, with: text)
             // The routes of a job or a schedule have its ID after the name of the queue.
             if path.contains("{id}") {
-                guard case let value?? = parameters.removeValue(forKey: "id"), "\(value)" != ""
+                // A proxy would resolve "..", and so address the whole queue.
+                guard case let value?? = parameters.removeValue(forKey: "id"),
+                    !["", ".", ".."].contains("\(value)")
                 else { throw ParleyError("\(id) needs an id.") }
                 path.replace("{id}", with: Self.escaped("\(value)"))
             }
