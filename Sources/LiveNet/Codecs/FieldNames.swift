@@ -32,6 +32,7 @@ package enum FieldNames {
         ["dedup", "dedupid", "dedupkey", "deduplicationid", "messagededuplicationid"],
         ["ifmatch", "ifversion", "expectedversion", "version"],
         ["clientmessageid", "clientmsgid"], ["replaces", "replace", "replacing"],
+        ["timezone", "tz"], ["paused", "pause"],
     ]
 
     /// Words that suggest a condition, an expiry or a delay. They are significant on every route.

@@ -90,15 +90,18 @@ public struct RouteRequest {
         _ name: String, _ defaultValue: Interval, _ bounds: ClosedRange<Interval>
     ) throws(HTTPProblem) -> Interval {
         guard let text = self[name] else { return defaultValue }
-        guard let value = Double(text), value >= 0, value < 1e9,
-            bounds.contains(.milliseconds(Int64(value * 1_000)))
+        // 1.001 * 1,000 is slightly less than 1,001, so round to microseconds first.
+        func interval(_ seconds: Double) -> Interval {
+            .milliseconds(Int64((seconds * 1e6).rounded()) / 1_000)
+        }
+        guard let value = Double(text), value >= 0, value < 1e9, bounds.contains(interval(value))
         else {
             throw .invalid(
                 name,
                 "\(name) must be a number of seconds from \(secondsText(bounds.lowerBound)) to "
                     + "\(secondsText(bounds.upperBound)).")
         }
-        return .milliseconds(Int64(value * 1_000))
+        return interval(value)
     }
 
     /// Parses a Boolean parameter; false if it is missing.

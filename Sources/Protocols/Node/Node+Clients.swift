@@ -17,10 +17,6 @@ extension Node {
         }
         defer { core.caller = nil }
         var info = requestInfo(of: request)
-        if info.since >= Queues.jobsSince, info.validationError == nil {
-            request = adaptingJobs(of: request, info, from: connection)
-            info = requestInfo(of: request)
-        }
         if let caller = core.caller, let key = info.idempotencyKey {
             info.idempotencyKey = IdempotencyKeys.scope(key, to: caller.text)
         }
@@ -28,6 +24,13 @@ extension Node {
             !authorize(request, info, from: connection, isCaughtUp: isCaughtUp)
         {
             return
+        }
+        // Only now, because finding the first run of a schedule takes time.
+        if info.since >= Queues.jobsSince, info.validationError == nil {
+            let scopedKey = info.idempotencyKey
+            request = adaptingJobs(of: request, info, from: connection)
+            info = requestInfo(of: request)
+            info.idempotencyKey = scopedKey
         }
         if agents.handleIfExempt(request, from: connection, pendingCount, &core) { return }
         if let error = refusal(of: request, info, from: connection) {

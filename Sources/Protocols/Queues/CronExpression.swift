@@ -38,6 +38,8 @@ public struct CronExpression: Equatable, Sendable {
     private static let weekdayNames = "sun mon tue wed thu fri sat"
     /// February 29 falls on a given weekday at least once in 40 years.
     private static let searchSeconds = 41 * 366 * Gregorian.daySeconds
+    /// More than any offset from UTC.
+    private static let offsetBound = 2 * Gregorian.daySeconds
 
     // MARK: Parsing
 
@@ -146,7 +148,11 @@ public struct CronExpression: Equatable, Sendable {
             if let match = firstMatch(from: localStart, before: end + period.offset) {
                 return WallTime(milliseconds: Int64(match - period.offset) * 1_000)
             }
-            start = end
+            // Skip the changes of the clocks before the next match, which may be decades away.
+            guard let match = firstMatch(from: end - Self.offsetBound, before: horizon) else {
+                break
+            }
+            start = max(end, match - Self.offsetBound)
         }
         return nil
     }
@@ -156,7 +162,11 @@ public struct CronExpression: Equatable, Sendable {
         var time = (max(start, 0) + 59) / 60 * 60
         while time < end {
             let (day, second) = time.quotientAndRemainder(dividingBy: Gregorian.daySeconds)
-            if !matches(day: day) {
+            let date = CivilTime(WallTime(milliseconds: Int64(time) * 1_000))
+            if !months.contains(date.month) {
+                let rest = Gregorian.length(ofMonth: date.month, in: date.year) - date.day + 1
+                time += rest * Gregorian.daySeconds - second
+            } else if !matches(dayOfMonth: date.day, weekday: Gregorian.weekday(ofDay: day)) {
                 time += Gregorian.daySeconds - second
             } else if !hours.contains(second / 3_600) {
                 time += 3_600 - second % 3_600
@@ -169,11 +179,9 @@ public struct CronExpression: Equatable, Sendable {
         return nil
     }
 
-    private func matches(day: Int) -> Bool {
-        let date = CivilTime(WallTime(milliseconds: Int64(day * Gregorian.daySeconds) * 1_000))
-        guard months.contains(date.month) else { return false }
-        let isDay = days.contains(date.day)
-        let isWeekday = weekdays.contains(Gregorian.weekday(ofDay: day))
+    private func matches(dayOfMonth: Int, weekday: Int) -> Bool {
+        let isDay = days.contains(dayOfMonth)
+        let isWeekday = weekdays.contains(weekday)
         return matchesEitherDay ? isDay || isWeekday : isDay && isWeekday
     }
 }

@@ -10,15 +10,22 @@ public enum ScheduleTiming: Wire {
     static let times = WallTime(milliseconds: 0)...WallTime(milliseconds: 221_845_392_000_000)
 
     /// The first due time after `time`; nil if there is none.
-    public func next(after time: WallTime) -> WallTime? {
+    public func next(after time: WallTime) -> WallTime? { next(after: time, expression) }
+
+    /// The parsed cron expression; nil if there is no valid one.
+    fileprivate var expression: CronExpression? {
+        if case .cron(let text, _) = self { try? CronExpression(text) } else { nil }
+    }
+
+    /// Takes `expression`, so that a search for many due times parses it only once.
+    fileprivate func next(after time: WallTime, _ expression: CronExpression?) -> WallTime? {
         let time = min(max(time, Self.times.lowerBound), Self.times.upperBound)
         let next: WallTime?
         switch self {
         case .every(let interval):
             let period = interval.milliseconds
             next = WallTime(milliseconds: (time.milliseconds / period + 1) * period)
-        case .cron(let text, let zone):
-            next = (try? CronExpression(text))?.next(after: time, in: zone)
+        case .cron(_, let zone): next = expression?.next(after: time, in: zone)
         }
         return next.flatMap { Self.times.contains($0) ? $0 : nil }
     }
@@ -214,9 +221,10 @@ public struct JobSchedule: Wire {
             last.milliseconds += count * interval.milliseconds
             skipped = Int(count)
         }
-        var next = timing.next(after: last)
+        let expression = timing.expression
+        var next = timing.next(after: last, expression)
         while isMissed(first), skipped < Self.maxMissedPerRun, let due = next, due <= now {
-            (last, next) = (due, timing.next(after: due))
+            (last, next) = (due, timing.next(after: due, expression))
             skipped += 1
         }
         let run = ScheduleRun(

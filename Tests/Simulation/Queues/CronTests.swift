@@ -130,4 +130,19 @@ struct CronTests {
             #expect(!TimeZoneRules.isName(name))
         }
     }
+
+    @Test("a due time that is years away still follows the change of the clocks on its day")
+    func distantDates() throws {
+        let zone = try #require(TimeZoneRules(posix: "CET-1CEST,M3.5.0,M10.5.0/3"))
+        func firstRun(_ text: String) -> Int64? {
+            let start = WallTime(milliseconds: 1_961_712_000_000)  // 2032-03-01
+            return ScheduleTiming.cron(text, zone).next(after: start).map {
+                $0.milliseconds / 1_000
+            }
+        }
+        // Each date must be a Sunday.
+        #expect(firstRun("30 0 29 2 */7") == 2_845_236_600)  // 2060-02-28 23:30 UTC
+        #expect(firstRun("30 2 31 3 */7") == 2_248_304_400)  // 2041-03-31 01:00 UTC
+        #expect(firstRun("30 2 25 10 */7") == 2_140_043_400)  // 2037-10-25 00:30 UTC
+    }
 }

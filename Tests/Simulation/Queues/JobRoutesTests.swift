@@ -59,6 +59,23 @@ struct JobRoutesTests {
         #expect(try command(.post, "/ack", body) == .complete(receipt, result: nil))
     }
 
+    @Test("an interval keeps its last millisecond")
+    func fractions() throws {
+        let definition = ScheduleDefinition(Array("{}".utf8), .every(.milliseconds(1_001)))
+        let body = #"{"data": {}, "every": 1.001}"#
+        #expect(try command(.put, "/schedules/s", body) == .schedule("s", definition))
+    }
+
+    @Test("tz and pause are not ignored")
+    func synonyms() throws {
+        let zone = try #require(TimeZoneRules(posix: "CET-1CEST,M3.5.0,M10.5.0/3"))
+        let definition = ScheduleDefinition(Array("{}".utf8), .cron("@daily", zone))
+        let body = #"{"data": {}, "cron": "@daily", "tz": "\#(zone.name)"}"#
+        #expect(try command(.put, "/schedules/s", body) == .schedule("s", definition))
+        let pause = QueueCommand.configure(QueueSettingsChange(isPaused: true))
+        #expect(try command(.put, "/settings", #"{"pause": true}"#) == pause)
+    }
+
     @Test("a long error is cut between two characters")
     func longError() throws {
         let body = #"{"receipt": "8-9", "error": "\#(String(repeating: "漢", count: 700))"}"#
