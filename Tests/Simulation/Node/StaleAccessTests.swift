@@ -3,14 +3,16 @@ import Testing
 
 /// Decisions that a node makes with an old state or an old clock.
 @Suite struct StaleAccessTests {
-    private let put = ServiceMessage.cache("a", .put([0x31], ifVersion: nil, life: nil))
+    /// Before its replay, a node without a snapshot accepts only the oldest services.
+    private let put = ServiceMessage(Registers.self, "a", command: .set(value: []))
 
     @Test("a restarted node does not execute what a revoked caller sent before the replay")
     func revokedBeforeReplay() {
-        var net = NodeNet.closed(1)
+        var net = NodeNet.closed()
         let admin = net.connectUser("admin", write: ["*"])
         let revoke = ServiceMessage(Revocations.self, "web/eve", command: .revoke)
         #expect(net.error(of: revoke, admin) == nil)
+        net.isolate(1)
         net.restart(1)
         let (eve, ann) = (
             net.connectUser("eve", write: ["*"]), net.connectUser("ann", write: ["*"])
@@ -19,8 +21,10 @@ import Testing
             net.step(1, .request(connection, .service(put, request: nil)))
         }
         #expect(net.received(1, eve) == [])
+        net.heal()
+        net.connectAll()
         net.run(3_000)
-        let refusal = ServerMessage.serviceFailed(service: Cache.number, key: "a", .unavailable)
+        let refusal = ServerMessage.serviceFailed(service: Registers.number, key: "a", .unavailable)
         #expect(net.received(1, eve) == [.reply(refusal)])
         #expect(net.received(1, ann).count == 1 && net.received(1, ann) != [.reply(refusal)])
     }
