@@ -40,7 +40,10 @@ struct AdmissionModel: StepModel {
     }
 
     mutating func stepped(_ step: NodeStep) throws(Violation) {
-        if case .disconnected(let client) = step.event { buckets[client] = nil }
+        switch step.event {
+        case .connected(let client), .disconnected(let client): buckets[client] = nil
+        default: break
+        }
         guard let (client, refusal) = pending.take() else { return }
         let actual = step.failure(to: client)
         guard actual != refusal else { return }
