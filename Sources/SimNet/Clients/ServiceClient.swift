@@ -84,7 +84,8 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     /// The cluster version that the client needs in order to make progress.
     package var requiredVersion: UInt32 {
-        max(minVersion, pending.map { Services.traits(of: $0.request).since } ?? 0)
+        let commands = pending.map { $0.request.batch?.commands ?? [$0.request] } ?? []
+        return commands.reduce(minVersion) { max($0, Services.traits(of: $1).since) }
     }
 
     /// True when all goals after `quiesce` are reached.

@@ -150,7 +150,8 @@ extension NodeEvent {
     /// is no such command.
     fileprivate func commandVersion(from client: ConnectionID) -> UInt32 {
         guard case .request(client, .service(let message, _)) = self else { return 0 }
-        return Services.traits(of: message).since
+        let commands = message.batch?.commands ?? [message]
+        return commands.map { Services.traits(of: $0).since }.max() ?? 0
     }
 }
 
