@@ -169,9 +169,13 @@ package struct AccessFuzzer {
         let error = answer?.reportedError
         var subject: String { "\(request) of \(client.token as Any) gets \(answer as Any)" }
         if isRefused || isLimited {
-            let errors: [RequestError?] =
+            var errors: [RequestError?] =
                 isLimited
                 ? [.rateLimited] : isValid ? [.forbidden, .roomNotFound] : [.unauthenticated]
+            // A batch that names an unknown image is validated before its permissions are known.
+            if isValid, case .service(let message, _) = request, message.batch != nil {
+                errors.append(.invalidRequest)
+            }
             try require(errors.contains(error) || rival != nil && error != nil, subject)
             return try require(
                 rival != nil || host.node.raft.log.lastIndex == last,

@@ -203,9 +203,9 @@ package struct SimTimeZone: Sendable {
         let winter = time + standard * 60_000
         guard let daylight else { return winter }
         let summer = time + daylight.offset * 60_000
-        let (hasStarted, hasEnded) = (
-            daylight.start.hasPassed(at: winter), daylight.end.hasPassed(at: summer)
-        )
+        let hasStarted = daylight.start.hasPassed(at: winter)
+        // In the year's last hour, summer time would already show January.
+        let hasEnded = daylight.end.hasPassed(at: summer) || daylight.end.hasPassed(at: winter)
         return (daylight.spansNewYear ? hasStarted || !hasEnded : hasStarted && !hasEnded)
             ? summer : winter
     }

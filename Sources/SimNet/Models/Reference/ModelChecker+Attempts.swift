@@ -33,8 +33,8 @@ extension ModelChecker {
         let isValid = RequestRules.isValid(pending.request)
         let isCorrect: Bool
         switch message.failure {
-        // Tokens and rates are checked before anything else.
-        case .unauthenticated?, .forbidden?, .rateLimited?: isCorrect = true
+        // Tokens and a caller's limits are checked before anything else.
+        case .unauthenticated?, .forbidden?, .rateLimited?, .overloaded?: isCorrect = true
         case .invalidRequest?: isCorrect = isValid != true
         case .stateFull?: isCorrect = isValid != false && !pending.request.addsNothing
         case .outcomeUnknown?, .sessionExpired?: isCorrect = isValid != false && !sent.isQuery

@@ -196,7 +196,8 @@ struct QueueCopyChecker: ServiceChecker {
                 case .connect: events.append(.connected)
                 case .send(let command):
                     let reply = answer(command, position, fault, &isAuthenticated)
-                    if case .error = reply, fault == .readOnly || !isAuthenticated {
+                    if case .error(let text) = reply, !isAuthenticated || text.hasPrefix("READONLY")
+                    {
                         mustClose = fault != nil
                     }
                     events.append(.answered(reply))

@@ -51,7 +51,7 @@ extension QueueWorkload {
             message.options.keep = prng.pick([.milliseconds(1), RequestRules.keepTimes.upperBound])
         case 5:
             message.options.timeLimit = prng.pick([
-                .milliseconds(1), RequestRules.queueDelays.upperBound,
+                RequestRules.visibilities.lowerBound, RequestRules.queueDelays.upperBound,
             ])
         default:
             // Around the hour at which a backoff stops doubling.
