@@ -287,7 +287,11 @@ private struct WorkloadHarness {
                     if case .state(let view)? = state?.answer(of: Locks.self) {
                         body = LockAnswer.held(view).encoded()
                     }
-                    if request.service == Queues.number { body = QueueAnswer.empty.encoded() }
+                    if case .awaitJob(let id, _)? = request.command(to: Queues.self) {
+                        body = services.answer(.queues(.job(id), request.key), at: entry.stamp)
+                    } else if request.service == Queues.number {
+                        body = QueueAnswer.empty.encoded()
+                    }
                 case nil: break
                 }
             }

@@ -96,7 +96,7 @@ struct RaftModel: StepModel {
         commit = max(start.index, min(last.index, LogIndex(1)))
         snapshot = durable.snapshot
         disk = Disk(durable: last.index, written: last.index)
-        electionWindow = now...now
+        electionWindow = ClosedRange(uncheckedBounds: (now, now))
         let state = node.pointee.state
         memberships = [
             Membership(

@@ -143,13 +143,14 @@ extension World {
         }
         guard var end = hosts[host].http[connection] else { return }
         statistics.count(end.outbox.marks)
+        // After `abort`, the driver closes the socket without another step.
+        let isAborted = end.outbox.effects.contains { if case .abort = $0 { true } else { false } }
+        let isFinished = isAborted || end.conversation.status.isFinished
         end.outbox.removeAll()
         end.isPerforming = false
-        hosts[host].http[connection] = end.conversation.status.isFinished ? nil : end
+        hosts[host].http[connection] = isFinished ? nil : end
         let client = Int(connection.slot)
-        if end.conversation.status.isFinished,
-            hosts[host].connected[client] == connection.generation
-        {
+        if isFinished, hosts[host].connected[client] == connection.generation {
             hosts[host].connected[client] = 0
         }
         if end.conversation.status.wantsFlushReport {
