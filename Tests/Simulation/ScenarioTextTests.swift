@@ -179,7 +179,7 @@ import Testing
             (
                 "latencies 2ms",
                 "line 1: 'latencies' is neither a time nor a setting; did you mean late,"
-                    + " lateness, latency?"
+                    + " lateness, latency, late-answer-life, late-answer-bytes, late-answer-total?"
             ),
             (
                 "latency 2",

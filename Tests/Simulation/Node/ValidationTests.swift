@@ -154,7 +154,7 @@ struct ValidationTests {
 
     @Test(
         "a refund restores the last attempt; an older cluster treats it as a plain nack",
-        arguments: [10, 11] as [UInt32], [false, true])
+        arguments: [10, 11, 12] as [UInt32], [false, true])
     func refund(_ version: UInt32, _ isBatch: Bool) throws {
         var net = NodeNet.ready(1) { $0.versions = NodeConfiguration.oldestVersion...version }
         let client = net.connectClient(1)
@@ -169,10 +169,11 @@ struct ValidationTests {
             #expect(
                 net.error(of: isBatch ? ServiceMessage(Batch([refund])) : refund, client) == nil)
         }
-        let again = Delivery(
+        var again = Delivery(
             receipt: QueueReceipt(message: 1, delivery: 3), count: 1, body: message.body)
+        again.details = DeliveryDetails(attempts: 1)
         #expect(
             try net.result(of: receive(), client).get().answer(of: Queues.self)
-                == (version == 11 ? .received([again]) : .empty))
+                == (version >= 11 ? .received([again]) : .empty))
     }
 }

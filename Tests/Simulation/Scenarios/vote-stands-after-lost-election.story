@@ -16,6 +16,6 @@
       committed to 13
       node1 campaigns in term 2
 9.000 heal
-      committed to 15
+      committed to 17
        the faults stop for node1 node2 node3 node4 node5
        held

@@ -145,8 +145,15 @@ import Testing
     }
 
     @Test("the page loads nothing and contains no external address")
-    func pageIsSelfContained() {
-        let page = String(decoding: page(2), as: UTF8.self)
+    func pageIsSelfContained() throws {
+        // The run's data is inert JSON, and may quote messages such as `fetch(id:offset:count:)`.
+        let lines = String(decoding: page(2), as: UTF8.self)
+            .split(separator: "\n", omittingEmptySubsequences: false)
+        let start = try #require(
+            lines.firstIndex(of: #"<script id="data" type="application/json">"#))
+        let end = try #require(lines[start...].firstIndex(of: "</script>"))
+        #expect(!lines[start + 1..<end].contains { $0.contains("<") })
+        let page = (lines[...start] + lines[end...]).joined(separator: "\n")
         for text in ["http:", "https:", "//cdn", "src=", "href=", "@import", "url(", "fetch("] {
             #expect(!page.contains(text), "the page has \(text)")
         }

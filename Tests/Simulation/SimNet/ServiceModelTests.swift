@@ -40,7 +40,9 @@ struct ServiceModelTests {
         var harness = try ModelHarness()
         try harness.useServices()
         #expect(harness.checker.outcomes.count >= 7)
-        #expect(harness.checker.outcomes.count { !$0.wasDelivered } == 0)
+        // No client waits for the command with which the node appoints itself image coordinator.
+        let undelivered = harness.checker.outcomes.filter { !$0.wasDelivered }.map(\.command)
+        #expect(undelivered == [.image("coordinator", .appoint(ModelHarness.id))])
     }
 
     /// A mutation of one service's answers.
