@@ -232,6 +232,7 @@ def test_a_job_from_send_to_result(cluster: Cluster, name: str) -> None:
         queue("jobs", "--state", "dead").split()
     )
     queue("job", first_id, "--wait", "1m", code=1)
+    queue("cancel", "..", code=2)
     queue("cancel", second_id)
     assert "job" in queue("job", second_id, code=1)
     queue("retry", first_id)

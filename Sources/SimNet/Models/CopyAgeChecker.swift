@@ -27,9 +27,10 @@ package struct CopyAgeChecker: Checker {
         _ id: NodeID, _ node: UnsafePointer<Node>, localTime: Instant
     ) throws(Violation) {
         steps += 1
-        guard steps % 11 == 0, let problem = node.withNode({ check(id, &$0, localTime) }) else {
-            return
-        }
+        // The node may forget the leader's commit index for a single step.
+        guard steps % 11 == 0 || nodes[id].behind != nil,
+            let problem = node.withNode({ check(id, &$0, localTime) })
+        else { return }
         throw Violation(Self.name, "\(id) reports that its copy is \(problem)")
     }
 

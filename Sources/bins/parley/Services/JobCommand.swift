@@ -43,6 +43,7 @@ enum JobCommand {
             }
             return true
         }
+        try positional.forEach(RequestFields.checkSegment)
         let queue = "/queue/\(pathSegment(positional.first ?? ""))"
         let job = "\(queue)/messages/\(pathSegment(positional.last ?? ""))"
         switch (action, positional.count) {

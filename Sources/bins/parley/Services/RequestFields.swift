@@ -6,6 +6,11 @@ import Protocols
 struct RequestFields {
     private var fields: [(name: String, value: String, isJSON: Bool)] = []
 
+    /// A proxy resolves dot segments, so deleting the job `..` would purge its queue.
+    static func checkSegment(_ text: String) throws(UsageError) {
+        if ["", ".", ".."].contains(text) { throw UsageError("'\(text)' is not a name or an ID") }
+    }
+
     func has(_ name: String) -> Bool { fields.contains { $0.name == name } }
 
     mutating func add(_ name: String, text: String) { add(name, text, isJSON: false) }

@@ -42,6 +42,7 @@ enum ScheduleCommand {
             }
             return true
         }
+        try positional.prefix(2).forEach(RequestFields.checkSegment)
         let segments = positional.prefix(2).map(pathSegment)
         let path =
             "/queue/\(segments.first ?? "")/schedules"
