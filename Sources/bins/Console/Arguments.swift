@@ -99,13 +99,19 @@ public struct Arguments {
         return numbers
     }
 
-    /// Consumes an option's value as a duration such as 500ms, 2.5s or 2m. The default unit is
-    /// seconds.
+    /// Consumes an option's value as a duration such as 500ms, 2.5s, 2m, 12h or 7d. The default
+    /// unit is seconds.
     public mutating func duration(
         of option: String, upTo maximum: Interval = .seconds(86_400)
     ) throws(UsageError) -> Interval {
         let text = try value(of: option)
-        guard let duration = Interval(text) ?? Interval(text + "s"), duration > .zero,
+        var long: Interval?
+        if let seconds: Int64 = text.hasSuffix("h") ? 3_600 : text.hasSuffix("d") ? 86_400 : nil,
+            let count = Int64(text.dropLast()), (1...10_000).contains(count)
+        {
+            long = .seconds(count * seconds)
+        }
+        guard let duration = long ?? Interval(text) ?? Interval(text + "s"), duration > .zero,
             duration <= maximum
         else {
             throw UsageError(
