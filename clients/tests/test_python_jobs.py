@@ -1,6 +1,7 @@
 """What only the Python library does with jobs. test_jobs.py has what all libraries share."""
 
 import asyncio
+import logging
 import math
 import threading
 from datetime import timedelta
@@ -15,8 +16,11 @@ HOUR = timedelta(hours=1)
 
 
 def test_results_use_the_json_hook_and_any_exception_is_reported(
-    cluster: Cluster, name: str
+    cluster: Cluster, name: str, caplog: pytest.LogCaptureFixture
 ) -> None:
+    # pytest-xdist cannot transfer a captured log with a lone surrogate.
+    caplog.set_level(logging.CRITICAL, logger="parley")
+
     class Unprintable(Exception):
         def __str__(self) -> str:
             raise RuntimeError
