@@ -46,7 +46,7 @@ struct ServiceRulesTests {
             try harness.send(client, .service(.cache("page", command), request: nil))
         }
         #expect(try violation({ $0 }, write) == nil)
-        #expect(try violation(failure(.overloaded), write)?.contains("wrong reply") == true)
+        #expect(try violation(failure(.stateFull), write)?.contains("wrong reply") == true)
     }
 
     @Test(
