@@ -91,7 +91,7 @@ extension Queue {
             guard let job = messages[watcher.message]?.view(watcher.message) else { continue }
             entry.settle(watcher.ticket, QueueAnswer.job(job.canceled, at: entry.stamp))
         }
-        // Whoever purges a queue expects it to be gone.
+        // A purged queue is removed at once, with its counters.
         if rest.isIdle { rest.control.totals = QueueTotals() }
         defer { self = rest }
         return .purged(messages.count + finished.count)

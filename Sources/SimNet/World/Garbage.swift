@@ -4,7 +4,7 @@ enum Junk: UInt8, CaseIterable, Sendable {
     case noise
     /// A frame that claims to be longer than the limit.
     case oversized
-    /// A text message that is not valid UTF-8.
+    /// Invalid UTF-8 in a WebSocket text frame.
     case notUTF8
     /// A frame without a mask.
     case unmasked

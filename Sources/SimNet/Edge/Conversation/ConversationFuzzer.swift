@@ -375,7 +375,7 @@ struct ConversationFuzzer {
 
     // MARK: WebSocket
 
-    /// After an upgrade, the client has no token, whoever used the connection before.
+    /// After an upgrade, the client has no token, even if earlier requests had one.
     private mutating func chat() throws(Violation) {
         let (key, acceptance) = HandshakeGenerator.keys[0]
         let fields = [

@@ -31,7 +31,7 @@ struct UpkeepModel: StepModel {
     mutating func willStep(_ step: NodeStep, _ raft: RaftModel, _ peering: PeeringModel) {
         basis.linked = peering.accepted
         let node = step.node
-        // A rollback restarts the delay, whoever leads at that time.
+        // A rollback restarts the delay, under any leader.
         if let version = upgrade?.version,
             peering.commonVersion(of: node.pointee.core.state.members) != version
         {
