@@ -13,7 +13,7 @@ import COpenSSL
 /// `flush` seals the rest.
 final class PeerTLS {
     /// The maximum plaintext length of a record (RFC 8446 section 5.1).
-    private static let recordLength = 16 << 10
+    static let recordLength = 16 << 10
     /// The number of records between key updates. AES-GCM is safe for 2^24.5 (RFC 8446 section
     /// 5.5), and OpenSSL does not count them.
     private static let recordsPerKey = 1 << 23

@@ -114,6 +114,8 @@ public final class SecureChannel {
     private var state = State.awaitingHello
     /// The received part of an incomplete frame; never longer than one frame.
     private var partial: [UInt8] = []
+    /// Over TLS, the received part of a payload whose header is in `partial`.
+    private var partialPayload: [UInt8] = []
 
     /// `random` must be 32 unpredictable bytes that were never used before. `payload` goes into the
     /// hello, for example `tls`. `maximumFrame` limits the payload of a frame in both directions,
@@ -164,7 +166,7 @@ public final class SecureChannel {
             return try process(bytes, into: &out)
         } catch {
             state = .failed(error)
-            partial = []
+            (partial, partialPayload) = ([], [])
             throw error
         }
     }
@@ -183,6 +185,10 @@ public final class SecureChannel {
             guard payload.count <= maximumFrame else { throw .tooLarge(payload.count) }
             switch session {
             case .tls(let tls):
+                if out.isEmpty, payload.count >= PeerTLS.recordLength {
+                    // Records add about 0.14 %. Growing step by step would copy them again.
+                    out.reserveCapacity(payload.count + payload.count >> 8 + PeerTLS.recordLength)
+                }
                 withUnsafeBytes(of: UInt32(payload.count).bigEndian) { tls.write($0, into: &out) }
                 payload.withUnsafeBytes { tls.write($0, into: &out) }
             case .frames(let frames):
@@ -225,11 +231,32 @@ public final class SecureChannel {
         while true {
             guard let plain = tls.read(&rest, into: &out) else { throw .forged }
             guard !plain.isEmpty else { return events }
-            try split(plain, events: &events)
+            try splitPlaintext(plain, events: &events)
         }
     }
 
-    /// Splits the bytes after the hello into frames, and buffers an incomplete last one.
+    /// Splits what TLS has decrypted into frames. Each payload is copied only once, into an array
+    /// of its final size.
+    private func splitPlaintext(
+        _ bytes: UnsafeRawBufferPointer, events: inout [SecureChannelEvent]
+    ) throws(SecureChannelError) {
+        var rest = bytes
+        while !rest.isEmpty {
+            buffer(SealedFrames.headerLength - partial.count, from: &rest)
+            guard partial.count == SealedFrames.headerLength else { return }
+            let length =
+                try frameLength(partial.withUnsafeBytes { Self.bigEndian($0) }) - partial.count
+            let taken = min(length - partialPayload.count, rest.count)
+            partialPayload.reserveCapacity(length)
+            partialPayload.append(contentsOf: UnsafeRawBufferPointer(rebasing: rest[..<taken]))
+            rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
+            guard partialPayload.count == length else { return }
+            events.append(.frame(exchange(&partialPayload, with: [])))
+            partial.removeAll(keepingCapacity: true)
+        }
+    }
+
+    /// Splits the bytes after the hello into sealed frames, and buffers an incomplete last one.
     private func split(
         _ bytes: UnsafeRawBufferPointer, events: inout [SecureChannelEvent]
     ) throws(SecureChannelError) {
@@ -297,16 +324,13 @@ public final class SecureChannel {
         _ frame: UnsafeRawBufferPointer, events: inout [SecureChannelEvent]
     ) throws(SecureChannelError) {
         switch state {
-        case .awaitingHello, .awaitingTLS:
-            preconditionFailure("the hello and TLS are read by accept")
+        case .awaitingHello, .awaitingTLS, .established(.tls):
+            preconditionFailure("the hello and TLS have no sealed frames")
         case .awaitingProof(let frames, let transcript, let node, let payload):
             // The transcript holds public values, so comparing it in constant time gains nothing.
             guard frames.opening.open(frame) == transcript else { throw .wrongKey }
             state = .established(.frames(frames))
             events.append(.established(node: node, payload: payload))
-        case .established(.tls):
-            let payload = UnsafeRawBufferPointer(rebasing: frame[SealedFrames.headerLength...])
-            events.append(.frame(Array(payload)))
         case .established(.frames(let frames)):
             guard let payload = frames.opening.open(frame) else { throw .forged }
             events.append(.frame(payload))

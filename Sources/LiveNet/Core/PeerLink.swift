@@ -27,6 +27,9 @@ final class PeerLink: StreamHandler {
         "; if it is a node of the older chat system, name it in FEDERATION_PEERS, not in PEER_NODES"
     /// The link is closed if more bytes than this are unsent.
     private static let backlogLimit = 64 << 20
+    /// A message of this size gets a buffer of its own, because growing the stream's buffer would
+    /// copy the messages before it.
+    private static let longMessageBytes = 64 << 10
 
     init(
         _ links: PeerLinks, _ stream: Stream,
@@ -74,12 +77,19 @@ final class PeerLink: StreamHandler {
     private func seal(_ payload: [UInt8]) {
         guard channel.isEstablished else { return }
         var failure: SecureChannelError?
-        stream.write { out in
+        func seal(into out: inout [UInt8]) {
             do throws(SecureChannelError) {
                 try channel.seal(payload, into: &out)
             } catch {
                 failure = error
             }
+        }
+        if payload.count < Self.longMessageBytes {
+            stream.write(seal(into:))
+        } else {
+            var sealed: [UInt8] = []
+            seal(into: &sealed)
+            stream.write(sealed)
         }
         if let failure { fail("\(failure)") }
     }

@@ -37,6 +37,7 @@ final class ImageStore: @unchecked Sendable {
     /// Writes to that file that are not synced yet.
     private var unsynced: [UInt64] = []
     private let directory: Int32
+    private let writer = DirectWriter()
     /// Images leave this many bytes of the disk free, or a twentieth of the disk if that is less.
     private static let reserve: UInt64 = 1 << 30
 
@@ -205,11 +206,7 @@ final class ImageStore: @unchecked Sendable {
     }
 
     private func write(_ bytes: [UInt8], to file: Int32, at offset: UInt64) -> Bool {
-        bytes.withUnsafeBytes { bytes in
-            transferAll(bytes.count) {
-                pwrite(file, bytes.baseAddress! + $0, bytes.count - $0, off_t(offset) + off_t($0))
-            }
-        }
+        bytes.withUnsafeBytes { writer.write($0, to: file, at: Int(offset)) }
     }
 
     private func read(_ count: Int, from file: Int32, at offset: UInt64) -> [UInt8]? {

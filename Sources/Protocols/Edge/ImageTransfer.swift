@@ -85,6 +85,8 @@ struct ImageTransfer: Equatable, Sendable {
     /// Adds the next bytes of the request body.
     mutating func append(_ part: [UInt8]) -> [Step] {
         guard !isFinished else { return [] }
+        // Growing a long piece step by step would copy it twice.
+        if bytes.count >= Self.readAhead { bytes.reserveCapacity(pieceSize + Self.readAhead) }
         bytes += part
         return advance()
     }
@@ -109,8 +111,9 @@ struct ImageTransfer: Equatable, Sendable {
     }
 
     private mutating func nextPiece() -> [UInt8] {
-        let piece = Array(bytes.prefix(pieceSize))
-        bytes.removeFirst(piece.count)
+        let rest = Array(bytes.dropFirst(pieceSize))
+        var piece = exchange(&bytes, with: rest)
+        piece.removeLast(rest.count)
         pieceSize = 0
         return piece
     }

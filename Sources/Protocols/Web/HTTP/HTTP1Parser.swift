@@ -297,7 +297,12 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     mutating func moveToBody(_ remaining: Int) -> Int {
         let count = min(remaining, buffer.count - start)
-        draft.body.append(contentsOf: buffer[start..<start + count])
+        if draft.body.isEmpty, count == buffer.count {
+            // Most of a long body arrives in buffers that hold nothing else, and need no copy.
+            draft.body = buffer
+        } else {
+            draft.body.append(contentsOf: buffer[start..<start + count])
+        }
         consume(count)
         return count
     }
