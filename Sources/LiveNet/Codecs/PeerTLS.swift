@@ -135,7 +135,7 @@ final class PeerTLS {
     ) -> Int32 {
         // `wantsRead` checks the thread's error queue, where other connections may have left
         // errors.
-        ERR_clear_error()
+        if ERR_peek_error() != 0 { ERR_clear_error() }
         return withUnsafeMutablePointer(to: &out) {
             buffers.pointee = Buffers(incoming: bytes, outgoing: $0)
             let result = body()

@@ -228,11 +228,13 @@ public final class SecureChannel {
             try split(rest, events: &events)
             return events
         }
-        while true {
+        // OpenSSL consumes one record at a time and returns all of it, so it keeps nothing back.
+        while !rest.isEmpty {
             guard let plain = tls.read(&rest, into: &out) else { throw .forged }
             guard !plain.isEmpty else { return events }
             try splitPlaintext(plain, events: &events)
         }
+        return events
     }
 
     /// Splits what TLS has decrypted into frames. Each payload is copied only once, into an array

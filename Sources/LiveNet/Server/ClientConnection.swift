@@ -303,7 +303,11 @@ final class ClientConnection: BaseConnection, StreamHandler {
     /// Sends a message to this client only, if it has an open WebSocket.
     private func send(text: [UInt8]) {
         guard conversation.status.isOpen, !stream.isClosed else { return }
-        write(OutgoingMessages.frame(text, deflate))
+        if text.count < Stream.sharedPayloadLength, !conversation.status.allowsCompression {
+            stream.write { WebSocketFrame.append(text: text[...], to: &$0) }
+        } else {
+            write(OutgoingMessages.frame(text, deflate))
+        }
         checkBacklog()
     }
 

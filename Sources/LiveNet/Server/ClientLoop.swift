@@ -36,6 +36,8 @@ final class ClientLoop {
     private var incoming = MessageBatch<LoopMessage>()
     /// Indexed by `ConnectionID.slot` divided by the number of loops.
     private var connections: [BaseConnection?] = []
+    /// Empty between calls of `readMessages`; kept for its storage.
+    private var spareBatch = FanOutBatch()
     private var timers = TimerHeap<Instant, ConnectionID>()
     private let timer: Timer
     private var timerAt = Instant.distantFuture
@@ -175,7 +177,8 @@ final class ClientLoop {
     private func readMessages() {
         mailbox.collect(into: &incoming)
         guard !incoming.isEmpty else { return }
-        var batch = FanOutBatch()
+        var batch = exchange(&spareBatch, with: FanOutBatch())
+        defer { spareBatch = batch }
         while let next = incoming.next() {
             switch consume next {
             case .deliver(let receivers, let message):
@@ -217,7 +220,8 @@ final class ClientLoop {
     private func deliver(_ batch: inout FanOutBatch) {
         guard !batch.receivers.isEmpty else { return }
         for id in batch.receivers { self[id]?.send(&batch.text, from: batch.sentCounts[id] ?? 0) }
-        batch = FanOutBatch()
+        (batch.receivers, batch.sentCounts) = ([], [:])
+        batch.text.removeAll()
     }
 
     /// The cluster information that some answers include.

@@ -88,6 +88,8 @@ public final class LiveNode: PeerLinkOwner {
         configuration.hasImages = ImageStore.hasImages(in: settings.imageDirectory)
         configuration.raft = settings.raft
         configuration.limits = settings.limits
+        configuration.raft.acknowledgesCommits = false
+        configuration.limits.commandsPerEntry = 64
         configuration.access = settings.access
         configuration.federation.name = settings.federation.name
         configuration.federation.peers = settings.federation.peers.map(\.name)
@@ -311,7 +313,10 @@ public final class LiveNode: PeerLinkOwner {
                 updatePeerAddresses()
             }
             for event in timeZones.changes(for: &node, at: now) { step(event) }
+            let proposes = withNode { $0.hasBufferedCommands }
             step(.tick)
+            // A leader sends the new entry in this iteration, together with its other messages.
+            if proposes, let next = node.deadline, next <= loop.now { step(.tick) }
             checkPools(now)
         }
         links.onDeadline(now)

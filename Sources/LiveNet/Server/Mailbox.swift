@@ -32,7 +32,9 @@ struct AnswerInfo {
 
 /// An ordered batch of messages, with an estimate of their size in memory.
 struct MessageBatch<Message> {
-    private var all: [Message] = []
+    /// Messages that have been read are nil.
+    private var all: [Message?] = []
+    private var readCount = 0
     var bytes = 0
 
     var isEmpty: Bool { all.isEmpty }
@@ -48,17 +50,17 @@ struct MessageBatch<Message> {
         others.bytes = 0
     }
 
-    /// Reverses the messages, so that `next` can pop them from the end without copying.
-    fileprivate mutating func prepareForReading() {
-        all.reverse()
-        bytes = 0
-    }
-
     /// Removes and returns the oldest message of a collected batch.
     mutating func next() -> Message? {
-        // A burst must not pin its memory forever.
-        if all.isEmpty, all.capacity > 8_192 { all = [] }
-        return all.popLast()
+        guard !all.isEmpty else { return nil }
+        let message = all[readCount].take()
+        readCount += 1
+        if readCount == all.count {
+            // A burst must not pin its memory forever.
+            all.removeAll(keepingCapacity: all.capacity <= 8_192)
+            readCount = 0
+        }
+        return message
     }
 }
 
@@ -113,7 +115,7 @@ final class Mailbox: @unchecked Sendable {
 
     /// Moves the pending messages into `messages`, which must be empty.
     func collect(into messages: inout MessageBatch<NodeMessage>) {
-        defer { messages.prepareForReading() }
+        defer { messages.bytes = 0 }
         monitor.locked {
             messages.takeAll(&forNode)
             if isLoopWaiting { monitor.signal() }
@@ -145,7 +147,7 @@ final class Mailbox: @unchecked Sendable {
 
     /// Moves the pending messages into `messages`, which must be empty.
     func collect(into messages: inout MessageBatch<LoopMessage>) {
-        defer { messages.prepareForReading() }
+        defer { messages.bytes = 0 }
         monitor.locked { messages.takeAll(&forClients) }
         // The node may have stopped reading because of these.
         if messages.bytes >= Self.capacity { wakeNode() }

@@ -20,6 +20,12 @@ struct OutgoingMessages {
             payload = nil
             write(&bytes)
         }
+
+        mutating func removeAll() {
+            bytes.removeAll(keepingCapacity: bytes.capacity <= 256 << 10)
+            starts.removeAll(keepingCapacity: true)
+            count = 0
+        }
     }
 
     private var texts = PackedBytes()
@@ -34,6 +40,12 @@ struct OutgoingMessages {
 
     /// Adds a message, whose bytes `encode` appends.
     mutating func append(_ encode: (inout [UInt8]) -> Void) { texts.append(encode) }
+
+    /// Removes all messages and keeps the storage of their texts. Streams may still hold the frames.
+    mutating func removeAll() {
+        texts.removeAll()
+        (plain, compressed) = (PackedBytes(), PackedBytes())
+    }
 
     /// Writes the frames of the messages starting at index `first`. With a codec, each is
     /// compressed if that makes it shorter.
@@ -68,7 +80,10 @@ struct OutgoingMessages {
             }
         }
         guard first == 0 else {
-            return stream.write(Array(frames.bytes[frames.start(of: first)...]))
+            let rest = frames.bytes[frames.start(of: first)...]
+            guard rest.count < Stream.sharedPayloadLength else { return stream.write(Array(rest)) }
+            if !rest.isEmpty { stream.write { $0 += rest } }
+            return
         }
         guard frames.bytes.count >= Stream.sharedPayloadLength else {
             return stream.write(frames.bytes)

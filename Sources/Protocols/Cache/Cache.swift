@@ -74,6 +74,9 @@ public struct Cache: TableService {
         }
     }
 
+    /// The entry's index is the version of the value.
+    public static func entrySharing(of command: CacheCommand) -> EntrySharing { .oncePerKey }
+
     /// Writes or removes a value, unless its version differs from the expected one.
     public mutating func apply(
         _ command: CacheCommand, to key: String, _ entry: inout AppliedEntry

@@ -125,6 +125,6 @@ extension StateEffect {
     /// Nil if the effect belongs to another service.
     public var roomEvent: RoomEvent? {
         guard case .service(let event) = self else { return nil }
-        return event.base as? RoomEvent
+        return event.cast(to: RoomEvent.self)
     }
 }

@@ -20,22 +20,12 @@ package struct KeyedMessage: Equatable, Sendable {
 /// could evict its keys just as well by sending many messages.
 package struct MessageKeys: Sendable {
     private var queue = MessageQueue()
-    private var index = OrderedMap<IndexKey, Nothing>()
+    private var index = FingerprintIndex()
     /// Estimated memory use.
     private(set) var byteCount = 0
 
     static let keyBytes = 144
     static let collisionLimit = 8
-
-    struct IndexKey: Comparable, Sendable {
-        let fingerprint: UInt64
-        let sequence: UInt64
-
-        @inline(__always)
-        static func < (a: IndexKey, b: IndexKey) -> Bool {
-            a.fingerprint == b.fingerprint ? a.sequence < b.sequence : a.fingerprint < b.fingerprint
-        }
-    }
 
     static func fingerprint(user: String, clientMessageID: String) -> UInt64 {
         var digest = Digest()
@@ -66,9 +56,7 @@ package struct MessageKeys: Sendable {
         var lookup = Lookup(
             fingerprint: MessageKeys.fingerprint(
                 user: user.text, clientMessageID: clientMessageID.text))
-        let lowest = IndexKey(fingerprint: lookup.fingerprint, sequence: 0)
-        for (key, _) in index.elements(from: lowest) {
-            guard key.fingerprint == lookup.fingerprint else { break }
+        for key in index.items(with: lookup.fingerprint) {
             guard let message = queue[key.sequence] else {
                 preconditionFailure("an indexed key has no message")
             }
@@ -91,8 +79,7 @@ package struct MessageKeys: Sendable {
         {
             remove(colliding)
         }
-        let key = IndexKey(fingerprint: message.fingerprint, sequence: message.sequence)
-        index[key] = Nothing()
+        index.insert(.init(fingerprint: message.fingerprint, sequence: message.sequence))
         byteCount += MessageKeys.bytes(of: message)
         queue.append(message)
     }
@@ -107,8 +94,7 @@ package struct MessageKeys: Sendable {
 
     mutating func remove(_ message: KeyedMessage) {
         queue.remove(message.sequence)
-        index.removeValue(
-            forKey: IndexKey(fingerprint: message.fingerprint, sequence: message.sequence))
+        index.remove(.init(fingerprint: message.fingerprint, sequence: message.sequence))
         byteCount -= MessageKeys.bytes(of: message)
     }
 
@@ -153,11 +139,12 @@ private struct MessageQueue: Equatable, Sendable {
     var first: KeyedMessage? { blocks.first.map { $0[head] } }
 
     mutating func append(_ message: KeyedMessage) {
-        if let last = blocks.last, last.count < MessageQueue.blockLimit {
-            blocks[blocks.count - 1].append(message)
-        } else {
-            blocks.append([message])
+        if blocks.last?.count ?? .max >= MessageQueue.blockLimit {
+            blocks.append([])
+            // Most rooms never fill their first block.
+            if blocks.count > 1 { blocks[blocks.count - 1].reserveCapacity(Self.blockLimit) }
         }
+        blocks[blocks.count - 1].append(message)
     }
 
     subscript(sequence: UInt64) -> KeyedMessage? {
@@ -180,6 +167,7 @@ private struct MessageQueue: Equatable, Sendable {
     }
 
     private func position(of sequence: UInt64) -> (block: Int, offset: Int)? {
+        if !blocks.isEmpty, blocks[0][head].sequence == sequence { return (0, head) }
         let blockIndex = blocks.indices.partitioningIndex {
             blocks[$0][blocks[$0].count - 1].sequence >= sequence
         }

@@ -72,7 +72,7 @@ public struct ChatAgent: Equatable, Sendable {
     mutating func submit(
         _ command: ChatCommand, for pending: PendingCommand, _ node: inout NodeCore
     ) {
-        self.pendingCommands[node.submit(.chat(command))] = pending
+        self.pendingCommands[node.submit(chat: command)] = pending
     }
 
     mutating func read(

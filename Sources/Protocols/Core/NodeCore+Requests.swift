@@ -14,7 +14,7 @@ extension NodeCore {
             PendingCommand(
                 client: client, operation: operation, caller: caller, numbering: numbering,
                 maxWait: info.maxWait, grants: isRetryable ? [] : info.grants,
-                endsWait: endsWait,
+                claims: info.claims, endsWait: endsWait,
                 deadline: now + configuration.limits.requestTimeout))
         propose(number)
         return number
@@ -50,7 +50,12 @@ extension NodeCore {
             acknowledgedBelow: numbering.acknowledgedBelow, operation: pending.operation,
             caller: state.effectiveVersion >= Command.callerSince ? pending.caller?.text : nil)
         requests.proposed(number, at: now)
-        stepRaft(.propose(.command, payload: command.encoded()))
+        propose(command, claims: pending.claims)
+    }
+
+    /// False for most outcomes, because they belong to the requests of other nodes.
+    package mutating func mayAwait(_ ticket: Ticket) -> Bool {
+        ticket.session == session || requests.numberedCount > 0 || requests.waiting.contains(ticket)
     }
 
     /// Retries the proposals and reads last attempted at or before `before`.

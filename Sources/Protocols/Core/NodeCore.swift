@@ -13,6 +13,7 @@ public struct NodeCore: Equatable, Sendable {
     /// The membership against which the accepted peers were last validated.
     private var validatedMembers: [Member] = []
     package var requests = Requests()
+    package var proposals = ProposalBuffer()
     package var clients = Clients()
     package var watches = Watches()
     package var callers = Callers()
@@ -97,7 +98,7 @@ public struct NodeCore: Equatable, Sendable {
         swap(&self.out, &out)
     }
 
-    package mutating func emit(_ effect: NodeEffect) { out.emit(effect) }
+    package mutating func emit(_ effect: consuming NodeEffect) { out.emit(effect) }
     /// Records that a named rare path was taken.
     package mutating func mark(_ mark: Mark) { out.mark(mark) }
     package mutating func merge(_ marks: MarkSet) { out.merge(marks) }
@@ -114,6 +115,7 @@ public struct NodeCore: Equatable, Sendable {
         var earliest = maintenance.deadline
         if let time = raft.deadline { earliest = min(earliest, time) }
         if let time = requests.deadline { earliest = min(earliest, time) }
+        if let time = proposals.since { earliest = min(earliest, time) }
         if let time = watches.deadline { earliest = min(earliest, time) }
         if let time = callers.deadline { earliest = min(earliest, time) }
         return earliest

@@ -35,6 +35,8 @@ public struct RequestInfo: Equatable, Sendable {
     /// It is a query that needs permission to write.
     package var requiresWriteAccess = false
     package var idempotencyKey: String?
+    /// Nil if it needs a log entry to itself.
+    package var claims: EntryClaims?
 
     package init(
         validationError: RequestError? = nil, cost: Int = 1, since: UInt32 = 1,

@@ -10,6 +10,8 @@ public struct PendingCommand: Equatable, Sendable {
     package var maxWait = Interval.zero
     /// The commands whose grants, such as a lock, are revoked if no client receives the answer.
     var grants: [ServiceMessage] = []
+    /// Nil if it needs a log entry to itself.
+    var claims: EntryClaims?
     /// It cancels a command that was waiting.
     package var endsWait = false
     package var deadline: Instant
@@ -307,6 +309,7 @@ package struct WaitingCommands: Equatable, Sendable {
     package func hasOnlyClients(where isOpen: (ConnectionID) -> Bool) -> Bool {
         clients.allSatisfy { isOpen($0.key.first) }
     }
+    package func contains(_ ticket: Ticket) -> Bool { commands.contains(ticket) }
     package subscript(ticket: Ticket) -> PendingCommand? { commands[ticket] }
 
     mutating func add(_ ticket: Ticket, _ command: PendingCommand, until deadline: Instant) {

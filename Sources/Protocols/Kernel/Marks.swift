@@ -23,6 +23,7 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     // State
     case duplicateRequest, sessionExpired, sessionRefused, stateLimitHit, historyTrimmed
     case nodeSessionSuperseded, checkpointCompared, historyLimitsChanged, historyAged
+    case entryShared
     // Chat
     case retryByMessageID, slowReaderDropped, fanOutCaughtUp, fanOutGapClosed, rejoinSince
     case idleMemberRemoved, rateLimitHit, lateLeaveClosed

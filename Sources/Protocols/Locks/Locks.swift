@@ -88,6 +88,9 @@ public struct Locks: Service {
         return CommandTraits(grantsResource: true, maxWait: options.wait)
     }
 
+    /// A later command for the same lock would change the lease that an answer reports.
+    public static func entrySharing(of command: LockCommand) -> EntrySharing { .oncePerKey }
+
     // MARK: - Commands
 
     public mutating func apply(

@@ -10,7 +10,7 @@ extension MemberAgent: ServiceAgent {
         _ node: inout NodeCore
     ) -> RequestError? {
         // A lazy sequence would keep a copy of the whole node.
-        for message in info.messages {
+        for message in info.messages where message.service == Members.number {
             if let error = refusal(of: message, node) { return error }
         }
         return nil

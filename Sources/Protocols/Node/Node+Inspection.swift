@@ -13,6 +13,8 @@ extension Node {
         core.requests.clientCommands.count + core.requests.clientReads.count
             + core.requests.waiting.count + core.watches.count
     }
+    /// True if the next tick proposes commands. A leader writes them in the tick after that.
+    public var hasBufferedCommands: Bool { core.proposals.count > 0 }
     /// The total size of the pending commands.
     public var pendingBytes: Int { core.requests.bytes }
     /// The total size of the commands that their services answer later.
@@ -110,6 +112,7 @@ extension Node {
     private func digestLocalState(into digest: inout Digest) {
         core.peering.digest(into: &digest)
         core.requests.digest(into: &digest)
+        if core.proposals.count > 0 { digest.combine(core.proposals.count) }
         agents.digest(into: &digest)
         digest.combine(core.clients.count)
         digest.combine(core.watches.count)

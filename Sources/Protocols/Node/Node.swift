@@ -36,6 +36,7 @@ public struct Node: Machine {
         handle(event)
         afterEvent(since: before)
         if core.halted == nil { agents.afterStep(&core) }
+        if case .tick = event, core.halted == nil { core.flushProposals() }
         core.end(&out)
         updateDeadline()
     }
@@ -174,7 +175,8 @@ public struct Node: Machine {
     private mutating func onStateEffect(_ effect: StateEffect) {
         switch effect {
         case .outcome(let session, let sequence, let outcome):
-            onOutcome(outcome, Ticket(session: session, sequence: sequence))
+            let ticket = Ticket(session: session, sequence: sequence)
+            if core.mayAwait(ticket) { onOutcome(outcome, ticket) }
         case .nodeSessionOpened(let node, let boot, let opened):
             let configuration = core.configuration
             if node == configuration.id, boot == configuration.boot {
@@ -199,7 +201,8 @@ public struct Node: Machine {
         let outcome = core.state.sessions.tickets.outcome(of: ticket) ?? reported
         let number = core.requests.number(of: ticket, nodeSession: core.session)
         let isResubmitted = number.map { core.requests.commands.contains($0) } ?? false
-        if core.requests.waiting[ticket] != nil, !isResubmitted {
+        let isWaiting = core.requests.waiting.contains(ticket)
+        if isWaiting, !isResubmitted {
             guard outcome != .waiting, let pending = core.requests.removeWaiting(ticket) else {
                 return
             }
@@ -207,7 +210,7 @@ public struct Node: Machine {
                 for: LateAnswer(ticket: ticket, command: pending, outcome: outcome))
         }
         // The client may have retried over another connection. The newest request gets the answer.
-        _ = core.requests.removeWaiting(ticket)
+        if isWaiting { _ = core.requests.removeWaiting(ticket) }
         guard let number, let pending = core.requests.removeCommand(number) else {
             if ticket.session == core.session {
                 agents.onLateOutcome(of: ticket.sequence, outcome, &core)

@@ -14,8 +14,10 @@ extension RequestInfo {
             validationError = .invalidRequest
             return
         }
+        claims = EntryClaims()
         for message in messages {
             let traits = Services.traits(of: message)
+            claims = claims?.adding(message, traits)
             maxWait = max(maxWait, traits.maxWait)
             since = max(since, traits.since)
             if traits.isList { isList = true }

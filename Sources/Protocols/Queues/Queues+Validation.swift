@@ -118,6 +118,18 @@ extension Queues {
         }
     }
 
+    /// The commands that remove other clients' messages stay apart, because a message that is
+    /// received in the same entry would be gone before its answer is finalized.
+    public static func entrySharing(of command: QueueCommand) -> EntrySharing {
+        switch command {
+        case .send, .receive, .acknowledge, .giveBack, .extend, .refund, .complete, .fail, .report:
+            .always
+        case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .unschedule, .awaitJob, .configure,
+            .schedule, .runSchedule:
+            .never
+        }
+    }
+
     /// See `QueueCommand.plain`.
     public static func identity(of request: ServiceMessage) -> ServiceMessage {
         guard (request.body.first ?? 0) >= QueueCommand.firstJobKind,

@@ -44,8 +44,14 @@ extension Raft {
         isContradicted = false
         append(request.entries, &step)
         let lastNew = request.previous.index + request.entries.count
+        // If the earlier response was lost, the leader probes with another empty append. That one
+        // is answered, because the commit index cannot advance beyond `lastNew`.
+        let onlyCommits =
+            request.entries.isEmpty && lastNew <= verifiedIndex
+            && min(request.commit, lastNew) > commitIndex
         verifiedIndex = max(verifiedIndex, lastNew)
         commit(through: min(request.commit, lastNew))
+        guard !onlyCommits || configuration.acknowledgesCommits else { return }
         send(sender, .appendResponse(.matched(lastNew)), after: .everything)
     }
 

@@ -17,6 +17,9 @@ public struct RaftConfiguration: Equatable, Sendable {
     public var inflightBytes = 4 << 20
     /// The maximum size of the entries in one append. A larger entry is sent on its own.
     public var appendBytes = 256 << 10
+    /// Whether a follower responds to an append that only tells it the commit index. The leader
+    /// learns nothing from such a response, and it is a quarter of a write's messages.
+    public var acknowledgesCommits = true
     /// The maximum size of the uncommitted entries. Further proposals are dropped.
     public var uncommittedBytes = 32 << 20
     /// The maximum size of the entries retained before a snapshot's index, for followers that lag

@@ -92,7 +92,9 @@ extension AppliedEntry {
     ) {
         guard isMetered, bytes != 0 else { return }
         stateChanges.append(
-            StateChange(service: service, keys: keys(), bytes: bytes, isTransient: isTransient()))
+            StateChange(
+                service: service, keys: keys(), bytes: bytes, isTransient: isTransient(),
+                caller: caller))
     }
 }
 
@@ -105,4 +107,6 @@ package struct StateChange: Equatable, Sendable {
     package let bytes: Int
     /// The memory is released without a command, as for an idempotency key or a waiting request.
     package var isTransient = false
+    /// The caller of the command that made the change.
+    package var caller: String?
 }

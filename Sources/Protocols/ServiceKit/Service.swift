@@ -95,6 +95,8 @@ public protocol Service: ServiceBytes {
     static func identity(of command: ServiceMessage) -> ServiceMessage
     /// By default a command may grow the state and is answered immediately.
     static func traits(of command: Command) -> CommandTraits
+    /// By default a command has a log entry to itself. One that may wait always has.
+    static func entrySharing(of command: Command) -> EntrySharing
 
     /// Starts a snapshot. The parts may share memory with the state.
     func makeParts() -> Parts
@@ -132,6 +134,7 @@ extension Service {
     public static func isSuccess(_ answer: Answer) -> Bool { true }
     public func cannotFail(_ command: Command, of key: String, isFirst: Bool) -> Bool { false }
     public static func traits(of command: Command) -> CommandTraits { CommandTraits() }
+    public static func entrySharing(of command: Command) -> EntrySharing { .never }
 }
 
 /// Properties of a command that do not depend on the state.
@@ -153,6 +156,8 @@ public struct CommandTraits: Equatable, Sendable {
     package var growsIfRoom = false
     /// See `Service.requiresWriteAccess`.
     package var requiresWriteAccess = false
+    /// See `Service.entrySharing`.
+    package var sharing = EntrySharing.never
 
     package init(
         isValid: Bool = true, grantsResource: Bool = false, growsState: Bool = true,
@@ -167,6 +172,18 @@ public struct CommandTraits: Equatable, Sendable {
         self.isList = isList
         self.growsIfRoom = growsIfRoom
     }
+}
+
+/// Whether a command may share its log entry with the commands of other requests.
+///
+/// The commands of one entry have the same index, and their answers are finalized after the last
+/// of them.
+public enum EntrySharing: Equatable, Sendable {
+    case never
+    /// With commands for other keys. For example, the index is the version of a cached value, so
+    /// two writes of one key would get the same version.
+    case oncePerKey
+    case always
 }
 
 /// Writes a service's state, one part at a time.

@@ -68,6 +68,7 @@ extension Service {
             return CommandTraits(isValid: false)
         }
         var traits = traits(of: command)
+        if traits.maxWait == .zero { traits.sharing = entrySharing(of: command) }
         // Data stored under an invalid name can still be read and removed. Waiting stores the name,
         // too.
         let storesKey = traits.growsState || traits.maxWait > .zero

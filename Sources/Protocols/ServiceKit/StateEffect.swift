@@ -29,6 +29,15 @@ public struct AnyServiceEvent: Writable {
 
     public init(_ base: some Writable) { self.base = base }
 
+    /// The same as `base as? Event`, which takes several times as long.
+    public func cast<Event: Writable>(to _: Event.Type) -> Event? {
+        func read<Stored: Writable>(_ stored: Stored) -> Event? {
+            guard Stored.self == Event.self else { return nil }
+            return withUnsafePointer(to: stored) { UnsafeRawPointer($0).load(as: Event.self) }
+        }
+        return read(base)
+    }
+
     public func write(to writer: inout ByteWriter) { base.write(to: &writer) }
 
     public static func == (a: AnyServiceEvent, b: AnyServiceEvent) -> Bool {

@@ -357,6 +357,8 @@ public struct Options: Equatable, Sendable {
         if prng.chance(1, in: 2) { limits.checkpointEntries = UInt64(1 << prng.int(in: 2..<9)) }
         if prng.chance(1, in: 3) { limits.joinHistory = prng.int(in: 0..<20) }
         if prng.chance(1, in: 2) { segmentBytes = 1 << prng.int(in: 10..<17) }
+        limits.commandsPerEntry = prng.chance(1, in: 3) ? prng.int(in: 1..<4) : 64
+        raft.acknowledgesCommits = prng.chance(1, in: 4)
     }
 
     /// Draws the inactivity timeout of room members, which is sometimes shorter than the pauses of

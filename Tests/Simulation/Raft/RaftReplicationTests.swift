@@ -12,6 +12,21 @@ struct RaftFollowerTests {
         #expect(solo.persisted() == [sent(2, 1, matched(3))])
     }
 
+    @Test("an append that only announces a commit needs no response, but a probe gets one")
+    func unacknowledgedCommit() {
+        var quiet = RaftConfiguration()
+        quiet.acknowledgesCommits = false
+        var solo = Solo(term: 1, terms: [1, 1, 1], configuration: quiet)
+        let (first, second) = (
+            append(after: point(3, 1), commit: 2), append(after: point(3, 1), commit: 3)
+        )
+        // The leader does not know yet that the logs match.
+        #expect(solo.receive(2, 1, first) == [sent(2, 1, matched(3))])
+        #expect(solo.receive(2, 1, second) == [])
+        #expect(solo.raft.commitIndex == index(3))
+        #expect(solo.receive(2, 1, second) == [sent(2, 1, matched(3))])
+    }
+
     @Test("a new term and its entries are persisted in one write")
     func termAndEntries() {
         var solo = Solo(term: 1, terms: [1])

@@ -340,8 +340,10 @@ extension QueueReceipt {
 
     /// Parses the form of `text`.
     init?(_ text: Substring) {
-        let parts = text.split(separator: "-", omittingEmptySubsequences: false)
-        guard parts.count == 2, let message = UInt64(parts[0]), let delivery = UInt64(parts[1])
+        let (bytes, separator) = (text.utf8, UInt8(ascii: "-"))
+        guard let index = bytes.firstIndex(of: separator), bytes.lastIndex(of: separator) == index,
+            let message = UInt64(text[..<index]),
+            let delivery = UInt64(text[bytes.index(after: index)...])
         else { return nil }
         self.init(message: message, delivery: delivery)
     }

@@ -15,8 +15,9 @@ extension NodeCore {
             if !ledger.isEmpty { ledger = StateLedger() }
             return
         }
-        let caller = report.caller.map(TextKey.init)
-        for change in report.stateChanges { ledger.record(change, by: caller) }
+        for change in report.stateChanges {
+            ledger.record(change, by: change.caller.map(TextKey.init))
+        }
     }
 
     /// Why the current caller's request may not grow the replicated state; nil if it may.

@@ -103,6 +103,9 @@ public struct NodeLimits: Equatable, Sendable {
     public var stateBytes = 512 << 20
     /// The maximum number of entries applied in one step.
     public var applyBatch = 512
+    /// The maximum number of commands that share a log entry. With more than 1, a command is
+    /// proposed in the next tick instead of the step that receives it.
+    public var commandsPerEntry = 1
     /// The maximum number of messages in the answer to another cluster's join. It requests the
     /// rest.
     public var joinHistory = 1_000

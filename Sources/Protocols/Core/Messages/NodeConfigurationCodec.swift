@@ -59,6 +59,7 @@ extension RaftConfiguration: FieldGroup {
         [
             \.heartbeat, \.electionLower, \.electionUpper, \.readLease, \.diskStall,
             \.inflightCount, \.inflightBytes, \.appendBytes, \.uncommittedBytes, \.trailingBytes,
+            \.acknowledgesCommits,
         ]
     }
 }
@@ -88,6 +89,7 @@ extension NodeLimits: FieldGroup {
             \.drainSpan, \.rateLimit, \.rateBurst, \.roomLimit, \.memberLimit, \.imageBytes,
             \.imageQuota, \.callerRate, \.callerConnections, \.historyBatch, \.historyPerTick,
             \.imageStallTimeout, \.uploadsPerCaller, \.imageCopies, \.imageBatch,
+            \.commandsPerEntry,
         ]
     }
 }
@@ -108,6 +110,7 @@ extension FieldGroup {
             switch field {
             case let field as KeyPath<Self, Interval>: writer.write(fields: self[keyPath: field])
             case let field as KeyPath<Self, Int>: writer.write(fields: self[keyPath: field])
+            case let field as KeyPath<Self, Bool>: writer.write(self[keyPath: field])
             case let field as KeyPath<Self, UInt64>: writer.write(self[keyPath: field])
             case let field as KeyPath<Self, HistoryLimits?>:
                 writer.write(fields: self[keyPath: field])
@@ -128,6 +131,8 @@ extension FieldGroup {
             case let field as WritableKeyPath<Self, Int>:
                 self[keyPath: field] = try reader.read()
                 guard self[keyPath: field] >= 0 else { throw .malformed }
+            case let field as WritableKeyPath<Self, Bool>:
+                self[keyPath: field] = try reader.read()
             case let field as WritableKeyPath<Self, UInt64>:
                 self[keyPath: field] = try reader.read()
             case let field as WritableKeyPath<Self, HistoryLimits?>:

@@ -6,20 +6,30 @@
 /// ```
 /// format (2) · session · sequence · acknowledgedBelow · [6 · caller] · kind of operation · its fields
 /// ```
+///
+/// A shared entry is the byte 3, followed by several service commands in this encoding.
 extension Command {
     public static let formatVersion: UInt8 = 2
+    /// The first byte of a shared entry.
+    package static let sharedFormat: UInt8 = 3
+    /// The first cluster version that supports shared entries.
+    public static let sharingSince: UInt32 = 13
     /// Precedes the caller; no operation has this kind.
     private static let callerTag: UInt8 = 6
 
     public func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 24 + operation.estimatedSize)
+        write(to: &writer)
+        return writer.bytes
+    }
+
+    package func write(to writer: inout ByteWriter) {
         writer.write(byte: Command.formatVersion)
         writer.write(session.rawValue)
         writer.write(sequence)
         writer.write(acknowledgedBelow)
         if let caller { writer.write(kind: Command.callerTag, caller) }
         operation.write(to: &writer)
-        return writer.bytes
     }
 
     /// Reads the caller, if one precedes the operation.
@@ -33,13 +43,38 @@ extension Command {
     /// Throws on anything that `encoded` does not write.
     public init(decoding bytes: [UInt8]) throws(DecodeError) {
         var reader = ByteReader(bytes)
+        try self.init(from: &reader)
+        try reader.finish()
+    }
+
+    fileprivate init(from reader: inout ByteReader) throws(DecodeError) {
         let header = try RequestNumbering(ofCommand: &reader)
         let caller = try Command.caller(from: &reader)
         let operation = try Operation(from: &reader)
-        try reader.finish()
         self.init(
             session: header.session, sequence: header.sequence,
             acknowledgedBelow: header.acknowledgedBelow, operation: operation, caller: caller)
+    }
+
+    /// The commands in the payload of a command entry, which may be shared.
+    public static func all(in payload: [UInt8]) -> [Command] {
+        if payload.first == sharedFormat { return Array(SharedCommands(payload)) }
+        return (try? Command(decoding: payload)).map { [$0] } ?? []
+    }
+}
+
+/// The commands of a shared entry, up to the first thing that is not a service command.
+struct SharedCommands: Sequence, IteratorProtocol {
+    private var reader: ByteReader
+
+    /// The payload must begin with `Command.sharedFormat`.
+    init(_ payload: [UInt8]) { reader = ByteReader(payload, in: 1..<payload.count) }
+
+    mutating func next() -> Command? {
+        guard !reader.isAtEnd, let command = try? Command(from: &reader),
+            case .service = command.operation
+        else { return nil }
+        return command
     }
 }
 

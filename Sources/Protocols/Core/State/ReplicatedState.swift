@@ -7,8 +7,7 @@ public struct ApplyReport: Equatable, Sendable {
     public var marks = MarkSet()
     /// The service keys that the entry may have changed.
     public var changed: [ServiceKey] = []
-    /// The caller and the changes in size; set only for a metered entry.
-    var caller: String?
+    /// The changes in size; set only for a metered entry.
     var stateChanges: [StateChange] = []
 
     public init() {}
@@ -125,6 +124,8 @@ public struct ReplicatedState: Equatable, Sendable {
         swap(&entry.effects, &effects)
         switch logged.kind {
         case .noop: break
+        case .command where logged.payload.first == Command.sharedFormat:
+            applySharedEntry(logged.payload, &entry)
         case .command: applyCommand(logged.payload, &entry)
         case .membership: applyMembership(logged.payload, &entry)
         case .clusterVersion: applyClusterVersion(logged.payload, &entry)
@@ -136,7 +137,7 @@ public struct ReplicatedState: Equatable, Sendable {
         swap(&entry.effects, &effects)
         report.marks = entry.marks
         report.changed = entry.changed
-        if isMetered { (report.caller, report.stateChanges) = (entry.caller, entry.stateChanges) }
+        if isMetered { report.stateChanges = entry.stateChanges }
         return report
     }
 
@@ -210,12 +211,34 @@ public struct ReplicatedState: Equatable, Sendable {
         if case .withdrawWaits(let session) = operation, entry.version >= Operation.withdrawSince {
             return withdrawWaits(of: session, &entry)
         }
-        let sessionBytes = sessions.byteCount
+        run(header, operation, &entry)
+    }
+
+    /// Applies the commands in order. The entry's other work, such as the digest, is done once.
+    private mutating func applySharedEntry(_ payload: [UInt8], _ entry: inout AppliedEntry) {
+        guard entry.version >= Command.sharingSince else { return }
+        entry.marks.insert(.entryShared)
+        var commands = SharedCommands(payload)
+        while let command = commands.next() {
+            let header = RequestNumbering(
+                session: command.session, sequence: command.sequence,
+                acknowledgedBelow: command.acknowledgedBelow)
+            entry.ticket = header.ticket
+            entry.caller = command.caller
+            run(header, command.operation, &entry)
+        }
+    }
+
+    /// Runs a command in its session, and emits its outcome.
+    private mutating func run(
+        _ header: RequestNumbering, _ operation: Operation?, _ entry: inout AppliedEntry
+    ) {
+        let (sessionBytes, firstEffect) = (sessions.byteCount, entry.effects.count)
         let outcome = executeOnce(header, operation, &entry)
         if entry.isMetered { meterSession(header.session, outcome, since: sessionBytes, &entry) }
         // Move the outcome ahead of the events that the command caused. There are rarely many.
         entry.effects.append(.outcome(session: header.session, sequence: header.sequence, outcome))
-        for index in (entry.firstEffect..<entry.effects.count - 1).reversed() {
+        for index in (firstEffect..<entry.effects.count - 1).reversed() {
             entry.effects.swapAt(index, index + 1)
         }
     }

@@ -40,8 +40,10 @@ public struct HTTPFields: Equatable, Sendable {
     private mutating func append(
         _ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>
     ) {
-        bytes.reserveCapacity(192)
-        spans.reserveCapacity(6)
+        if spans.isEmpty {
+            bytes.reserveCapacity(192)
+            spans.reserveCapacity(6)
+        }
         lengths |= 1 &<< UInt64(name.count)
         let start = UInt32(bytes.count)
         bytes.append(contentsOf: name)

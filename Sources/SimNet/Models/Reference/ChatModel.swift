@@ -37,8 +37,9 @@ struct ChatModel: Sendable {
         defer { rooms.finish() }
         switch entry.kind {
         case .command:
-            guard let command = try? Command(decoding: entry.payload) else { return }
-            if admit(command) { execute(command) }
+            for command in Command.all(in: entry.payload) {
+                if admit(command) { execute(command) }
+            }
         case .membership:
             guard let now = try? MembershipPayload(decoding: entry.payload) else { return }
             if members.isEmpty { version = max(version, now.clusterVersion) }

@@ -4,6 +4,7 @@ struct NodeModels: Sendable {
     private(set) var peering: PeeringModel
     private(set) var requests: RequestModel
     private(set) var upkeep: UpkeepModel
+    private var proposals = ProposalModel()
     private var snapshots: SnapshotModel
     private(set) var drain = DrainModel()
     private var nextPeriodAt: Instant
@@ -94,6 +95,7 @@ struct NodeModels: Sendable {
         try raft.stepped(step)
         try requests.stepped(
             step, hasLeader: raft.leader != nil, isReleasing: step.isPeriodic && isOutOfService)
+        try proposals.stepped(step, raft)
         try snapshots.stepped(step, isSaving: !raft.saving.isEmpty)
         try upkeep.stepped(step)
         try upkeep.require(

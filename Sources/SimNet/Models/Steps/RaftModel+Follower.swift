@@ -46,8 +46,10 @@ extension RaftModel {
             replaceTail(with: request.entries[first...])
         }
         let end = previous.index + request.entries.count
+        let (isKnown, commitBefore) = (request.entries.isEmpty && end <= verified, commit)
         verified = max(verified, end)
         commit(through: min(request.commit, end), log)
+        if isKnown, commit > commitBefore, !configuration.acknowledgesCommits { return }
         send(.appendResponse(.matched(end)), to: peer, after: .allWrites)
     }
 

@@ -1,0 +1,61 @@
+/// A set of message numbers that is searched by the fingerprints of their keys.
+///
+/// Fingerprints are random, so a tree of 100,000 would miss the processor's cache at most of its
+/// levels. Here their highest bits select a small bucket. Buckets are sorted, so a search stays
+/// logarithmic if a client forges fingerprints that share one.
+struct FingerprintIndex: Sendable {
+    struct Item: Comparable, Sendable {
+        let fingerprint: UInt64
+        let sequence: UInt64
+
+        @inline(__always)
+        static func < (a: Item, b: Item) -> Bool {
+            a.fingerprint == b.fingerprint ? a.sequence < b.sequence : a.fingerprint < b.fingerprint
+        }
+    }
+
+    /// There are 2^`bits` of them.
+    private var buckets: [[Item]] = [[]]
+    private var bits = 0
+    private(set) var count = 0
+
+    /// The bounds on the average length of a bucket.
+    private static let load = 4...24
+
+    /// The items with this fingerprint, oldest first.
+    func items(with fingerprint: UInt64) -> ArraySlice<Item> {
+        let (bucket, start) = position(of: Item(fingerprint: fingerprint, sequence: 0))
+        return buckets[bucket][start...].prefix { $0.fingerprint == fingerprint }
+    }
+
+    /// The item must not be in the set.
+    mutating func insert(_ item: Item) {
+        let (bucket, offset) = position(of: item)
+        buckets[bucket].insert(item, at: offset)
+        count += 1
+        if count > buckets.count * Self.load.upperBound { resize(bits: bits + 1) }
+    }
+
+    mutating func remove(_ item: Item) {
+        let (bucket, offset) = position(of: item)
+        guard offset < buckets[bucket].count, buckets[bucket][offset] == item else { return }
+        buckets[bucket].remove(at: offset)
+        count -= 1
+        if bits > 0, count < buckets.count * Self.load.lowerBound { resize(bits: bits - 1) }
+    }
+
+    /// Where the item is or would be inserted.
+    private func position(of item: Item) -> (bucket: Int, offset: Int) {
+        let bucket = Int(item.fingerprint >> (64 - bits))
+        let offset = buckets[bucket].withUnsafeBufferPointer { items in
+            items.indices.partitioningIndex { items[$0] >= item }
+        }
+        return (bucket, offset)
+    }
+
+    private mutating func resize(bits: Int) {
+        var resized = [[Item]](repeating: [], count: 1 << bits)
+        for item in buckets.joined() { resized[Int(item.fingerprint >> (64 - bits))].append(item) }
+        (buckets, self.bits) = (resized, bits)
+    }
+}

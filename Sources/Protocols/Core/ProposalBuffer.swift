@@ -1,0 +1,99 @@
+/// What a command needs of a log entry that it shares with others.
+package struct EntryClaims: Equatable, Sendable {
+    /// The keys that no other command of the entry may have; see `EntrySharing.oncePerKey`.
+    package var keys: [ServiceKey] = []
+    /// How many of its answers grant something. They may be large.
+    package var grants = 0
+
+    package init() {}
+
+    /// The claims with those of a further command of the same request; nil if that cannot share.
+    package func adding(_ command: ServiceMessage, _ traits: CommandTraits) -> EntryClaims? {
+        var sum = self
+        switch traits.sharing {
+        case .never: return nil
+        case .oncePerKey: sum.keys.append(ServiceKey(command.service, TextKey(command.key)))
+        case .always: break
+        }
+        if traits.grantsResource { sum.grants += 1 }
+        return sum
+    }
+}
+
+/// The commands that the node's next tick proposes as one log entry.
+///
+/// A node asks for that tick at once, so the entry holds what the driver has delivered in one
+/// iteration of its loop, and no command waits for others to arrive.
+package struct ProposalBuffer: Equatable, Sendable {
+    /// A larger command gains nothing from sharing, and would be copied once more.
+    static let maxCommandBytes = 4 << 10
+    /// An entry of this size takes no further command.
+    private static let maxBytes = 32 << 10
+
+    /// The payload of a shared entry; empty while there is no command.
+    private var writer = ByteWriter(capacity: 0)
+    private var claims = EntryClaims()
+    package private(set) var count = 0
+    /// When the first command was added.
+    private(set) var since: Instant?
+
+    /// The payload of the entry. A single command has its ordinary encoding.
+    package var payload: [UInt8] {
+        writer.bytes.withUnsafeBufferPointer {
+            Array(UnsafeBufferPointer(rebasing: $0.dropFirst(count == 1 ? 1 : 0)))
+        }
+    }
+
+    func hasRoom(for new: EntryClaims) -> Bool {
+        writer.bytes.count < Self.maxBytes && claims.grants + new.grants <= Batch.maxGrants
+            && !new.keys.contains(where: claims.keys.contains)
+    }
+
+    mutating func add(_ command: Command, _ new: EntryClaims, at now: Instant) {
+        if count == 0 {
+            writer.write(byte: Command.sharedFormat)
+            since = now
+        }
+        command.write(to: &writer)
+        count += 1
+        claims.grants += new.grants
+        if !new.keys.isEmpty { claims.keys += new.keys }
+    }
+
+    mutating func removeAll() {
+        writer.bytes.removeAll(keepingCapacity: true)
+        (claims, count, since) = (EntryClaims(), 0, nil)
+    }
+}
+
+extension NodeCore {
+    /// Submits a chat command. Only messages share an entry: the answers to the other commands
+    /// describe the state right after them.
+    package mutating func submit(chat command: ChatCommand) -> UInt64 {
+        var info = RequestInfo()
+        if case .send = command { info.claims = EntryClaims() }
+        return submit(.chat(command), info)
+    }
+
+    /// Proposes a command, in one entry with others if it has `claims`. Commands keep their order.
+    mutating func propose(_ command: Command, claims: EntryClaims?) {
+        let limit = configuration.limits.commandsPerEntry
+        guard let claims, limit > 1, state.effectiveVersion >= Command.sharingSince,
+            command.operation.estimatedSize <= ProposalBuffer.maxCommandBytes
+        else {
+            flushProposals()
+            return stepRaft(.propose(.command, payload: command.encoded()))
+        }
+        if !proposals.hasRoom(for: claims) { flushProposals() }
+        proposals.add(command, claims, at: now)
+        if proposals.count >= limit { flushProposals() }
+    }
+
+    /// Proposes the buffered commands. If Raft drops the entry, each is retried like any other.
+    package mutating func flushProposals() {
+        guard proposals.count > 0 else { return }
+        let payload = proposals.payload
+        proposals.removeAll()
+        stepRaft(.propose(.command, payload: payload))
+    }
+}
