@@ -66,6 +66,7 @@ extension Live {
             ask("queue.schedule", {"data": {}, "every": 1e6}), ask("queue.schedules")
             ask("queue.schedule", {"data": {}, "cron": "@daily"}), ask("queue.unschedule")
             ask("batch", {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]})
+            ask("bulk", {"operations": [{"method": "GET", "path": "/cache/a"}]})
             ask("access.revoke", issued_before="now"), ask("access.list")
             """#
 

@@ -104,7 +104,7 @@ struct PlantedTests {
         let required = [
             1...37, 39...56, 60...63, 70...70, 80...95, 110...123, 130...134, 140...147, 200...226,
             230...246, 260...265, 300...305, 310...315, 320...323, 330...334, 340...345, 350...364,
-            430...432,
+            420...422, 430...432,
         ].flatMap { (range: ClosedRange<Int>) in range }
         #expect(try Self.bugs().map(\.number).sorted() == required)
     }

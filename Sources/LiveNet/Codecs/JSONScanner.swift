@@ -70,11 +70,31 @@ package struct JSONScanner {
         guard next == UInt8(ascii: "{") else { return nil }
         let start = offset
         var members: [Member] = []
+        members.reserveCapacity(4)
         while try nextItem(isFirst: offset == start, before: UInt8(ascii: "}")) {
             let name = try skipName()
             members.append(Member(name: Self.string(text[name]), value: try nextValue(depth: 1)))
         }
         return members
+    }
+
+    /// Scans `{"name": [{...}, {...}]}` in one pass, and returns the members of each inner object.
+    /// Nil if the next value has another form, or more than `limit` objects.
+    package mutating func objects(
+        inOnlyMember name: String, limit: Int
+    ) throws(SyntaxError) -> [[Member]]? {
+        skipSpace()
+        guard next == UInt8(ascii: "{"), try nextItem(isFirst: true, before: UInt8(ascii: "}")),
+            Self.string(text[try skipName()]) == name
+        else { return nil }
+        skipSpace()
+        guard next == UInt8(ascii: "[") else { return nil }
+        var objects: [[Member]] = []
+        while try nextElement(isFirst: objects.isEmpty) {
+            guard objects.count < limit, let members = try members() else { return nil }
+            objects.append(members)
+        }
+        return try nextItem(isFirst: false, before: UInt8(ascii: "}")) ? nil : objects
     }
 
     /// Moves to the value of the first member with this name in the next object. Returns its range,

@@ -60,7 +60,9 @@ extension ChatJSON {
     public static func refusal(
         of request: ClientRequest, isCrossOrigin: Bool, isClosed: Bool = false
     ) -> Refusal? {
-        if isClosed, case .service(let message, _) = request, message.batch?.key != nil {
+        if isClosed, case .service(let message, _) = request,
+            message.operations.contains(where: \.hasIdempotencyKey)
+        {
             return Refusal {
                 failed(
                     .forbidden,

@@ -163,7 +163,9 @@ public struct ResponseContext {
     public let live: [NodeID]
     /// The fingerprint of the answer, which a client can send back to wait for a change; 0 unless
     /// the edge has an `indexedQuery`.
-    public let index: UInt64
+    public var index: UInt64
+    /// For a bulk: the `index` of each answer in `ServiceMessage.indexedQueries`.
+    public var indexes: [UInt64] = []
 
     public init(
         request: ServiceMessage, isLocalRead: Bool, leader: NodeID?, live: [NodeID], index: UInt64
@@ -221,6 +223,7 @@ public enum ServiceRoutes {
             var routeRequest = RouteRequest(
                 http: request, target: target, key: key, item: item, reader: reader, host: host,
                 ignoredNames: IgnoredNames())
+            if edge.service == Bulk.service { return (try BulkEdge.request(routeRequest), []) }
             try routeRequest.read(operation, of: route)
             let message = try route.request(routeRequest)
             if message.isQuery { try routeRequest.checkWatch() }

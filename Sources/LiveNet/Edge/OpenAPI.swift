@@ -38,7 +38,8 @@ public enum OpenAPI {
                 fields: route.fields,
                 body: route.body, responses: route.responses)
             isQuery = method == .get && id != "queue.take"
-            acceptsIdempotencyKey = [.post, .put, .delete].contains(method) && id != "image.begin"
+            acceptsIdempotencyKey =
+                [.post, .put, .delete].contains(method) && id != "image.begin" && id != "bulk"
         }
     }
 

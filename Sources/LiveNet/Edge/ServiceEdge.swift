@@ -1,7 +1,7 @@
 /// The edges of all services. If you add a service, add its edge here.
 public let serviceEdges: [any ServiceEdge.Type] = [
     RegisterEdge.self, LockEdge.self, QueueEdge.self, CacheEdge.self, BatchEdge.self,
-    ImageEdge.self, MemberEdge.self, RevocationEdge.self,
+    BulkEdge.self, ImageEdge.self, MemberEdge.self, RevocationEdge.self,
 ]
 
 /// Translates between one service and its clients, over HTTP and WebSocket.

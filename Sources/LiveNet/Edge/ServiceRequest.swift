@@ -22,8 +22,8 @@ extension ServiceRequest {
             return
         }
         // Invalid UTF-8 was replaced by U+FFFD, which could make different keys collide.
-        guard (1...255).contains(key.utf8.count), !key.unicodeScalars.contains("\u{FFFD}"),
-            Services.traits(of: message).maxWait == .zero
+        guard (1...255).contains(key.utf8.count), !Self.hasReplacementCharacter(key),
+            !waits || Services.traits(of: message).maxWait == .zero
         else {
             throw .invalid(
                 "Idempotency-Key",
@@ -38,6 +38,11 @@ extension ServiceRequest {
         self.init(
             batch, service: edge.service, keyedCommand: message.batch == nil ? message : nil,
             nodeRequest: .service(batch, request: nil), waits: waits, unknownParameters: ignored)
+    }
+
+    private static func hasReplacementCharacter(_ text: String) -> Bool {
+        var text = text
+        return text.withUTF8 { $0.contains(0xEF) } && text.unicodeScalars.contains("\u{FFFD}")
     }
 
     private static func nodeRequest(
@@ -61,6 +66,7 @@ extension ServiceRequest {
 
     /// The answer as an HTTP response, which lists the ignored names.
     public func response(_ answer: ServiceMessage, in context: ResponseContext) -> HTTPResponse {
+        if service == Bulk.service { return BulkEdge.response(answer, to: operations, in: context) }
         var response = plainResponse(answer, in: context)
         guard !unknownParameters.isEmpty,
             response.fields["content-type"]?.hasSuffix("json") == true,

@@ -273,7 +273,9 @@ final class ClientConnection: BaseConnection, StreamHandler {
 
     private func sendRequest(_ request: ClientRequest) { server.send(.request(id, request)) }
 
-    private func countRequest() { server.counters.withLock { $0.requests += 1 } }
+    private func countRequest(operations: Int = 1) {
+        server.counters.withLock { $0.requests += UInt64(operations) }
+    }
 
     private var name: String { "\(id.slot).\(id.generation)" }
 
@@ -445,7 +447,7 @@ extension ClientConnection: ConversationCodec {
         switch action {
         case .call: server.counters.withLock { $0.calls += 1 }
         case .service(let request):
-            countRequest()
+            countRequest(operations: max(1, request.operations.count))
             requestedAt = request.waits ? nil : now
         case .createImage, .upload:
             countRequest()
@@ -490,9 +492,10 @@ extension ClientConnection: ConversationCodec {
     var isAnonymous: Bool { !isAuthenticated && server.settings.access == .closed }
 
     func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse {
-        let context = ResponseContext(
+        var context = ResponseContext(
             request: request.message, isLocalRead: answerInfo.isLocal, leader: server.view.leader,
             live: server.view.live, index: answerInfo.index)
+        context.indexes = answerInfo.indexes
         return request.response(answer, in: context)
     }
 

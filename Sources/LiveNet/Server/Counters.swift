@@ -6,7 +6,7 @@ struct Counters {
     var connections: UInt64 = 0
     /// Connections that were closed immediately because too few descriptors were left.
     var connectionsRefused: UInt64 = 0
-    /// Client requests over HTTP and WebSocket.
+    /// Client requests over HTTP and WebSocket. Each operation of a bulk counts.
     var requests: UInt64 = 0
     /// Requests without a valid token that were refused.
     var unauthenticated: UInt64 = 0

@@ -358,6 +358,8 @@ public final class LiveNode: PeerLinkOwner {
         var info = AnswerInfo(isLocal: outbox.marks.contains(.readAlone))
         if case .answered(let answer) = message, let query = answer.indexedQuery {
             info.index = withNode { $0.state.fingerprint(of: query) }
+        } else if case .answered(let answer) = message, answer.service == Bulk.service {
+            info.indexes = withNode { answer.indexedQueries.map($0.state.fingerprint) }
         }
         guard clients.reply(id, message, info) else { return dropSlowClient(id) }
         // Hold back the next history batch until the loop has reported the client's backlog for

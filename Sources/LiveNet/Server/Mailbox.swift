@@ -26,6 +26,8 @@ struct AnswerInfo {
     var isLocal = false
     /// See `ResponseContext.index`.
     var index: UInt64 = 0
+    /// See `ResponseContext.indexes`.
+    var indexes: [UInt64] = []
     /// What the connection is charged for the answer until its loop takes it.
     var chargedBytes = 0
 }

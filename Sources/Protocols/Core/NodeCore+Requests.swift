@@ -103,7 +103,7 @@ extension NodeCore {
     private mutating func requestReadIndex(_ number: UInt64) {
         guard raft.leader != nil else { return }
         requests.readIndexRequested(number, at: now)
-        let query = requests.reads.read(number) { $0.query?.service } ?? nil
+        let query = requests.reads.read(number) { $0.query } ?? nil
         stepRaft(
             .read(
                 ReadID(boot: configuration.boot, sequence: number),
@@ -111,13 +111,13 @@ extension NodeCore {
     }
 
     /// True if both the service and the cluster version support local reads.
-    private func allowsLocalReads(_ service: UInt8) -> Bool {
-        state.services.type(of: service)?.allowsLocalReads == true && state.effectiveVersion >= 3
+    private func allowsLocalReads(_ query: ServiceMessage) -> Bool {
+        state.services.allowsLocalReads(query) && state.effectiveVersion >= 3
     }
 
     /// Answers a query locally under a read lease if possible, and otherwise through the leader.
     package mutating func read(_ query: ServiceMessage, for connection: ConnectionID) {
-        guard allowsLocalReads(query.service) else {
+        guard allowsLocalReads(query) else {
             submitRead(query, for: connection)
             return
         }

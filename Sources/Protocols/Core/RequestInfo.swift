@@ -26,6 +26,8 @@ public struct RequestInfo: Equatable, Sendable {
     package var growth = Growth.none
     /// About how many bytes it may add to the state.
     package var size = NodeCore.commandOverhead
+    /// The same for the operations before it in its bulk, which are not pending yet.
+    package var precedingSize = 0
     /// The service messages: one, or all commands of a batch.
     package var messages: [ServiceMessage] = []
     /// Those that grant the client something, such as a lock.

@@ -53,6 +53,7 @@ public struct ServiceRequest: Equatable, Sendable {
         let waits: Bool
         let knownTag: String?
         let unknownParameters: [String]
+        let operations: [Result<ServiceRequest, HTTPProblem>]
     }
 
     /// Boxed in a one-element array: a request is copied a dozen times, and each copy then retains
@@ -73,6 +74,8 @@ public struct ServiceRequest: Equatable, Sendable {
     public var knownTag: String? { fields[0].knownTag }
     /// Unknown parameter names.
     public var unknownParameters: [String] { fields[0].unknownParameters }
+    /// The operations of a bulk, or why they are invalid; empty for other requests.
+    public var operations: [Result<ServiceRequest, HTTPProblem>] { fields[0].operations }
 
     public init(
         _ message: ServiceMessage, service: UInt8, keyedCommand: ServiceMessage? = nil,
@@ -83,7 +86,22 @@ public struct ServiceRequest: Equatable, Sendable {
             Fields(
                 message: message, service: service, keyedCommand: keyedCommand,
                 nodeRequest: nodeRequest, waits: waits,
-                knownTag: knownTag, unknownParameters: unknownParameters)
+                knownTag: knownTag, unknownParameters: unknownParameters, operations: [])
+        ]
+    }
+
+    /// A bulk of these operations.
+    public init(operations: [Result<ServiceRequest, HTTPProblem>]) {
+        let items = operations.map { operation -> Bulk.Item in
+            guard case .success(let request) = operation else { return .refused(.invalidRequest) }
+            return .message(request.message)
+        }
+        let message = ServiceMessage(Bulk(items))
+        fields = [
+            Fields(
+                message: message, service: Bulk.service, keyedCommand: nil,
+                nodeRequest: .service(message, request: nil), waits: false, knownTag: nil,
+                unknownParameters: [], operations: operations)
         ]
     }
 }

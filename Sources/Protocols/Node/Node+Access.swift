@@ -60,23 +60,50 @@ extension Node {
         let access = core.clients.access(of: connection)
         let requirements = request.requirements(
             info, core.state, for: access, isCaughtUp: isCaughtUp)
-        guard var error = core.refusal(of: requirements.permissions, by: access) else {
-            return !exceedsCallerLimits(request, info, of: access, connection)
+        guard isCaughtUp || !mustCatchUp(requirements, connection) else {
+            catchUp(for: request, info, connection)
+            return false
         }
-        if error == .forbidden, requirements.hasUnknownRoom {
-            guard isCaughtUp else {
-                // A deferred request counts against the limits like any other.
-                if let error = refusal(of: request, info, from: connection) {
-                    core.emit(.reply(connection, request.failure(error)))
-                    return false
-                }
-                core.mark(.accessJudgedAgain)
-                core.submitRead(for: connection, then: request)
-                return false
-            }
-            // Only a federated cluster could have the room. Without federation, report it as not
-            // found.
-            if core.configuration.federation.peers.isEmpty { error = .roomNotFound }
+        guard let error = refusal(of: requirements, info, from: connection) else { return true }
+        core.emit(.reply(connection, request.failure(error)))
+        return false
+    }
+
+    /// True if the request may be forbidden only because this node does not know its room yet.
+    mutating func mustCatchUp(
+        _ requirements: ClientRequest.Requirements, _ connection: ConnectionID
+    ) -> Bool {
+        requirements.hasUnknownRoom
+            && core.refusal(of: requirements.permissions, by: core.clients.access(of: connection))
+                == .forbidden
+    }
+
+    /// Handles a request again once this node has caught up.
+    mutating func catchUp(
+        for request: ClientRequest, _ info: RequestInfo, _ connection: ConnectionID
+    ) {
+        // A deferred request counts against the limits like any other.
+        if let error = refusal(of: request, info, from: connection) {
+            return core.emit(.reply(connection, request.failure(error)))
+        }
+        core.mark(.accessJudgedAgain)
+        core.submitRead(for: connection, then: request)
+    }
+
+    /// Why the caller's token or limits do not allow a request; nil if it may proceed.
+    mutating func refusal(
+        of requirements: ClientRequest.Requirements, _ info: RequestInfo,
+        from connection: ConnectionID
+    ) -> RequestError? {
+        let access = core.clients.access(of: connection)
+        guard var error = core.refusal(of: requirements.permissions, by: access) else {
+            return exceededCallerLimit(info, of: access)
+        }
+        // Only a federated cluster could have the room. Without federation, report it as not found.
+        if error == .forbidden, requirements.hasUnknownRoom,
+            core.configuration.federation.peers.isEmpty
+        {
+            error = .roomNotFound
         }
         let isRefused = core.configuration.access == .closed
         if error != .roomNotFound {
@@ -90,23 +117,20 @@ extension Node {
                             : requirements.permissions.map(\.description).joined(separator: ", "),
                         isRefused: isRefused)))
         }
-        if isRefused { core.emit(.reply(connection, request.failure(error))) }
-        return !isRefused
+        return isRefused ? error : nil
     }
 
-    /// Refuses the request if the caller is over its limits. A caller with many connections must
-    /// not slow down the others or fill the table of waiting requests.
-    private mutating func exceedsCallerLimits(
-        _ request: ClientRequest, _ info: RequestInfo, of access: Access?,
-        _ connection: ConnectionID
-    ) -> Bool {
-        guard let access, core.configuration.access == .closed else { return false }
+    /// The error if the caller is over its limits. A caller with many connections must not slow
+    /// down the others or fill the table of waiting requests.
+    private mutating func exceededCallerLimit(
+        _ info: RequestInfo, of access: Access?
+    ) -> RequestError? {
+        guard let access, core.configuration.access == .closed else { return nil }
         if core.exceedsRequestShare(
             access.callerKey, pendingCount: pendingCount, waits: info.maxWait > .zero)
         {
             core.mark(.overloadRefused)
-            core.emit(.reply(connection, request.failure(.overloaded)))
-            return true
+            return .overloaded
         }
         let limits = core.configuration.limits
         let maxConnections = limits.callerConnections
@@ -114,10 +138,9 @@ extension Node {
             (maxConnections == 0 || core.callers.connections(of: access) <= maxConnections)
             && core.callers.tryConsume(
                 access, info.cost, rate: limits.callerRate, burst: 2 * limits.callerRate, core.now)
-        guard !isWithin else { return false }
+        guard !isWithin else { return nil }
         core.mark(.rateLimitHit)
-        core.emit(.reply(connection, request.failure(.rateLimited)))
-        return true
+        return .rateLimited
     }
 
     /// Judges again the commands that have waited for the node's session. They were admitted against

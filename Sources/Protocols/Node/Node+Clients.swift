@@ -11,32 +11,24 @@ extension Node {
         _ request: ClientRequest, from connection: ConnectionID, isCaughtUp: Bool = false
     ) {
         guard core.clients.touch(connection, core.now) else { return }
-        var request = request.adapted(to: core)
         if core.configuration.access != .open {
             core.caller = core.clients.access(of: connection)?.callerKey
         }
         defer { core.caller = nil }
-        var info = requestInfo(of: request)
-        if let caller = core.caller, let key = info.idempotencyKey {
-            info.idempotencyKey = IdempotencyKeys.scope(key, to: caller.text)
+        if case .service(let message, nil) = request, let bulk = message.bulk, !bulk.items.isEmpty {
+            return onBulk(bulk, in: message, from: connection, isCaughtUp: isCaughtUp)
         }
+        var (request, info) = prepare(request)
         if core.configuration.access != .open,
             !authorize(request, info, from: connection, isCaughtUp: isCaughtUp)
         {
             return
         }
         // Only now, because finding the first run of a schedule takes time.
-        if info.since >= Queues.jobsSince, info.validationError == nil {
-            let scopedKey = info.idempotencyKey
-            request = adaptingJobs(of: request, info, from: connection)
-            info = requestInfo(of: request)
-            info.idempotencyKey = scopedKey
-        }
+        adaptJobs(of: &request, &info, from: connection)
         if agents.handleIfExempt(request, from: connection, pendingCount, &core) { return }
         if let error = refusal(of: request, info, from: connection) {
-            if error == .overloaded { core.mark(.overloadRefused) }
-            if error == .stateFull { core.mark(.stateLimitHit) }
-            if error == .rateLimited { core.mark(.rateLimitHit) }
+            mark(refusal: error)
             if !agents.handleRefused(request, error, from: connection, &core) {
                 core.emit(.reply(connection, request.failure(error)))
             }
@@ -48,15 +40,48 @@ extension Node {
             core.read(query, for: connection)
         case .service(let command, let numbering):
             logAdministration(info, by: connection)
-            let isScoped = core.caller != nil && info.idempotencyKey != nil
-            let command =
-                isScoped ? ServiceMessage(Batch(info.messages, key: info.idempotencyKey)) : command
-            core.submit(.service(command), numbering: numbering, for: connection, info)
+            core.submit(
+                .service(scoped(command, info)), numbering: numbering, for: connection, info)
         case .watch(let query, let known, let wait):
             core.watch(query, known: known, wait: wait, for: connection)
         // Agents handle all other requests.
         default: agents.onRequest(request, from: connection, &core)
         }
+    }
+
+    /// Adapts a request of the current caller to this node, and describes it.
+    mutating func prepare(_ request: ClientRequest) -> (ClientRequest, RequestInfo) {
+        let request = request.adapted(to: core)
+        var info = requestInfo(of: request)
+        if let caller = core.caller, let key = info.idempotencyKey {
+            info.idempotencyKey = IdempotencyKeys.scope(key, to: caller.text)
+        }
+        return (request, info)
+    }
+
+    /// See `adaptingJobs`.
+    mutating func adaptJobs(
+        of request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID
+    ) {
+        guard info.since >= Queues.jobsSince, info.validationError == nil else { return }
+        let adapted = adaptingJobs(of: request, info, from: connection)
+        guard adapted != request else { return }
+        let (scopedKey, precedingSize) = (info.idempotencyKey, info.precedingSize)
+        request = adapted
+        info = requestInfo(of: request)
+        (info.idempotencyKey, info.precedingSize) = (scopedKey, precedingSize)
+    }
+
+    /// The command with its idempotency key prefixed by the current caller.
+    mutating func scoped(_ command: ServiceMessage, _ info: RequestInfo) -> ServiceMessage {
+        let isScoped = core.caller != nil && info.idempotencyKey != nil
+        return isScoped ? ServiceMessage(Batch(info.messages, key: info.idempotencyKey)) : command
+    }
+
+    mutating func mark(refusal error: RequestError) {
+        if error == .overloaded { core.mark(.overloadRefused) }
+        if error == .stateFull { core.mark(.stateLimitHit) }
+        if error == .rateLimited { core.mark(.rateLimitHit) }
     }
 
     private mutating func requestInfo(of request: ClientRequest) -> RequestInfo {

@@ -9,7 +9,8 @@ extension Node {
         guard case .service(let message, let numbering) = request else { return request }
         let adapted = message.mapCommands { message in
             guard let command = message.command(to: Queues.self) else { return message }
-            return .queue(message.key, adapt(command, to: message.key, size: info.size, connection))
+            let size = info.size + info.precedingSize
+            return .queue(message.key, adapt(command, to: message.key, size: size, connection))
         }
         return .service(adapted, request: numbering)
     }

@@ -49,6 +49,6 @@ extension ClientRequest {
     /// The request grants the client something, such as a lock.
     public var grantsResource: Bool {
         guard case .service(let message, _) = self else { return false }
-        return !RequestInfo(message).grants.isEmpty
+        return message.operations.contains { !RequestInfo($0).grants.isEmpty }
     }
 }

@@ -26,7 +26,9 @@ typealias Agents = AgentPair<
 
 extension ServiceMessage: CustomStringConvertible {
     public var description: String {
-        Services.empty.type(of: service)?.describe(self)
+        if let bulk { return "bulk \(bulk.items)" }
+        if let bulkAnswer { return "bulk \(bulkAnswer)" }
+        return Services.empty.type(of: service)?.describe(self)
             ?? "service \(service), \(key): \(body.count) bytes"
     }
 }

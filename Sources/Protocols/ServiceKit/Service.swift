@@ -15,7 +15,7 @@ public protocol Service: ServiceBytes {
     /// The remaining parts of a snapshot in progress.
     associatedtype Parts: SnapshotParts
 
-    /// Identifies the service in logs and snapshots. It must not be 0 and is never reused.
+    /// Identifies the service in logs and snapshots. It is 1 to 254, and is never reused.
     static var number: UInt8 { get }
     /// The name in metrics and log messages.
     static var name: String { get }

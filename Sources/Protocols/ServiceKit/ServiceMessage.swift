@@ -1,6 +1,6 @@
 /// A command, query or answer of a service, in the encoded form that logs and recordings store.
 public struct ServiceMessage: Equatable, Sendable {
-    /// The service's number, or 0 for a `Batch`.
+    /// The service's number, 0 for a `Batch`, or 255 for a `Bulk`.
     public var service: UInt8
     /// The item that the message is about, such as the name of a lock.
     public var key: String

@@ -251,6 +251,9 @@ package struct AccessChecker: Checker {
                     || effects.contains(.close(connection, .noAccess)),
                 "\(step.id) continues a transfer after its token has ended: \(known)")
         }
+        if case .service(let message, nil) = request, let bulk = message.bulk {
+            return try check(bulk, from: connection, hasEnded ? nil : known.token, step, effects)
+        }
         var expected: RequestError? = .unauthenticated
         if let token = known.token, !hasEnded {
             let caller = PermissionModel.caller(of: token)
@@ -277,6 +280,34 @@ package struct AccessChecker: Checker {
                 && (expected == nil ? note == nil : isLogged),
             "\(step.id) answers \(request) with \(refusal as Any) and logs \(note as Any), but the "
                 + "token calls for \(expected as Any) at \(step.wall): \(known.token as Any)")
+    }
+
+    /// Each operation is authorized like a separate request. `token` is nil unless it is valid.
+    private mutating func check(
+        _ bulk: Bulk, from connection: ConnectionID, _ token: Access?, _ step: Step,
+        _ effects: [NodeEffect]
+    ) throws(Violation) {
+        guard step.isClosed, step.node.pointee.state.clusterVersion >= RequestRules.bulkVersion,
+            let errors = step.node.refusals(
+                ofBulkFrom: connection, count: bulk.items.count, effects)
+        else { return }
+        for case (.message(let operation), let error) in zip(bulk.items, errors) {
+            var expected: RequestError? = .unauthenticated
+            if let token {
+                guard operation.service != Bulk.service,
+                    let needs = PermissionModel.needs(
+                        of: .service(operation, request: nil),
+                        by: PermissionModel.caller(of: token), step.node), !needs.isUncertain
+                else { continue }
+                expected = needs.areMet(by: token) ? nil : .forbidden
+            }
+            exercised += 1
+            try Self.require(
+                error == expected
+                    || expected == nil && error != .forbidden && error != .unauthenticated,
+                "\(step.id) answers \(operation) in a bulk with \(error as Any), but the token "
+                    + "calls for \(expected as Any) at \(step.wall): \(token as Any)")
+        }
     }
 
     private mutating func check(

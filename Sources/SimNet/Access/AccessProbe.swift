@@ -28,6 +28,8 @@ extension AccessChecker {
         try require(
             !isRefused || copy.node.pendingCount <= pending,
             "\(original.configuration.id) refuses \(request), but works on it")
+        // The step has checked each operation of a bulk.
+        if case .answered(let results)? = answer, results.service == Bulk.service { return }
         try require(
             needs.areMet(by: token) || answer == nil || error != nil,
             "\(original.configuration.id) answers \(request) for \(token)")

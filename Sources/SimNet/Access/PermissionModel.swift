@@ -84,6 +84,14 @@ package enum PermissionModel {
         var needs = Needs()
         switch request {
         case .openSession: needs.alternatives = [[Right("register", nil)]]
+        case .service(let message, nil) where message.bulk != nil:
+            for operation in message.operations {
+                guard operation.service != Bulk.service,
+                    let part = self.needs(of: .service(operation, request: nil), by: caller, node)
+                else { return nil }
+                needs.alternatives += part.alternatives
+                if part.isUncertain { needs.isUncertain = true }
+            }
         case .service(let message, _), .watch(let message, _, _):
             let batch = message.batch
             for part in batch?.commands ?? [message] {

@@ -184,7 +184,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             request = workload.next(operation, isQuiescing: isQuiescing, &prng)
         }
         var new = Pending(operation: operation, request: request)
-        if !request.isQuery, !new.isIdempotent, let session {
+        if !request.isQuery, !new.isIdempotent, request.service != Bulk.service, let session {
             var acknowledged = nextSequence
             if options.isIrregular {
                 // Numbers may have gaps, and outcomes may be acknowledged late or not at all.
@@ -224,9 +224,9 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     /// Sometimes turns a query into a watch.
     private mutating func drawWatch(_ query: ServiceMessage) -> ClientRequest? {
-        guard query.isQuery, !options.isScripted, !isQuiescing, prng.chance(1, in: 3) else {
-            return nil
-        }
+        guard query.isQuery, query.service != Bulk.service, !options.isScripted, !isQuiescing,
+            prng.chance(1, in: 3)
+        else { return nil }
         var wait = options.randomDuration(1..<3_000, &prng)
         guard options.isIrregular else {
             guard let lastQueryAnswer, lastQueryAnswer.key == query.key else { return nil }
@@ -288,6 +288,9 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             timeoutAt = nil
             session = opened
             nextSequence = 1
+        case .answered(let answer)
+        where inFlight?.request.service == Bulk.service && answer.bulkAnswer == .unsupported:
+            onFailure(.unavailable)
         case .answered(let answer):
             guard let inFlight, inFlight.request.service == answer.service,
                 inFlight.request.key == answer.key, inFlight.request.isQuery == answer.isQuery,
@@ -299,6 +302,8 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             timeoutAt = nil
             if answer.isQuery { lastQueryAnswer = answer }
             finish(answer)
+            // An operation that was refused would be refused again at once.
+            if isQuiescing, answer.service == Bulk.service { nextActionAt = now + .seconds(1) }
         case .failed(let error) where isOpeningSession:
             onFailure(error)
         case .serviceFailed(let service, let key, let error)

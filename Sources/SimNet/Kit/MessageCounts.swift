@@ -19,6 +19,11 @@ package struct MessageCounts: Sendable {
             count(query)
         case .service(let message, let numbering):
             if numbering != nil { count(kind: .numbered) }
+            if let bulk = message.bulk {
+                count(kind: .bulk)
+                for case .message(let part) in bulk.items { count(.service(part, request: nil)) }
+                return
+            }
             guard let batch = message.batch else { return count(message) }
             count(kind: batch.key == nil ? .batch : .batchWithKey)
             for command in batch.commands { count(command) }
@@ -161,7 +166,7 @@ private struct MessageKinds: Sendable {
 
 /// The kinds of messages that belong to no service.
 private enum GeneralKind: UInt8, CaseIterable {
-    case openSession, numbered, watch, batch, batchWithKey, sessionOpened
+    case openSession, numbered, watch, batch, batchWithKey, bulk, sessionOpened
 }
 
 private enum ChatReplyKind: UInt8, CaseIterable {

@@ -42,6 +42,8 @@ package enum RequestRules {
     package static func isValid(_ message: ServiceMessage) -> Bool? {
         switch message.service {
         case 0: message.batch.map(isValid) ?? false
+        // Its operations are valid or invalid one by one.
+        case Bulk.service: message.bulk?.items.isEmpty == false
         case Locks.number: isValid(message, for: Locks.self, isValid)
         case Queues.number: isValid(message, for: Queues.self, isValid)
         case Cache.number: isValid(message, for: Cache.self, isValid)

@@ -67,6 +67,8 @@ public struct WorkloadOptions: Equatable, Sendable {
     package var timeScale: Int64 = 1
     /// Whether the client also sends unusual requests, such as boundary values and made-up tokens.
     package var isIrregular = false
+    /// Whether the cluster remembers an idempotency key until the end of the run.
+    package var keysOutlastRun = false
     /// Whether it also sends requests that violate `RequestRules`. Over HTTP, they would not get as
     /// far as the node.
     package var sendsInvalidRequests: Bool { isIrregular && !speaksHTTP }

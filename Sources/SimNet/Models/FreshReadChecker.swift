@@ -32,7 +32,7 @@ package struct FreshReadChecker: Checker {
     ) throws(Violation) {
         let isValue: Bool
         switch message {
-        case .answered(let answer) where answer.isQuery: isValue = true
+        case .answered(let answer) where answer.isQuery: isValue = !answer.refusesWholeBulk
         // The answer is marked as possibly stale.
         case .chat(.globalRoomsList(_, let reach)) where reach.isOld: isValue = false
         case _ where message.isRoomList: isValue = true

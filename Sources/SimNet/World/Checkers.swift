@@ -19,6 +19,7 @@ public struct Checkers: Sendable {
     private var memory = MemoryChecker()
     /// The service checkers, in the order of `makeServiceCheckers()`.
     private var services: [any ServiceChecker] = makeServiceCheckers()
+    private var bulks = BulkHistory()
     /// The world sets its `limits`, which determine how long message IDs are remembered.
     var chat = ChatChecker()
     private var clusterTime: ClusterTimeChecker
@@ -300,8 +301,10 @@ public struct Checkers: Sendable {
     ) throws(Violation) {
         switch observation {
         case .invoked, .returned, .abandoned:
-            for index in services.indices {
-                try muted.filter(services[index].observed(client, observation, at: now))
+            for part in bulks.split(observation, of: client) ?? [observation] {
+                for index in services.indices {
+                    try muted.filter(services[index].observed(client, part, at: now))
+                }
             }
         case .submitted, .refused, .acknowledged, .joined, .received, .detached:
             try muted.filter(chat.observed(client, observation, at: now))

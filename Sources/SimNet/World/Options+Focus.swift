@@ -17,6 +17,7 @@ enum ClientKind: NamedChoice, Equatable {
         case .guests: "guests"
         case .images: "image"
         case .service(0): "batch"
+        case .service(Bulk.service): "bulk"
         case .service(let number): Services.empty.type(of: number)?.name ?? "service\(number)"
         }
     }

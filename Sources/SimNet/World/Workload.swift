@@ -17,7 +17,9 @@ public enum Workload {
         let pauses = !options.ablation.excludes(.slowReader)
         clients += draw(
             prng: &prng, nodes: nodes, load: options.load, pauses: pauses,
-            erratic: options.erraticChat
+            erratic: options.erraticChat,
+            keysOutlastRun: options.state.idempotencyKeyLife > (options.duration + options.settling)
+                * 2
         ) {
             Stream.client($0).prng(seed)
         }
@@ -97,7 +99,9 @@ public enum Workload {
                         id: ClientID(clients.count), nodes: nodes, settings: settings,
                         prng: prng.split())))
         }
-        for simulation in serviceSimulations where simulation.service != Members.number {
+        // The cluster may be too old for bulks.
+        for simulation in serviceSimulations
+        where simulation.service != Members.number && simulation.service != Bulk.service {
             for _ in 0..<3 {
                 var options = WorkloadOptions()
                 options.keys = (0..<2).map { "\(tag).k\($0)" }
@@ -130,7 +134,8 @@ public enum Workload {
     /// Each client has its own random stream, so that removing one changes nothing for the others.
     private static func draw(
         prng: inout Prng, nodes: [NodeID], load: Load, pauses: Bool = true,
-        erratic: ChatClient.ErraticOptions? = nil, stream: (Int) -> Prng
+        erratic: ChatClient.ErraticOptions? = nil, keysOutlastRun: Bool = false,
+        stream: (Int) -> Prng
     ) -> [SimClient] {
         let focused = serviceSimulations.indices.filter {
             load.focus.contains(.service(serviceSimulations[$0].service))
@@ -175,6 +180,7 @@ public enum Workload {
             options.thinkTime = drawThinkTime(think, &prng)
             options.timeout = .milliseconds(Int64(prng.int(in: 1_000..<7_000)))
             options.usesSession = prng.chance(1, in: 2)
+            options.keysOutlastRun = keysOutlastRun
             options.isIrregular = prng.chance(2, in: 3)
             // Requests over HTTP have no session numbers.
             let simulation = serviceSimulations[kinds[(number - chats) % kinds.count]]

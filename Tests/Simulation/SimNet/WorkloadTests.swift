@@ -261,12 +261,24 @@ private struct WorkloadHarness {
                 clientMessageID: name))
     }
 
+    private mutating func serve(_ bulk: Bulk, _ request: ServiceMessage) -> ServerMessage {
+        let validity = RequestRules.validity(ofOperationsIn: bulk, isQuery: request.isQuery)
+        let results = zip(request.operations, validity).map { operation, isValid -> Bulk.Item in
+            guard isValid != false, case .answered(let answer) = serveRequest(operation, nil) else {
+                return .refused(.invalidRequest)
+            }
+            return .message(answer)
+        }
+        return .answered(request.answered(BulkAnswer.results(Bulk(results)).encoded()))
+    }
+
     private mutating func serveRequest(
         _ request: ServiceMessage, _ numbering: RequestNumbering?
     ) -> ServerMessage {
         guard RequestRules.isValid(request) != false else {
             return .serviceFailed(service: request.service, key: request.key, .invalidRequest)
         }
+        if let bulk = request.bulk { return serve(bulk, request) }
         let name = numbering.map { "\($0.session.rawValue)/\($0.sequence)" }
         if let name, let known = outcomes[name] { return known }
         var body = services.answer(request, at: .zero)

@@ -88,6 +88,7 @@ public enum BatchEdge: ServiceEdge {
         guard let method = parts["method"].flatMap({ HTTPMethod(rawValue: $0.text.uppercased()) }),
             !path.isEmpty, let target = try? HTTPTarget(path)
         else { throw invalid("it needs a \"method\" such as POST and a \"path\".") }
+        guard target.segments.first != BulkEdge.name else { throw invalid("it is a bulk.") }
         let request = HTTPRequest(
             method: method, target: path, body: parts["body"]?.value ?? [])
         let found: ServiceRequest?
@@ -118,28 +119,31 @@ public enum BatchEdge: ServiceEdge {
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         guard let batch = message.batch else { return nil }
-        var writer = JSONWriter()
-        writer.beginObject()
         let operations = batch.commands.compactMap { edge(of: $0.service).httpRequest(for: $0) }
-        writer.field("operations", objects: operations) { writer, operation in
-            writer.field("method", operation.method.name)
-            writer.field("path", operation.target)
-            if !operation.body.isEmpty {
-                writer.key("body")
-                writer.raw(operation.body)
-            }
-            writer.key("headers")
-            writer.beginObject()
-            for (name, value) in operation.fields.pairs {
-                writer.key(name)
-                writer.value(value)
-            }
-            writer.endObject()
-        }
-        writer.endObject()
-        var request = HTTPRequest(.post, "batch", body: writer.bytes)
+        var request = HTTPRequest(.post, "batch", body: body(of: operations))
         if let key = batch.key { request.fields.append("Idempotency-Key", key) }
         return operations.count == batch.commands.count ? request : nil
+    }
+
+    /// The body of a batch or bulk with these operations.
+    static func body(of operations: [HTTPRequest]) -> [UInt8] {
+        JSONWriter.object { writer in
+            writer.field("operations", objects: operations) { writer, operation in
+                writer.field("method", operation.method.name)
+                writer.field("path", operation.target)
+                if !operation.body.isEmpty {
+                    writer.key("body")
+                    writer.raw(operation.body)
+                }
+                writer.key("headers")
+                writer.beginObject()
+                for (name, value) in operation.fields.pairs {
+                    writer.key(name)
+                    writer.value(value)
+                }
+                writer.endObject()
+            }
+        }
     }
 
     /// The response of each operation, or that of the one that stopped the batch.

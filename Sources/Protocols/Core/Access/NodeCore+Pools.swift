@@ -35,9 +35,9 @@ extension NodeCore {
         // The caller may send as much to each of the other nodes at the same time.
         let load = requests.loads[caller]
         let members = state.members.count
-        let inFlight =
-            load.pendingBytes == 0
-            ? 0 : (load.pendingBytes + load.pending * Self.commandOverhead) * members
+        let pendingSize =
+            load.pendingBytes == 0 ? 0 : load.pendingBytes + load.pending * Self.commandOverhead
+        let inFlight = (pendingSize + info.precedingSize) * members
         let start = Reserve.start(limit: budget)
         guard used + info.size * members + inFlight > start else { return nil }
         let holdings = ledger.holdings(of: caller)

@@ -20,7 +20,12 @@ public struct Batch: Wire {
         self.key = key
     }
 
-    public func write(to writer: inout ByteWriter) { writer.write(fields: commands, key) }
+    public func write(to writer: inout ByteWriter) {
+        let size = commands.reduce(4) { $0 + 8 + $1.key.utf8.count + $1.body.count }
+        writer.bytes.reserveCapacity(writer.bytes.count + size + (key?.utf8.count ?? 0))
+        writer.write(fields: commands, key)
+    }
+
     public init(from reader: inout ByteReader) throws(DecodeError) {
         commands = try reader.read()
         key = try reader.read()
@@ -74,6 +79,22 @@ extension ServiceMessage {
     /// The batch; nil if this is another message.
     public var batch: Batch? {
         service == 0 && !isAnswer && !isQuery ? try? Batch(decoding: body) : nil
+    }
+
+    /// True for a batch with an idempotency key. It skips the commands instead of decoding them.
+    package var hasIdempotencyKey: Bool {
+        guard service == 0, !isAnswer, !isQuery else { return false }
+        var reader = ByteReader(body)
+        do throws(DecodeError) {
+            for _ in 0..<(try reader.count(limit: reader.remaining)) {
+                // The service and the kind, then the key and the body.
+                try reader.skip(2)
+                for _ in 0..<2 { try reader.skip(try reader.count(limit: reader.remaining)) }
+            }
+            return try reader.flag()
+        } catch {
+            return false
+        }
     }
 
     /// The answer to a batch; nil if this is another message.

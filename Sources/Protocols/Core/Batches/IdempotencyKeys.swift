@@ -54,41 +54,57 @@ public struct IdempotencyKeys: TableService {
         return String(decoding: scoped + ":".utf8 + key.utf8, as: UTF8.self)
     }
 
-    /// The stored answer for this key. Nil if the key is new; an error if it was used for different
-    /// commands or the table is full.
-    func answer(
-        to commands: [ServiceMessage], forKey key: String, _ entry: borrowing AppliedEntry
-    ) -> BatchAnswer? {
-        if let stored = table[TextKey(key)] {
-            let isSame = stored.commandsHash == IdempotencyKeys.fingerprint(of: commands)
-            return isSame ? try? BatchAnswer(decoding: stored.answer) : .keyReused
+    /// What a request's key means for it.
+    enum Lookup {
+        /// The request must not be executed. This is its stored answer, or an error.
+        case answered(BatchAnswer)
+        /// The key is new. If the request succeeds, it replaces these earlier keys of its slot: at
+        /// most one, unless they predate the cluster's support for slots.
+        case new(replacing: [TextKey])
+    }
+
+    /// `fingerprint` identifies the request's commands.
+    func lookUp(_ key: TextKey, fingerprint: UInt64, _ entry: borrowing AppliedEntry) -> Lookup {
+        if let stored = table[key] {
+            let isSame = stored.commandsHash == fingerprint
+            return .answered(
+                (isSame ? try? BatchAnswer(decoding: stored.answer) : nil) ?? .keyReused)
         }
-        if let slot = IdempotencySlot(key, version: entry.version) {
-            let used = requests(in: slot)
-            if used.contains(where: { $0.sequence > slot.sequence }) { return .keyReused }
-            if !used.isEmpty { return nil }
+        if entry.version >= Self.slotsSince, let slot = IdempotencySlot(key.text) {
+            var text = key.text
+            let prefix = text.withUTF8 {
+                String(decoding: $0[..<slot.prefixLength], as: UTF8.self)
+            }
+            var earlier: [TextKey] = []
+            for other in keys(withPrefix: prefix, limit: .max) {
+                guard let used = IdempotencySlot(other.text), used.prefixLength == slot.prefixLength
+                else { continue }
+                guard used.sequence < slot.sequence else { return .answered(.keyReused) }
+                earlier.append(other)
+            }
+            if !earlier.isEmpty { return .new(replacing: earlier) }
         }
+        return hasRoom(entry) ? .new(replacing: []) : .answered(.tooManyKeys)
+    }
+
+    private func hasRoom(_ entry: borrowing AppliedEntry) -> Bool {
         let (count, limit) = (table.count, entry.limits.idempotencyKeyCount)
-        guard let caller = entry.caller else { return count < limit ? nil : .tooManyKeys }
+        guard let caller = entry.caller else { return count < limit }
         let share = Reserve.share(used: count, limit: limit)
-        let fits = Reserve.admits(
-            1, held: keys(withPrefix: Self.scope("", to: caller), limit: share).count,
-            used: count,
+        return Reserve.admits(
+            1, held: keys(withPrefix: Self.scope("", to: caller), limit: share).count, used: count,
             limit: limit)
-        return fits ? nil : .tooManyKeys
     }
 
     mutating func store(
-        _ answer: BatchAnswer, to commands: [ServiceMessage], forKey key: String,
-        _ entry: inout AppliedEntry
+        _ answer: BatchAnswer, forKey key: TextKey, fingerprint: UInt64,
+        replacing earlierKeys: [TextKey], _ entry: inout AppliedEntry
     ) {
-        if let slot = IdempotencySlot(key, version: entry.version) {
-            for earlier in requests(in: slot) { set(earlier.key, nil, &entry) }
-        }
+        for earlier in earlierKeys { set(earlier, nil, &entry) }
         let stored = StoredAnswer(
-            commandsHash: IdempotencyKeys.fingerprint(of: commands),
-            expiresAt: entry.stamp + entry.limits.idempotencyKeyLife, answer: answer.encoded())
-        set(TextKey(key), stored, &entry)
+            commandsHash: fingerprint, expiresAt: entry.stamp + entry.limits.idempotencyKeyLife,
+            answer: answer.encoded())
+        set(key, stored, &entry)
     }
 
     private mutating func set(_ key: TextKey, _ answer: StoredAnswer?, _ entry: inout AppliedEntry)
@@ -98,24 +114,19 @@ public struct IdempotencyKeys: TableService {
         entry.meter(byteCount - before, of: Self.number, keys: [key], isTransient: true)
     }
 
-    /// The stored requests of a slot: at most one, unless they predate the cluster's support for
-    /// slots.
-    private func requests(in slot: IdempotencySlot) -> [(key: TextKey, sequence: UInt64)] {
-        keys(withPrefix: slot.prefix, limit: .max).compactMap { key in
-            guard let other = IdempotencySlot(key.text, version: Self.slotsSince),
-                other.prefix.utf8.elementsEqual(slot.prefix.utf8)
-            else { return nil }
-            return (key, other.sequence)
-        }
-    }
-
     private func keys(withPrefix prefix: String, limit: Int) -> [TextKey] {
         var keys: [TextKey] = []
         for (key, _) in table.values.elements(from: TextKey(prefix)) {
-            guard keys.count < limit, key.text.utf8.starts(with: prefix.utf8) else { break }
+            guard keys.count < limit, Self.starts(key.text, with: prefix) else { break }
             keys.append(key)
         }
         return keys
+    }
+
+    /// Contiguous bytes compare several times as fast as `utf8` views.
+    private static func starts(_ text: String, with prefix: String) -> Bool {
+        var (text, prefix) = (text, prefix)
+        return text.withUTF8 { text in prefix.withUTF8 { text.starts(with: $0) } }
     }
 
     /// The caller with the most keys, if keys have owners.
@@ -140,9 +151,12 @@ public struct IdempotencyKeys: TableService {
         return String(decoding: caller, as: UTF8.self)
     }
 
-    private static func fingerprint(of commands: [ServiceMessage]) -> UInt64 {
+    static func fingerprint(of commands: [ServiceMessage]) -> UInt64 {
+        var writer = ByteWriter(
+            capacity: commands.reduce(1) { $0 + 8 + $1.key.utf8.count + $1.body.count })
+        commands.write(to: &writer)
         var digest = Digest()
-        commands.digest(into: &digest)
+        digest.combine(writer.bytes)
         return digest.value
     }
 }

@@ -4,8 +4,9 @@ extension ServiceTable {
         batch.commands.map { since($0.service) }.max() ?? 1
     }
 
-    /// Applies `Service.finalize` to the answer of a command, or to each answer of a batch.
+    /// Applies `Service.finalize` to the answer of a command, or to each answer of a batch or bulk.
     func finalized(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
+        if answer.service == Bulk.service { return finalized(bulk: answer, at: time) }
         guard case .done(let answers)? = answer.batchAnswer else {
             return finalize(answer, at: time)
         }
@@ -26,17 +27,19 @@ extension ServiceTable {
     /// answer instead.
     mutating func apply(_ batch: Batch, _ entry: inout AppliedEntry) -> BatchAnswer {
         let commands = batch.commands
-        guard let key = batch.key else { return apply(commands, &entry) }
-        let identities = commands.map { type(of: $0.service)?.identity(of: $0) ?? $0 }
-        if let stored = change(
-            IdempotencyKeys.self, { $0.answer(to: identities, forKey: key, entry) }),
-            let stored
-        {
-            return stored
+        guard let key = batch.key.map(TextKey.init) else { return apply(commands, &entry) }
+        let fingerprint = IdempotencyKeys.fingerprint(
+            of: commands.map { type(of: $0.service)?.identity(of: $0) ?? $0 })
+        var earlier: [TextKey] = []
+        switch change(IdempotencyKeys.self, { $0.lookUp(key, fingerprint: fingerprint, entry) }) {
+        case .answered(let answer)?: return answer
+        case .new(let replaced)?: earlier = replaced
+        case nil: break
         }
         let answer = apply(commands, &entry)
-        if case .done = answer {
-            change(IdempotencyKeys.self) { $0.store(answer, to: identities, forKey: key, &entry) }
+        guard case .done = answer else { return answer }
+        change(IdempotencyKeys.self) {
+            $0.store(answer, forKey: key, fingerprint: fingerprint, replacing: earlier, &entry)
         }
         return answer
     }

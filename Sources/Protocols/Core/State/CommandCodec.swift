@@ -18,7 +18,7 @@ extension Command {
     private static let callerTag: UInt8 = 6
 
     public func encoded() -> [UInt8] {
-        var writer = ByteWriter(capacity: 24 + operation.estimatedSize)
+        var writer = ByteWriter(capacity: 24 + operation.encodedSize)
         write(to: &writer)
         return writer.bytes
     }
@@ -87,13 +87,20 @@ extension RequestNumbering {
 }
 
 extension Operation: Wire {
-    /// The approximate size in bytes, both in the log and while pending.
-    var estimatedSize: Int {
+    /// The approximate size in the log, in bytes.
+    var encodedSize: Int {
         switch self {
         case .openNodeSession, .openClientSession, .keepAlive, .expireSessions, .withdrawWaits: 64
         case .service(let command): 64 + command.key.utf8.count + command.body.count
         case .cancel(_, _, let key): 64 + key.utf8.count
         }
+    }
+
+    /// The bytes that it counts for while it is pending. A bulk is one request, but each of its
+    /// operations may add as much to the state as a separate one.
+    var estimatedSize: Int {
+        guard case .service(let command) = self else { return encodedSize }
+        return encodedSize + command.bulkCount * NodeCore.commandOverhead
     }
 
     public func write(to writer: inout ByteWriter) {

@@ -276,7 +276,7 @@ public struct ReplicatedState: Equatable, Sendable {
         }
     }
 
-    private mutating func execute(_ operation: Operation, _ entry: inout AppliedEntry) -> Outcome {
+    mutating func execute(_ operation: Operation, _ entry: inout AppliedEntry) -> Outcome {
         switch operation {
         case .openNodeSession:
             preconditionFailure("openNodeSession runs outside any session")
@@ -290,6 +290,8 @@ public struct ReplicatedState: Equatable, Sendable {
         case .expireSessions(let at):
             expire(at: at, &entry)
             return .done
+        case .service(let command) where command.service == Bulk.service:
+            return execute(bulk: command, &entry)
         case .service(let command):
             let batch = command.batch
             let since = batch.map { services.since($0) } ?? services.since(command.service)

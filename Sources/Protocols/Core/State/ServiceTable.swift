@@ -53,7 +53,9 @@ public struct ServiceTable: Sendable {
     }
 
     /// The first cluster version that supports the service; `.max` for an unknown one.
-    public func since(_ service: UInt8) -> UInt32 { type(of: service)?.since ?? .max }
+    public func since(_ service: UInt8) -> UInt32 {
+        type(of: service)?.since ?? (service == Bulk.service ? Bulk.since : .max)
+    }
 
     public func traits(of request: ServiceMessage) -> CommandTraits {
         type(of: request.service)?.traits(ofEncoded: request) ?? CommandTraits(isValid: false)
@@ -75,6 +77,7 @@ public struct ServiceTable: Sendable {
     /// Nil if no service can decode the query.
     public func answer(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
         if query.service == Chat.number { return chat.answer(encoded: query, at: time) }
+        if query.service == Bulk.service { return answer(bulk: query, at: time) }
         return index(of: query.service).flatMap { others[$0].answer(encoded: query, at: time) }
     }
 

@@ -2,8 +2,10 @@
 // said that nothing was done.
 extension ModelChecker {
     mutating func recordAttempt(_ request: ClientRequest) {
-        guard case .service(let command, _) = request, let key = command.attemptKey else { return }
-        openAttempts[key, default: 0] += 1
+        guard case .service(let message, _) = request else { return }
+        for key in message.operations.compactMap(\.attemptKey) {
+            openAttempts[key, default: 0] += 1
+        }
     }
 
     /// Checks the commands that the log has executed or canceled since the last call.
@@ -50,15 +52,19 @@ extension ModelChecker {
             if case .service = pending.request { try closeAttempt(of: sent, step) }
         default: break
         }
+        if case .answered(let answer) = message { try checkRefusals(in: answer, to: sent, step) }
     }
 
-    private mutating func closeAttempt(of command: ServiceMessage, _ step: Step) throws(Violation) {
-        guard let key = command.attemptKey else { return }
-        guard let count = openAttempts[key] else {
-            throw step.violation(
-                "\(command) is executed more often than it was sent, or although it was refused")
+    mutating func closeAttempt(of message: ServiceMessage, _ step: Step) throws(Violation) {
+        for command in message.operations {
+            guard let key = command.attemptKey else { continue }
+            guard let count = openAttempts[key] else {
+                throw step.violation(
+                    "\(command) is executed more often than it was sent, or although it was refused"
+                )
+            }
+            openAttempts[key] = count > 1 ? count - 1 : nil
         }
-        openAttempts[key] = count > 1 ? count - 1 : nil
     }
 }
 
@@ -82,7 +88,7 @@ extension ServiceMessage {
 
 extension ClientRequest {
     /// True for requests that are served even when the state is full.
-    fileprivate var addsNothing: Bool {
+    var addsNothing: Bool {
         guard case .service(let message, _) = self, !message.isQuery else { return true }
         guard message.batch?.key == nil else { return false }
         return (message.batch?.commands ?? [message]).allSatisfy { command in

@@ -26,6 +26,7 @@ extension ModelChecker {
     mutating func isValidServiceAnswer(
         _ answer: ServiceMessage, _ pending: PendingRequest, _ stepTime: StepTime, _ step: Step
     ) -> Bool {
+        if answer.refusesWholeBulk { return true }
         switch pending.request {
         case .watch(let sent, let known, let wait):
             return !isPremature(sent, known, wait, pending, stepTime)
@@ -90,6 +91,12 @@ extension ModelChecker {
     private mutating func isValidQueryAnswer(
         _ answer: ServiceMessage, _ sent: ServiceMessage, _ index: LogIndex, _ step: Step
     ) -> Bool {
+        if let bulk = sent.bulk, let results = answer.bulkResults {
+            for case (.message(let query), .message(let part)) in zip(bulk.items, results) {
+                guard isValidQueryAnswer(part, query, index, step) else { return false }
+            }
+            return true
+        }
         let stepTime = step.timing
         guard ServiceModel.covers(sent.service), !step.didInstallSnapshot,
             model.services.lastChange(of: sent) <= index
@@ -108,6 +115,14 @@ extension ModelChecker {
         _ actual: ServiceMessage, _ expected: ServiceMessage, _ pending: PendingRequest,
         _ stepTime: StepTime
     ) -> Bool {
+        if let results = expected.bulkResults {
+            return actual.bulkResults?.elementsEqual(results) { other, result in
+                guard let answer = other.message, let logged = result.message else {
+                    return other == result
+                }
+                return isAcceptable(answer, logged, pending, stepTime)
+            } ?? false
+        }
         if case .done(let parts)? = expected.batchAnswer {
             guard case .done(let others)? = actual.batchAnswer, others.count == parts.count else {
                 return false
@@ -185,7 +200,8 @@ extension ModelChecker.ClientViews {
     fileprivate func isAwaiting(_ command: ServiceMessage) -> Bool {
         connections.contains { connection in
             connection.pendingRequests.contains {
-                if case .service(command, _) = $0.request { true } else { false }
+                guard case .service(let sent, _) = $0.request else { return false }
+                return sent == command || sent.service == Bulk.service && command.isLogged(sent)
             }
         }
     }
@@ -215,7 +231,7 @@ extension ModelChecker.PendingRequest {
     /// True if the request may be a retry, because it has a session number or an idempotency key.
     fileprivate var mayBeRetry: Bool {
         guard case .service(let message, let numbering) = request else { return false }
-        return numbering != nil || message.batch?.key != nil
+        return numbering != nil || message.operations.contains { $0.batch?.key != nil }
     }
 }
 
@@ -229,6 +245,12 @@ extension ServiceMessage {
             return key == request.key && new == request.command(to: Images.self)?.newImage
         }
         guard service == request.service else { return false }
+        if let logged = bulk, let sent = request.bulk {
+            return logged.items.elementsEqual(sent.items) { logged, sent in
+                guard let operation = logged.message else { return true }
+                return sent.message.map(operation.isLogged) ?? false
+            }
+        }
         guard let logged = batch, let sent = request.batch else {
             return key == request.key && withoutAdaptations == request.withoutAdaptations
         }

@@ -82,7 +82,7 @@ struct ServiceModel: Sendable {
 
     static func covers(_ service: UInt8) -> Bool {
         [0, Registers.number, Locks.number, Queues.number, Cache.number].contains(service)
-            || service == Images.number
+            || service == Images.number || service == Bulk.service
     }
 
     // MARK: Entries
@@ -109,13 +109,37 @@ struct ServiceModel: Sendable {
     /// Executes a command that is not a duplicate.
     mutating func apply(_ command: ServiceMessage, by commandID: CommandID, caller: String? = nil) {
         guard Self.covers(command.service) else { return }
-        let batch = command.batch
         images.caller = caller
-        let expected = batch.map { apply($0, commandID, caller) } ?? execute(command, commandID)
+        let expected =
+            command.bulk.map { apply($0, commandID, caller) } ?? perform(command, commandID, caller)
         answers.append((commandID, command, expected))
         executed.append(command)
         if case .waiting = expected { waiting.append((commandID, command)) }
+    }
+
+    /// Executes a single command or a batch.
+    private mutating func perform(
+        _ command: ServiceMessage, _ commandID: CommandID, _ caller: String?
+    ) -> ExpectedOutcome<[UInt8]> {
+        let batch = command.batch
         for command in batch?.commands ?? [command] { recordChange(command.service, command.key) }
+        return batch.map { apply($0, commandID, caller) } ?? execute(command, commandID)
+    }
+
+    /// Executes the operations one by one. What one with an idempotency key is granted belongs to no
+    /// command, so it is never revoked.
+    private mutating func apply(_ bulk: Bulk, _ commandID: CommandID, _ caller: String?)
+        -> ExpectedOutcome<[UInt8]>
+    {
+        let nobody = CommandID(session: SessionID(0), sequence: 0)
+        let results = bulk.items.map { item -> Bulk.Item in
+            guard let command = item.message else { return item }
+            switch perform(command, command.batch?.key == nil ? commandID : nobody, caller) {
+            case .done(let answer), .refused(let answer): return .message(command.answer(answer))
+            case .waiting, .deadlock: return .refused(.invalidRequest)
+            }
+        }
+        return .done(BulkAnswer.results(Bulk(results)).encoded())
     }
 
     private mutating func recordChange(_ service: UInt8, _ key: String) {

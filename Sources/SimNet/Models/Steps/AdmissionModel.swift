@@ -9,6 +9,8 @@ struct AdmissionModel: StepModel {
     private var buckets = SortedMap<ConnectionID, Instant>()
     /// The request of this step, and the refusal that it must get.
     private var pending: (client: ConnectionID, refusal: RequestError?)?
+    /// The bulk of this step, and the results that each of its operations may get.
+    private var pendingBulk: (client: ConnectionID, allowed: [[RequestError?]])?
 
     mutating func willStep(
         _ step: NodeStep, _ request: ClientRequest, from client: ConnectionID, isOutOfService: Bool,
@@ -28,7 +30,11 @@ struct AdmissionModel: StepModel {
             return
         }
         guard buckets[client] != .distantFuture else { return }
-        if !takeToken(client, step) {
+        if case .service(let message, nil) = request, let bulk = message.bulk {
+            let isUnavailable =
+                isOutOfService || node.pointee.core.clients.refusesRequests(of: client)
+            expect(bulk, isQuery: message.isQuery, from: client, isUnavailable: isUnavailable, step)
+        } else if !takeToken(client, step) {
             pending = (client, .rateLimited)
         } else if isOutOfService || node.pointee.core.clients.refusesRequests(of: client) {
             pending = (client, .unavailable)
@@ -44,6 +50,7 @@ struct AdmissionModel: StepModel {
         case .connected(let client), .disconnected(let client): buckets[client] = nil
         default: break
         }
+        try checkBulk(step)
         guard let (client, refusal) = pending.take() else { return }
         let actual = step.failure(to: client)
         guard actual != refusal else { return }
@@ -61,6 +68,41 @@ struct AdmissionModel: StepModel {
             }
         try require(
             isExcused, "answers \(step.event) with \(actual as Any) instead of \(refusal as Any)")
+    }
+
+    /// Each operation is admitted like a separate request. A cluster without bulks judges none.
+    private mutating func expect(
+        _ bulk: Bulk, isQuery: Bool, from client: ConnectionID, isUnavailable: Bool,
+        _ step: NodeStep
+    ) {
+        guard step.node.pointee.core.state.effectiveVersion >= RequestRules.bulkVersion else {
+            return pendingBulk = (client, [])
+        }
+        let used = step.node.withNode { $0.state.byteCount }
+        let isFull = used >= step.node.pointee.core.configuration.limits.stateBytes
+        let validity = RequestRules.validity(ofOperationsIn: bulk, isQuery: isQuery)
+        let allowed = zip(bulk.items, validity).map { item, isValid -> [RequestError?] in
+            guard let operation = item.message else { return [item.error] }
+            let request = ClientRequest.service(operation, request: nil)
+            guard takeToken(client, step) else { return [.rateLimited] }
+            guard isValid != false else { return [.invalidRequest] }
+            let maybeInvalid: [RequestError?] = isValid == nil ? [.invalidRequest] : []
+            if isUnavailable { return [.unavailable] + maybeInvalid }
+            if isOverloaded(request, step) { return [.overloaded] + maybeInvalid }
+            guard isFull, !request.addsNothing else { return [nil] + maybeInvalid }
+            // A keyed operation may have a stored answer, or need room only for its key.
+            return (operation.batch?.key == nil ? [.stateFull] : [.stateFull, nil]) + maybeInvalid
+        }
+        pendingBulk = (client, allowed)
+    }
+
+    private mutating func checkBulk(_ step: NodeStep) throws(Violation) {
+        guard let (client, allowed) = pendingBulk.take(), !step.didApply else { return }
+        let actual =
+            step.node.refusals(ofBulkFrom: client, count: allowed.count, step.effects) ?? []
+        try require(
+            actual.elementsEqual(allowed) { $1.contains($0) },
+            "answers \(step.event) with \(actual) instead of \(allowed)")
     }
 
     /// The bucket holds `rateBurst` tokens and gains `rateLimit` of them per second.

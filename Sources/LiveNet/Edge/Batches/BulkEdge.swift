@@ -1,0 +1,144 @@
+/// Bulks over HTTP: independent operations that share a request.
+///
+/// ```
+/// POST /bulk
+/// {"operations": [
+///     {"method": "POST", "path": "/queue/jobs/ack", "body": {"receipt": "8-9"}},
+///     {"method": "POST", "path": "/queue/jobs/receive", "idempotency_key": "parley-slot/k3f9/18"}]}
+///
+/// 200 {"responses": [{"status": 200, "body": {...}}, {"status": 404, "body": {...}}]}
+/// ```
+public enum BulkEdge: ServiceEdge {
+    public static var service: UInt8 { Bulk.service }
+    public static var name: String { "bulk" }
+
+    public static let routes: [HTTPRoute] = [
+        HTTPRoute(
+            "bulk", .post, "/bulk", "Do several independent operations",
+            body: .object(
+                #"{"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}"#),
+            responses: [
+                HTTPResponseSpec(
+                    200, "the response to each operation, in order",
+                    #"{"responses": [{"status": 200, "body": {}}]}"#),
+                HTTPResponseSpec(429, "the rate limit is exceeded; nothing was done"),
+                HTTPResponseSpec(501, "not all members support bulks yet; nothing was done"),
+            ]
+        ) { bulk throws(HTTPProblem) in try request(bulk).message }
+    ]
+
+    /// A keyed command is sent as itself rather than as a batch, as the libraries do.
+    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
+        guard let bulk = message.bulk else { return nil }
+        let operations = bulk.items.compactMap { item -> HTTPRequest? in
+            guard let operation = item.message else { return nil }
+            guard let batch = operation.batch, let key = batch.key, batch.commands.count == 1 else {
+                return edge(of: operation.service).httpRequest(for: operation)
+            }
+            var request = edge(of: batch.commands[0].service).httpRequest(for: batch.commands[0])
+            request?.fields.append("Idempotency-Key", key)
+            return request
+        }
+        guard operations.count == bulk.items.count else { return nil }
+        return HTTPRequest(.post, "bulk", body: BatchEdge.body(of: operations))
+    }
+
+    // MARK: Responses
+
+    public static func response(
+        _ answer: ServiceMessage, in context: ResponseContext
+    ) -> HTTPResponse {
+        let operations = context.request.bulk?.items.map { item in
+            guard let message = item.message else {
+                return Result<ServiceRequest, HTTPProblem>.failure(HTTPProblem(.invalidRequest))
+            }
+            return .success(ServiceRequest(message, service: message.service, nodeRequest: nil))
+        }
+        return response(answer, to: operations ?? [], in: context)
+    }
+
+    static func response(
+        _ answer: ServiceMessage, to operations: [Result<ServiceRequest, HTTPProblem>],
+        in context: ResponseContext
+    ) -> HTTPResponse {
+        switch answer.bulkAnswer {
+        case .results(let results)? where results.items.count == operations.count:
+            var response = HTTPResponse.json { _ in }
+            response.body = body(of: results, to: operations, in: context)
+            return response
+        case .unsupported?:
+            return HTTPProblem(
+                HTTPStatus(501), "Not supported yet",
+                "Bulks need cluster version \(Bulk.since). Send the operations one by one."
+            ).response
+        case .results?, nil: return HTTPProblem(.outcomeUnknown).response
+        }
+    }
+
+    private static func body(
+        of results: Bulk, to operations: [Result<ServiceRequest, HTTPProblem>],
+        in context: ResponseContext
+    ) -> [UInt8] {
+        var context = context
+        var indexes = context.indexes[...]
+        var body: [UInt8] = []
+        body.reserveCapacity(results.items.reduce(16) { $0 + 128 + ($1.message?.body.count ?? 0) })
+        body.text(#"{"responses":["#)
+        for (position, operation) in operations.enumerated() {
+            let response: HTTPResponse
+            switch (operation, results.items[position]) {
+            case (.failure(let problem), _): response = problem.response
+            case (.success(let request), .refused(let error)):
+                response = problem(error, of: request.message).response
+            // A list may be much longer as JSON than in the node's answer.
+            case (.success, .message(let answer))
+            where answer.isQuery && body.count > Bulk.maxAnswerBytes:
+                response = HTTPProblem(.overloaded).response
+            case (.success(let request), .message(let answer)):
+                context.request = request.message
+                if answer.indexedQuery != nil { context.index = indexes.popFirst() ?? 0 }
+                response = request.response(answer, in: context)
+            }
+            if position > 0 { body.text(",") }
+            append(response, to: &body)
+        }
+        body.text("]}")
+        return body
+    }
+
+    private static func append(_ response: HTTPResponse, to body: inout [UInt8]) {
+        body.text(#"{"status":"#, Int(response.status.code))
+        if let seconds = response.fields["retry-after"] {
+            body.text(#","headers":{"retry-after":"#, seconds)
+            body.text("}")
+        }
+        body.text(#","body":"#)
+        if response.body.isEmpty { body.text("null") } else { body += response.body }
+        body.text("}")
+    }
+
+    /// Explains why the node refused an operation. Its route has accepted it, so an invalid one has
+    /// probably broken a rule of bulks.
+    private static func problem(_ error: RequestError, of message: ServiceMessage) -> HTTPProblem {
+        if error == .forbidden { return .forbidden(message) }
+        guard error == .invalidRequest else { return HTTPProblem(error) }
+        let request = ClientRequest.service(message, request: nil)
+        if !(message.batch?.commands ?? [message]).allSatisfy(Bulk.accepts) {
+            return .invalid("operation", "Send this operation as a separate request.")
+        }
+        if request.maxWait > .zero { return .invalid("operation", "Nothing in a bulk can wait.") }
+        guard request.grantsResource, Services.traits(of: message).isValid || message.batch != nil
+        else { return HTTPProblem(error) }
+        return .invalid(
+            "operation",
+            "At most \(Bulk.maxGrants) operations of a bulk can take a lock or messages.")
+    }
+}
+
+extension ServiceMessage {
+    /// The `indexedQuery` of each answer in a bulk that has one, in order.
+    public var indexedQueries: [ServiceMessage] {
+        guard isQuery, case .results(let results)? = bulkAnswer else { return [] }
+        return results.items.compactMap { $0.message?.indexedQuery }
+    }
+}

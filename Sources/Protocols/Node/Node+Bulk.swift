@@ -1,0 +1,136 @@
+/// Admits the operations of a bulk one by one, by the rules for separate requests.
+extension Node {
+    /// An operation, prepared like a separate request.
+    private struct Candidate {
+        var request: ClientRequest
+        var info: RequestInfo
+        /// Nil on an open node.
+        let requirements: ClientRequest.Requirements?
+    }
+
+    /// Submits the bulk with each refused operation replaced by its error. `message` contains it.
+    mutating func onBulk(
+        _ bulk: Bulk, in message: ServiceMessage, from connection: ConnectionID, isCaughtUp: Bool
+    ) {
+        guard core.state.effectiveVersion >= Bulk.since else {
+            // A node without a session may not have applied the cluster's version yet.
+            guard core.session != nil else {
+                return core.refuse(message, .unavailable, to: connection)
+            }
+            return reply(.unsupported, to: message, connection)
+        }
+        var candidates: [Candidate] = []
+        candidates.reserveCapacity(bulk.items.count)
+        for case .message(let operation) in bulk.items {
+            let candidate = prepare(operation, from: connection, isCaughtUp: isCaughtUp)
+            if !isCaughtUp, let needs = candidate.requirements, mustCatchUp(needs, connection) {
+                return catchUp(for: .service(message, request: nil), RequestInfo(), connection)
+            }
+            candidates.append(candidate)
+        }
+        applyRulesOfBulks(to: &candidates, isQuery: message.isQuery)
+        var (admitted, total, next) = (bulk, RequestInfo(size: 0), 0)
+        for index in admitted.items.indices where admitted.items[index].error == nil {
+            let item = admit(&candidates[next], adding: &total, from: connection)
+            guard item.error != .unauthenticated else {
+                return core.refuse(message, .unauthenticated, to: connection)
+            }
+            admitted.items[index] = item
+            next += 1
+        }
+        submit(admitted, total, replacing: message, from: connection)
+    }
+
+    private mutating func prepare(
+        _ operation: ServiceMessage, from connection: ConnectionID, isCaughtUp: Bool
+    ) -> Candidate {
+        let (request, info) = prepare(.service(operation, request: nil))
+        guard core.configuration.access != .open else {
+            return Candidate(request: request, info: info, requirements: nil)
+        }
+        let requirements = request.requirements(
+            info, core.state, for: core.clients.access(of: connection), isCaughtUp: isCaughtUp)
+        return Candidate(request: request, info: info, requirements: requirements)
+    }
+
+    /// Marks as invalid what would be valid only as a separate request.
+    private func applyRulesOfBulks(to candidates: inout [Candidate], isQuery: Bool) {
+        var grants = 0
+        for index in candidates.indices where candidates[index].info.validationError == nil {
+            let isPlain =
+                candidates[index].info.maxWait == .zero
+                && candidates[index].info.messages.allSatisfy {
+                    $0.isQuery == isQuery && Bulk.accepts($0)
+                }
+            let count = isPlain ? candidates[index].info.grants.count : 0
+            grants += count
+            if !isPlain || count > 0 && grants > Bulk.maxGrants {
+                candidates[index].info.validationError = .invalidRequest
+            }
+        }
+    }
+
+    /// Returns the operation as it is logged, or its refusal. `total` describes the operations that
+    /// were admitted so far.
+    private mutating func admit(
+        _ candidate: inout Candidate, adding total: inout RequestInfo, from connection: ConnectionID
+    ) -> Bulk.Item {
+        candidate.info.precedingSize = total.size
+        if let requirements = candidate.requirements,
+            let error = refusal(of: requirements, candidate.info, from: connection)
+        {
+            return .refused(error)
+        }
+        adaptJobs(of: &candidate.request, &candidate.info, from: connection)
+        if let error = refusal(of: candidate.request, candidate.info, from: connection) {
+            mark(refusal: error)
+            return .refused(error)
+        }
+        guard case .service(let operation, _) = candidate.request else {
+            preconditionFailure("adapting a request does not change its kind")
+        }
+        if candidate.info.growth != .none { total.size += candidate.info.size }
+        if candidate.info.idempotencyKey == nil { total.grants += candidate.info.grants }
+        return .message(scoped(operation, candidate.info))
+    }
+
+    private mutating func submit(
+        _ bulk: Bulk, _ info: RequestInfo, replacing request: ServiceMessage,
+        from connection: ConnectionID
+    ) {
+        guard bulk.items.contains(where: { $0.error == nil }) else {
+            // A client reacts to these in the same way for all operations, often by failing over.
+            for error in [RequestError.unavailable, .overloaded, .rateLimited]
+            where bulk.items.allSatisfy({ $0.error == error }) {
+                return core.refuse(request, error, to: connection)
+            }
+            return reply(.results(bulk), to: request, connection)
+        }
+        let message = ServiceMessage(bulk)
+        if message.isQuery {
+            core.read(message, for: connection)
+        } else {
+            core.submit(.service(message), for: connection, info)
+        }
+    }
+
+    private mutating func reply(
+        _ answer: BulkAnswer, to request: ServiceMessage, _ connection: ConnectionID
+    ) {
+        core.emit(.reply(connection, .answered(request.answered(answer.encoded()))))
+    }
+}
+
+extension Bulk {
+    /// False for a command or query that must be a separate request.
+    ///
+    /// A proxy that blocks the routes of operators would not block a bulk, and the quota of images
+    /// does not count the other operations.
+    public static func accepts(_ message: ServiceMessage) -> Bool {
+        switch message.service {
+        case Members.number, Revocations.number, Bulk.service: false
+        case Images.number: message.command(to: Images.self) == .remove
+        default: true
+        }
+    }
+}

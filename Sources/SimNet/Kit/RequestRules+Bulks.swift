@@ -1,0 +1,65 @@
+extension RequestRules {
+    package static let bulkVersion: UInt32 = 13
+
+    /// The validity of each operation of a bulk; nil where no rule covers it.
+    package static func validity(ofOperationsIn bulk: Bulk, isQuery: Bool) -> [Bool?] {
+        var grants = 0
+        return bulk.items.map { item in
+            guard let operation = item.message, operation.isQuery == isQuery,
+                operation.service != Bulk.service, isValid(operation) != false
+            else { return false }
+            var count = 0
+            for part in operation.batch?.commands ?? [operation] {
+                guard belongsInBulk(part) else { return false }
+                guard let wait = wait(ofGrant: part) else { continue }
+                guard wait == .zero else { return false }
+                count += 1
+            }
+            grants += count
+            return count > 0 && grants > maxBatchGrants ? false : isValid(operation)
+        }
+    }
+
+    private static func belongsInBulk(_ message: ServiceMessage) -> Bool {
+        [Locks.number, Queues.number, Cache.number, Registers.number, Chat.number]
+            .contains(message.service) || message.command(to: Images.self) == .remove
+    }
+
+    /// How long a command that is granted something may wait; nil for other messages.
+    private static func wait(ofGrant message: ServiceMessage) -> Interval? {
+        if case .acquire(let options)? = message.command(to: Locks.self) { return options.wait }
+        switch message.command(to: Queues.self) {
+        case .receive(let options)?: return options.wait
+        case .awaitJob(_, let wait)?: return wait
+        default: return nil
+        }
+    }
+}
+
+extension UnsafePointer<Node> {
+    /// The error for each of the `count` operations of a bulk that the node has just received, or
+    /// nil for one that it has admitted. Nil if it has not judged them.
+    package func refusals(
+        ofBulkFrom client: ConnectionID, count: Int, _ effects: [NodeEffect]
+    ) -> [RequestError?]? {
+        for case .reply(client, let message) in effects {
+            switch message {
+            case .serviceFailed(Bulk.service, _, let error):
+                return [RequestError?](repeating: error, count: count)
+            case .answered(let answer) where answer.service == Bulk.service:
+                guard case .results(let results)? = answer.bulkAnswer else { return nil }
+                return results.items.map(\.error)
+            default: break
+            }
+        }
+        for (_, command) in pointee.core.requests.commands where command.client == client {
+            if case .service(let message) = command.operation, let bulk = message.bulk {
+                return bulk.items.map(\.error)
+            }
+        }
+        for (_, read) in pointee.core.requests.reads where read.client == client {
+            if let bulk = read.query?.bulk { return bulk.items.map(\.error) }
+        }
+        return nil
+    }
+}

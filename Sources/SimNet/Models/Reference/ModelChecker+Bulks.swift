@@ -1,0 +1,37 @@
+// Each operation of a bulk is judged like a separate request.
+extension ModelChecker {
+    /// Checks which operations were refused as invalid, and records that refused ones must never be
+    /// executed. `AdmissionModel` and `AccessChecker` judge the other errors when they are decided.
+    mutating func checkRefusals(
+        in answer: ServiceMessage, to request: ServiceMessage, _ step: Step
+    ) throws(Violation) {
+        guard let bulk = request.bulk else { return }
+        guard case .results(let results)? = answer.bulkAnswer else {
+            return try closeAttempt(of: request, step)
+        }
+        try step.require(results.items.count == bulk.items.count, "\(answer) answers \(request)")
+        let validity = RequestRules.validity(ofOperationsIn: bulk, isQuery: request.isQuery)
+        for index in bulk.items.indices {
+            guard let operation = bulk.items[index].message else { continue }
+            let error = results.items[index].error
+            try step.require(
+                error == nil
+                    ? validity[index] != false
+                    : error != .invalidRequest || validity[index] != true,
+                "\(results.items[index]) is the wrong result of \(operation) in \(request)")
+            if error != nil { try closeAttempt(of: operation, step) }
+        }
+    }
+}
+
+extension ServiceMessage {
+    /// The results in the answer to a bulk; nil for other messages.
+    var bulkResults: [Bulk.Item]? {
+        if case .results(let results)? = bulkAnswer { results.items } else { nil }
+    }
+
+    /// True for the answer to a bulk of which no operation was executed.
+    var refusesWholeBulk: Bool {
+        service == Bulk.service && bulkResults?.allSatisfy { $0.message == nil } ?? true
+    }
+}

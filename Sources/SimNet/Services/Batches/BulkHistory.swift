@@ -1,0 +1,123 @@
+/// Turns the observations of bulks into those of their operations, which is what the checkers of the
+/// services understand.
+///
+/// All attempts with the same idempotency key are one operation. It stays open until one of them
+/// succeeds, because after a failure a delayed attempt may still take effect.
+package struct BulkHistory: Sendable {
+    private struct Operation: Sendable {
+        let number: Int
+        let key: String?
+        /// The checkers have seen the command without its batch.
+        let isUnwrapped: Bool
+    }
+
+    /// The operations of each request in flight.
+    private var requests: [OperationID: [Operation]] = [:]
+    /// The open operations with a key.
+    private var keyed: [String: Operation] = [:]
+    /// Far above the numbers that clients use.
+    private var lastNumber = 1 << 40
+
+    package init() {}
+
+    /// True if the checkers of the command's service ignore batches.
+    static func unwrapsKey(of command: ServiceMessage) -> Bool {
+        command.service == Cache.number || command.service == Registers.number
+    }
+
+    /// The observations to check instead of this one; nil if it has nothing to do with bulks.
+    package mutating func split(_ observation: Observation, of client: ClientID) -> [Observation]? {
+        switch observation {
+        case .invoked(let number, let request):
+            let isBulk = request.service == Bulk.service
+            guard isBulk || request.batch?.key?.hasPrefix(BulkWorkload.keyPrefix) == true else {
+                return nil
+            }
+            var observations = isBulk ? [observation] : []
+            let operations = request.operations.map { begin($0, &observations) }
+            requests[OperationID(client: client, operation: number)] = operations
+            return observations
+        case .returned(let number, let answer):
+            guard let operations = takeRequest(number, of: client) else { return nil }
+            var answers = [ServiceMessage?](repeating: answer, count: operations.count)
+            if case .results(let results)? = answer?.bulkAnswer {
+                answers = results.items.map(\.message)
+            }
+            let isBulk = answer.map { $0.service == Bulk.service } ?? true
+            return (isBulk ? [observation] : [])
+                + zip(operations, answers).compactMap { end($0, $1) }
+        case .abandoned(let number):
+            guard let operations = takeRequest(number, of: client) else { return nil }
+            return [observation]
+                + operations.filter { $0.key == nil }.map { .abandoned(operation: $0.number) }
+        default: return nil
+        }
+    }
+
+    private mutating func takeRequest(_ number: Int, of client: ClientID) -> [Operation]? {
+        requests.removeValue(forKey: OperationID(client: client, operation: number))
+    }
+
+    private mutating func begin(
+        _ message: ServiceMessage, _ observations: inout [Observation]
+    ) -> Operation {
+        let batch = message.batch
+        if let key = batch?.key, let open = keyed[key] { return open }
+        lastNumber += 1
+        let command = batch?.key == nil ? nil : batch?.commands.first(where: Self.unwrapsKey)
+        let operation = Operation(number: lastNumber, key: batch?.key, isUnwrapped: command != nil)
+        if let key = operation.key { keyed[key] = operation }
+        observations.append(.invoked(operation: operation.number, command ?? message))
+        return operation
+    }
+
+    private mutating func end(_ operation: Operation, _ answer: ServiceMessage?) -> Observation? {
+        guard let key = operation.key else { return .returned(operation: operation.number, answer) }
+        guard case .done(let answers)? = answer?.batchAnswer else { return nil }
+        keyed[key] = nil
+        return .returned(
+            operation: operation.number, operation.isUnwrapped ? answers.first : answer)
+    }
+}
+
+/// The operations of a bulk take effect in order, and each write has a version of its own.
+struct BulkOrderChecker: ServiceChecker {
+    static let name = "bulk-order"
+    /// How many pairs of operations were compared.
+    private(set) var exercised = 0
+
+    mutating func observed(
+        _ client: ClientID, _ observation: Observation, at now: Instant
+    ) throws(Violation) {
+        guard case .returned(_, let answer?) = observation, !answer.isQuery,
+            case .results(let results)? = answer.bulkAnswer
+        else { return }
+        // Answers to keyed operations are batches, and may be those of earlier attempts.
+        let answers = results.items.compactMap(\.message)
+        for (index, later) in answers.enumerated() {
+            guard let number = later.assignedNumber else { continue }
+            for earlier in answers[..<index]
+            where earlier.service == later.service && earlier.key == later.key {
+                guard let before = earlier.assignedNumber else { continue }
+                exercised += 1
+                try Self.require(
+                    before < number, "client \(client.rawValue) gets \(later) after \(earlier)")
+            }
+        }
+    }
+}
+
+extension ServiceMessage {
+    /// The version, message ID or fence that this answer reports as new.
+    fileprivate var assignedNumber: UInt64? {
+        switch answer(of: Cache.self) {
+        case .written(let version)?, .removed(let version)?, .incremented(_, let version, _)?:
+            return version
+        default: break
+        }
+        if case .written(let version)? = answer(of: Registers.self) { return version }
+        if case .granted(let grant)? = answer(of: Locks.self) { return grant.fence }
+        if case .sent(let id, isRepeated: false)? = answer(of: Queues.self) { return id }
+        return nil
+    }
+}
