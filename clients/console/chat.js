@@ -1,5 +1,6 @@
 // The list of rooms, and one room with its members and history.
 
+import { Conflict } from "../javascript/index.js";
 import { confirmUser, statusOf, store, stored, tokenUser } from "./access.js";
 import { Conversation } from "./conversation.js";
 import { element, h } from "./dom.js";
@@ -20,25 +21,50 @@ const [LIST_INTERVAL, ROOMS_PER_INTERVAL] = [5, 2000];
 const MEMBERS_SHOWN = 100;
 
 let chosenName = stored("user");
-/** The room entered in the form. Opening a URL alone never creates a room. */
-let roomToCreate = "";
 
 const userName = () => tokenUser() || chosenName;
 
 /** @param {Route} route */
 export const chatView = (route) => (route.name ? oneRoom(route) : allRooms(route));
 
-/** @param {string} [room] If omitted, the form asks for it. */
-function joinForm(room) {
-  const onsubmit = action((form) => {
-    if (!tokenUser()) store("user", chosenName = formValue(form, "user").trim());
-    if (!room) location.hash = link("chat", roomToCreate = formValue(form, "room").trim());
+const NAME = { required: true, maxlength: 100, pattern: String.raw`.*\S.*` };
+
+const nameField = () =>
+  field("Your name", { ...NAME, name: "user", value: userName(), readonly: tokenUser() !== "" });
+
+/** @param {HTMLFormElement} form */
+function chooseName(form) {
+  if (!tokenUser()) store("user", chosenName = formValue(form, "user").trim());
+}
+
+/** @param {string} verb */
+const nameForm = (verb) =>
+  h("form.row", { key: "name", onsubmit: action(chooseName) },
+    nameField(),
+    h("button.solid", {}, verb));
+
+/**
+ * Only forms create rooms. Opening a URL never does.
+ * @param {string} name
+ */
+async function createIfMissing(name) {
+  if ((await parley.rooms()).some((room) => room.name === name)) return;
+  await parley.chat.createRoom(name, { creator: userName() }).catch((error) => {
+    if (!(error instanceof Conflict)) throw error;
   });
-  const name = { required: true, maxlength: 100, pattern: String.raw`.*\S.*` };
+}
+
+function roomForm() {
+  const onsubmit = action(async (form) => {
+    const name = formValue(form, "room").trim();
+    chooseName(form);
+    await createIfMissing(name);
+    location.hash = link("chat", name);
+  });
   return h("form.row", { onsubmit },
-    field("Your name", { ...name, name: "user", value: userName(), readonly: tokenUser() !== "" }),
-    !room && field("Room", { ...name, name: "room" }),
-    h("button.solid", {}, "Join"));
+    nameField(),
+    field("Room", { ...NAME, name: "room" }),
+    h("button.solid", {}, "Open"));
 }
 
 /**
@@ -51,10 +77,14 @@ function allRooms(route) {
   const row = (room) => ({
     key: room.id,
     cells: [
-      h("a", { href: link("chat", room.name) }, room.name),
+      [
+        h("a", { href: link("chat", room.name) }, room.name),
+        room.private && [" ", badge("private")],
+      ],
       room.description || "–",
       room.creator,
       number(room.memberCount),
+      number(room.lastSequence),
     ],
   });
   return {
@@ -73,10 +103,10 @@ function allRooms(route) {
       return { items: rooms.slice(0, ROOMS_PER_PAGE), next: rooms[ROOMS_PER_PAGE]?.name ?? "" };
     },
     draw: (page) => [
-      card("Join a room", "It is created if it does not exist", joinForm()),
+      card("Open a room", "It is created if it does not exist", roomForm()),
       listCard("Rooms", route, page,
-        table(["Room", "Description", "Created by", "#Members"], page.items.map(row)),
-        empty("There are no rooms", "Join one above, or from a terminal:",
+        table(["Room", "Description", "Created by", "#Members", "#Messages"], page.items.map(row)),
+        empty("There are no rooms", "Open one above, or from a terminal:",
           `parley chat --user ann --room tea ${nodeOption()}`)),
     ],
   };
@@ -84,69 +114,95 @@ function allRooms(route) {
 
 /**
  * @param {Route} route
- * @returns {import("./page.js").View<Conversation | null>}
+ * @returns {import("./page.js").View<Conversation>}
  */
 function oneRoom({ name }) {
-  /** @type {Conversation | null} */
-  let conversation = null;
+  const conversation = new Conversation(name);
+  /** @type {string[] | undefined} Who may use the room, if it is private. */
+  let users;
   return {
     title: name,
     async load(signal) {
       await confirmUser(parley.node);
       if (signal.aborted) return conversation;
-      if (userName() && conversation?.user !== userName()) {
-        conversation?.leave();
-        conversation = new Conversation(name, userName());
-        conversation.join(roomToCreate === name);
-        roomToCreate = "";
+      conversation.resume(userName());
+      const { id = "", state, private: isPrivate } = conversation.room ?? {};
+      if (isPrivate && state === "joined") {
+        discountRequest();
+        users = await parley.chat.users(id, { signal, timeout: 4 });
       }
-      conversation?.resume();
       return conversation;
     },
-    draw: (conversation) =>
-      conversation ? room(conversation) : card("Join this room", null, joinForm(name)),
-    close: () => conversation?.leave(),
+    draw: () => room(conversation, users),
+    close: () => conversation.leave(),
   };
 }
 
-/** @param {Conversation} conversation */
-function room(conversation) {
-  const { state, error } = conversation.room ?? {};
-  const members = conversation.room?.members ?? [];
-  if (statusOf(error) === 404 && conversation.messages.length === 0) {
-    return card("Join this room",
-      h("button.solid", { onclick: () => conversation.join(true) }, "Create the room"),
-      empty("There is no such room", "You can create it."));
+/**
+ * @param {Conversation} conversation
+ * @param {string[] | undefined} users
+ */
+function room(conversation, users) {
+  if (!conversation.room) {
+    return card("Join this room", "It cannot be watched without joining", nameForm("Join"));
   }
+  const { state, error, members } = conversation.room;
+  if (statusOf(error) === 404 && conversation.messages.length === 0) return noRoom(conversation);
   const hasEnded = state === "deleted" || (state === "closed" && statusOf(error) !== 401);
   const stateBadge = state === "joined"
-    ? badge(`joined as ${conversation.user}`, "good")
-    : badge(state ?? "", state === "connecting" ? "warn" : "bad");
+    ? badge(conversation.mustJoin ? `joined as ${conversation.user}` : "watching", "good")
+    : badge(state, state === "connecting" ? "warn" : "bad");
+  return h("div.room", {},
+    card("Messages",
+      [conversation.room.private && badge("private"), h("span", { role: "status" }, stateBadge)],
+      log(conversation),
+      hasEnded
+        ? h("p.problem", { role: "alert" }, error ? errorMessage(error) : "The room was deleted.")
+        : userName() ? composer(conversation) : nameForm("Write")),
+    h("div.view", {}, people("Members", members), users && people("Allowed users", users)));
+}
+
+/** @param {Conversation} conversation */
+function noRoom(conversation) {
+  const onsubmit = action(async (form) => {
+    chooseName(form);
+    await createIfMissing(conversation.name);
+    conversation.open();
+  });
+  return card("Create this room", null,
+    empty("There is no such room", "You can create it."),
+    h("form.row", { onsubmit }, nameField(), h("button.solid", {}, "Create the room")));
+}
+
+/** @param {Conversation} conversation */
+function composer(conversation) {
   const onsubmit = action((form) => {
+    conversation.user = userName();
     if (formValue(form, "text").trim()) conversation.submit(formValue(form, "text"));
     form.reset();
     element("log").scrollTop = 0;
   });
-  return h("div.room", {},
-    card("Messages", h("span", { role: "status" }, stateBadge),
-      log(conversation),
-      hasEnded
-        ? h("p.problem", { role: "alert" }, error ? errorMessage(error) : "The room was deleted.")
-        : h("form.row", { onsubmit },
-          h("input", {
-            name: "text",
-            "aria-label": "Message",
-            placeholder: `Write to ${conversation.name}`,
-            maxlength: 5000,
-            autocomplete: "off",
-          }),
-          h("button.solid", {}, "Send"))),
-    card("Members", number(members.length),
-      h("ul.members", {}, [...new Set(members)].slice(0, MEMBERS_SHOWN).map((name) =>
-        h("li", { key: name }, avatar(name), name))),
-      members.length > MEMBERS_SHOWN &&
-        h("p.note", {}, `and ${number(members.length - MEMBERS_SHOWN)} more`)));
+  return h("form.row", { onsubmit },
+    h("input", {
+      name: "text",
+      "aria-label": "Message",
+      placeholder: `Write as ${userName()}`,
+      maxlength: 5000,
+      autocomplete: "off",
+    }),
+    h("button.solid", {}, "Send"));
 }
+
+/**
+ * @param {string} title
+ * @param {readonly string[]} names
+ */
+const people = (title, names) =>
+  card(title, number(names.length),
+    h("ul.members", { "aria-label": title }, [...new Set(names)].slice(0, MEMBERS_SHOWN).map(
+      (name) => h("li", { key: name }, avatar(name), name))),
+    names.length > MEMBERS_SHOWN &&
+      h("p.note", {}, `and ${number(names.length - MEMBERS_SHOWN)} more`));
 
 /**
  * The style sheet keeps the log scrolled to the bottom, unless the user has scrolled up.
@@ -159,7 +215,8 @@ function log(conversation) {
   return h("div.log", { id: "log", role: "log", "aria-label": "Messages", tabindex: 0 },
     h("div", {},
       conversation.canLoadEarlier &&
-        h("button.earlier", { onclick: () => conversation.loadEarlier() }, "Show earlier messages"),
+        h("button.earlier", { onclick: action(() => conversation.loadEarlier()) },
+          "Show earlier messages"),
       isNew && empty("No messages yet", "Write the first one."),
       messages.map(describeOnce),
       conversation.unsent.map((line) => unsentLine(conversation, line))));
@@ -181,15 +238,17 @@ function describeOnce(message) {
 }
 
 /** @param {Message} message */
-function describe({ id, username, content, timestamp, gap }) {
+function describe({ id, username, content, data, timestamp, revision, deleted, gap }) {
   const time = new Date(timestamp);
   const format = time.toDateString() === new Date().toDateString() ? clock : calendar;
-  return h("div", { key: id },
+  const note = [
+    // A federated cluster may send any string as the timestamp.
+    h("time", {}, Number.isNaN(time.getTime()) ? timestamp : format.format(time)),
+    revision > 0 && !deleted && h("span.note", {}, " · edited"),
+  ];
+  return h("div", { key: id, class: deleted && "deleted" },
     gap && h("p.gap", {}, "Messages before this one are no longer kept."),
-    messageView(username,
-      // A federated cluster may send any string as the timestamp.
-      h("time", {}, Number.isNaN(time.getTime()) ? timestamp : format.format(time)),
-      content));
+    messageView(username, note, deleted ? "This message was deleted." : content, data));
 }
 
 /**
@@ -211,11 +270,15 @@ const unsentLine = (conversation, line) =>
  * @param {string} name
  * @param {import("./dom.js").Content} note
  * @param {string} text
+ * @param {unknown} [data]
  */
-const messageView = (name, note, text) =>
+const messageView = (name, note, text, data) =>
   h("div.message", {},
     avatar(name),
-    h("div", {}, h("b", {}, h("bdi", {}, name)), " ", note, h("p", { dir: "auto" }, text)));
+    h("div", {},
+      h("b", {}, h("bdi", {}, name)), " ", note,
+      h("p", { dir: "auto" }, text),
+      data !== undefined && h("code.note", {}, JSON.stringify(data))));
 
 /** @param {string} name */
 function avatar(name) {

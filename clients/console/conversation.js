@@ -1,4 +1,4 @@
-// One user's session in a room: the displayed messages, and the lines not yet confirmed.
+// One room as the console shows it: its messages, and the lines that are not yet confirmed.
 
 import { access, checkUnauthorized, statusOf } from "./access.js";
 import { parley } from "./nodes.js";
@@ -15,6 +15,8 @@ const RETRY_TIMEOUT = 540;
 /** How many messages are loaded at first, and by each `loadEarlier`. */
 const PAGE_SIZE = 100;
 const MAX_MESSAGES = 2000;
+/** A room of another cluster, or a node of an earlier release. */
+const CANNOT_WATCH = [409, 501];
 
 let unsentCount = 0;
 
@@ -29,50 +31,79 @@ export class Conversation {
   unsent = [];
   /** @type {import("../javascript/index.js").Room | undefined} */
   room;
+  /** Who writes. Watching needs no name. */
+  user = "";
+  mustJoin = false;
+  #hasEarlier = true;
+  /** @type {Map<number, Message> | undefined} The changes that arrive while a page is loading. */
+  #changes;
+  /** @type {Promise<unknown>} */
+  #lastSend = Promise.resolve();
   #lineCount = 0;
   #token = "";
   #hasLeft = false;
 
+  /** @param {string} name */
+  constructor(name) {
+    this.name = name;
+  }
+
   /**
-   * @param {string} name
+   * Opens the room, or opens it again if it has refused an earlier token.
    * @param {string} user
    */
-  constructor(name, user) {
-    this.name = name;
+  resume(user) {
     this.user = user;
+    const mayWorkNow = this.room?.error && this.#token !== access.token;
+    if ((!this.room || mayWorkNow) && (user || !this.mustJoin)) this.open();
   }
 
-  /** Joins after the last displayed message. The library reconnects automatically. */
-  join(create = false) {
-    const last = this.messages.at(-1);
-    this.#listen(
-      last ? { since: last.sequence, epoch: last.epoch } : { history: PAGE_SIZE, create },
-    );
-  }
-
-  /** Loading earlier messages rejoins the room, which would lose unsent lines. */
-  get canLoadEarlier() {
-    const [first] = this.messages;
-    const fits = this.messages.length + PAGE_SIZE <= MAX_MESSAGES;
-    return first?.sequence > 1 && !first.gap && fits && this.unsent.length === 0;
-  }
-
-  loadEarlier() {
-    const [{ sequence, epoch }] = this.messages;
-    this.#listen({ since: Math.max(0, sequence - 1 - PAGE_SIZE), epoch });
-  }
-
-  /** @param {Partial<import("../javascript/index.js").RoomOptions>} start */
-  async #listen(start) {
+  /** The library reconnects automatically. */
+  async open() {
     this.room?.close();
     const token = this.#token = access.token;
-    const options = { user: this.user, create: false, timeout: RETRY_TIMEOUT, onChange: redraw };
-    const room = this.room = parley.room(this.name, { ...options, ...start });
+    const options = { create: false, timeout: RETRY_TIMEOUT, onChange: redraw };
+    // Other clusters serve no pages of history.
+    const room = this.room = this.mustJoin
+      ? parley.room(this.name, { ...options, user: this.user, history: MAX_MESSAGES })
+      : parley.room(this.name, { ...options, watch: true, history: PAGE_SIZE });
     for (const line of this.unsent) if (line.isRefused) this.send(line);
     try {
-      for await (const message of room) this.#add(message);
+      // What an earlier connection has left may have been edited or deleted since.
+      await room.joined();
+      this.messages = [];
+      this.#hasEarlier = !this.mustJoin;
+      for await (const event of room.events()) {
+        if (event.kind === "message") this.#add(event.message);
+        if (event.kind === "edited" || event.kind === "deleted") this.#change(event.message);
+      }
     } catch (error) {
       checkUnauthorized(error, token);
+      if (!this.mustJoin && CANNOT_WATCH.includes(statusOf(error) ?? 0)) {
+        this.mustJoin = true;
+        this.room = undefined;
+        if (!this.#hasLeft) this.resume(this.user);
+      }
+    }
+    redraw();
+  }
+
+  get canLoadEarlier() {
+    const fits = this.messages.length + PAGE_SIZE <= MAX_MESSAGES;
+    return this.#hasEarlier && this.messages[0]?.sequence > 1 && fits;
+  }
+
+  async loadEarlier() {
+    const [first] = this.messages;
+    const changes = this.#changes = new Map();
+    const page = await this.room?.history({ before: first.sequence, limit: PAGE_SIZE, timeout: 15 })
+      .finally(() => this.#changes = undefined);
+    if (!page || this.messages[0]?.id !== first.id) return;
+    const earlier = page.messages.map((each) => newer(each, changes.get(each.sequence)));
+    this.messages.unshift(...earlier);
+    this.#hasEarlier = page.hasMore;
+    if (!page.hasMore && page.firstSequence > 1) {
+      this.messages[0] = { ...this.messages[0], gap: true };
     }
     redraw();
   }
@@ -81,17 +112,17 @@ export class Conversation {
   #add(message) {
     // After a restore the room sends all its messages again, with a new epoch.
     if (message.epoch !== this.messages[0]?.epoch) this.messages = [];
-    const { messages } = this;
-    let index = messages.length;
-    while (index > 0 && messages[index - 1].sequence >= message.sequence) index -= 1;
-    messages.splice(index, messages[index]?.sequence === message.sequence ? 1 : 0, message);
-    messages.splice(0, messages.length - MAX_MESSAGES);
+    this.messages.push(message);
+    this.messages.splice(0, this.messages.length - MAX_MESSAGES);
     redraw();
   }
 
-  /** Rejoins if the room refused an earlier token. */
-  resume() {
-    if (this.room?.error && this.#token !== access.token) this.join();
+  /** @param {Message} changed */
+  #change(changed) {
+    this.#changes?.set(changed.sequence, changed);
+    const index = this.messages.findIndex(({ id }) => id === changed.id);
+    if (index >= 0) this.messages[index] = newer(this.messages[index], changed);
+    redraw();
   }
 
   /** @param {string} text */
@@ -106,8 +137,10 @@ export class Conversation {
     line.error = line.isRefused = undefined;
     unsentCount += 1;
     redraw();
+    const sent = this.#lastSend.then(() => this.#publish(line.text));
+    this.#lastSend = sent.catch(() => {});
     try {
-      await this.room?.send(line.text, { timeout: RETRY_TIMEOUT });
+      await sent;
       this.discard(line);
     } catch (error) {
       line.error = errorMessage(error);
@@ -117,6 +150,14 @@ export class Conversation {
     unsentCount -= 1;
     if (this.#hasLeft) this.leave();
     redraw();
+  }
+
+  /** @param {string} text */
+  async #publish(text) {
+    const options = { timeout: RETRY_TIMEOUT };
+    await this.room?.joined(options);
+    if (this.mustJoin) await this.room?.send(text, options);
+    else await parley.chat.publish(String(this.room?.id), this.user, text, options);
   }
 
   /** @param {Line} line */
@@ -131,4 +172,13 @@ export class Conversation {
     const isForgotten = this.#token !== "" && access.token === "";
     if (isForgotten || this.unsent.every((line) => line.error)) this.room?.close();
   }
+}
+
+/**
+ * @param {Message} message
+ * @param {Message} [changed]
+ */
+function newer(message, changed) {
+  if (!changed || changed.revision <= message.revision) return message;
+  return { ...changed, gap: message.gap };
 }

@@ -3,11 +3,13 @@
 /** @typedef {(message: string, error: unknown) => void} Log */
 
 const CALL = ["signal", "timeout"];
+const AS_USER = [...CALL, "user"];
 
 /** The options of each method. */
 const OPTIONS = {
-  "new Parley": ["token", "timeout", "shuffle", "ca", "log"],
+  "new Parley": ["token", "timeout", "shuffle", "batching", "ca", "log"],
   "cache.get": CALL,
+  "cache.getMany": CALL,
   "cache.entry": CALL,
   "cache.set": [...CALL, "ttl", "version"],
   "cache.delete": [...CALL, "version"],
@@ -34,21 +36,51 @@ const OPTIONS = {
   "schedules.get": CALL,
   "schedules.list": CALL,
   "schedules.delete": CALL,
-  "room": [...CALL, "user", "since", "epoch", "history", "create", "description", "onChange"],
+  "room": [
+    ...CALL, "user", "watch", "since", "epoch", "history", "create", "description", "onChange",
+  ],
   "room.joined": CALL,
-  "room.send": CALL,
+  "room.send": [...CALL, "data"],
+  "room.edit": [...CALL, "data"],
+  "room.deleteMessage": CALL,
+  "room.history": [...CALL, "before", "after", "limit"],
+  "room.markRead": CALL,
+  "room.signal": CALL,
   "room.delete": CALL,
-  "rooms": [...CALL, "stale"],
+  "rooms": [...CALL, "user", "stale"],
+  "chat.createRoom": [...CALL, "creator", "description", "private", "users"],
+  "chat.findRoom": AS_USER,
+  "chat.rooms": AS_USER,
+  "chat.getRoom": AS_USER,
+  "chat.deleteRoom": AS_USER,
+  "chat.members": AS_USER,
+  "chat.users": AS_USER,
+  "chat.addUser": CALL,
+  "chat.removeUser": CALL,
+  "chat.publish": [...CALL, "data"],
+  "chat.history": [...AS_USER, "before", "after", "limit", "epoch"],
+  "chat.edit": [...AS_USER, "data", "epoch"],
+  "chat.deleteMessage": [...AS_USER, "epoch"],
+  "chat.markRead": [...CALL, "epoch"],
+  "chat.signal": CALL,
+  "chat.signalUser": CALL,
+  "chat.signals": CALL,
+  "signals.listening": CALL,
   "upload": [...CALL, "name", "size", "progress", "pieceSize"],
   "download": CALL,
   "deleteImage": CALL,
 };
 
 /** No option can make these methods harmful, so they only warn. */
-const READS = ["cache.get", "cache.entry", "registers.get", "room.joined", "rooms", "download"];
+const READS = [
+  "cache.get", "cache.getMany", "cache.entry", "registers.get", "room.joined", "rooms", "download",
+];
 
-/** These refuse every unknown option: without its `tz`, a schedule would run at the wrong time. */
-const STRICT = ["schedules.set", "cache.increment", "setRateLimit"];
+/**
+ * These refuse every unknown option. Without its `tz`, a schedule would run at the wrong time, and
+ * without its `username`, a chat request would have a moderator's power.
+ */
+const STRICT = /^(schedules\.set|cache\.increment|setRateLimit|room\.edit|chat\..*)$/;
 
 /**
  * An option name with one of these words may change a call's meaning. Nodes have a similar list.
@@ -71,7 +103,7 @@ const SIGNIFICANT = new Set([
 const CALLER_PREFIXES = [
   "api", "app", "application", "browser", "client", "library", "schema", "sdk",
 ];
-const FLAGS = ["shuffle", "shared", "create", "stale"];
+const FLAGS = ["shuffle", "batching", "shared", "create", "watch", "private", "stale"];
 
 /** @type {WeakMap<Log, Set<string>>} */
 const warned = new WeakMap();
@@ -114,7 +146,7 @@ export function checkOptions(method, options, log) {
     if (value === undefined) continue;
     if (known.includes(name)) {
       checkValue(name, value);
-    } else if (STRICT.includes(method) || (!isRead && isSignificant(name, known))) {
+    } else if (STRICT.test(method) || (!isRead && isSignificant(name, known))) {
       throw new TypeError(`${method} has no option "${name}". ${hint}`);
     } else {
       warnOnce(log, `${method} ignores the option "${name}". ${hint}`);

@@ -39,6 +39,9 @@ export function create() {
       return socket;
     },
 
+    // A timer would be throttled in a hidden tab.
+    defer: (action) => queueMicrotask(action),
+
     openFile() {
       throw new TypeError("A page cannot open a path. Pass a File or a Blob to upload.");
     },

@@ -2,37 +2,55 @@
 
 import { probeInterval } from "./client.js";
 import { AttemptError, ParleyError, refusal } from "./errors.js";
-import { Condition, now, onAbort, race, Scope, sleep } from "./time.js";
+import { unsupported } from "./messages.js";
+import { after, Condition, now, onAbort, race, Scope, sleep } from "./time.js";
 
 /**
  * @typedef {import("./index.js").Json} Json
  * @typedef {import("./client.js").Client} Client
  * @typedef {(type: string, data: Json) => void} Listener
+ * @typedef {{type: string, data: Json, answer: (data: Json) => void}} Pending
  */
 
-/** @type {Record<string, string[]>} */
+/** @type {Record<string, string[]>} The types of the answers to each request. */
 const ANSWERS = {
   authenticate: ["authenticated", "authenticate_error"],
+  ping: ["pong"],
   discover_rooms: ["global_rooms_list"],
   create_room: ["room_created"],
-  join_room: ["join_room_success", "join_room_error"],
-  send_message: ["message_sent", "message_error"],
   delete_room: ["delete_room_success", "delete_room_failed"],
+  join_room: ["join_room_success", "join_room_error"],
+  leave_room: ["leave_room_success"],
+  watch_room: ["watch_room_success", "watch_room_error"],
+  unwatch_room: ["unwatch_room_success"],
+  listen: ["listen_success", "listen_error"],
+  unlisten: ["unlisten_success"],
+  send_message: ["message_sent", "message_error"],
+  edit_message: ["edit_message_success", "edit_message_error"],
+  delete_message: ["delete_message_success", "delete_message_error"],
+  get_history: ["history", "history_error"],
+  mark_read: ["read_position", "mark_read_error"],
 };
+const ANSWER_TYPES = new Set(["error", ...Object.values(ANSWERS).flat()]);
+
+/** A failure of these requests has the type `error`. */
+const WITHOUT_ERROR_TYPE = ["discover_rooms", "leave_room", "unwatch_room", "unlisten"];
 
 /** @type {Record<string, number>} The equivalent HTTP status of each error code. */
 const STATUSES = {
   UNAUTHENTICATED: 401,
   UNAUTHORIZED: 403,
+  NOT_MEMBER: 403,
   ROOM_NOT_FOUND: 404,
+  MESSAGE_NOT_FOUND: 404,
   NAME_TAKEN: 409,
   INVALID_STATE: 409,
   DELETION_FAILED: 409,
-  OVERLOADED: 429,
+  ALREADY_ACKNOWLEDGED: 422,
   RATE_LIMITED: 429,
+  OVERLOADED: 503,
   UNAVAILABLE: 503,
   ADMIN_NODE_UNAVAILABLE: 503,
-  NOT_MEMBER: 503,
   OUTCOME_UNKNOWN: 504,
   SESSION_EXPIRED: 504,
   ROOM_LIMIT: 507,
@@ -62,8 +80,15 @@ export class Channel {
   #lastReceivedAt = 0;
   /** @type {number | undefined} */
   #leaderlessSince;
-  /** @type {Set<{types: string[], id: string | undefined, answer: (data: Json) => void}>} */
+  /** @type {Promise<void> | undefined} */
+  #connecting;
+  /** @type {{token: string | undefined, accepted: Promise<void>} | undefined} */
+  #authentication;
+  #cancelRenewal = () => {};
+  /** @type {Set<Pending>} */
   #pending = new Set();
+  /** @type {Map<string, Promise<unknown>>} The last of the requests whose answers look alike. */
+  #lastRequests = new Map();
 
   /**
    * @param {Client} client
@@ -78,17 +103,80 @@ export class Channel {
     this.addresses = addresses;
     /** Aborted when the connection has ended. */
     this.signal = this.#scope.signal;
+    this.#scope.defer(() => this.#cancelRenewal());
   }
 
   /**
+   * Connects, unless an earlier call has, and authenticates with the current token.
    * @param {AbortSignal} signal
    * @param {number} [timeout]
    */
   async open(signal, timeout = this.#client.timeout) {
     const platform = await this.#client.platform();
     // Get the token first, because a closed cluster accepts no ping before authentication.
-    const token = await race(this.#client.token.get(), signal);
+    const token = await race(this.#client.token.get(), signal) || undefined;
     signal.throwIfAborted();
+    this.signal.throwIfAborted();
+    await race(this.#connecting ??= this.#connect(platform, timeout), signal);
+    const earlier = this.#authentication;
+    // A connection cannot give up its token.
+    if (earlier?.token && !token) this.close();
+    this.signal.throwIfAborted();
+    if (!this.#authentication || token !== earlier?.token) {
+      this.#authentication = { token, accepted: this.#authenticate(token) };
+    }
+    await race(this.#authentication.accepted, signal);
+  }
+
+  /** @param {unknown} [reason] */
+  close(reason = new AttemptError("the connection was closed", { keepNode: true })) {
+    this.#scope.abort(reason);
+  }
+
+  async closeIfLeaderless() {
+    const pong = await this.request("ping", {}, this.signal).catch(() => undefined);
+    if (pong?.has_leader === false) this.close(new AttemptError("the node has no leader"));
+  }
+
+  /**
+   * Sends a message without waiting for an answer.
+   * @param {string} type
+   * @param {Json} data
+   */
+  notify(type, data) {
+    if (!this.signal.aborted) this.#socket?.send(encode(type, data));
+  }
+
+  /**
+   * Answers carry no request ID, and may arrive in any order. So a request is sent only after the
+   * earlier ones that it could be confused with are answered, even if their callers have given up.
+   * @param {string} type
+   * @param {Json} data
+   * @param {AbortSignal} signal
+   * @returns {Promise<Json>}
+   */
+  async request(type, data, signal) {
+    const text = encode(type, data);
+    const key = `${type} ${data.client_message_id ?? data.room_id}`;
+    const send = () => {
+      signal.throwIfAborted();
+      return this.#exchange(type, data, text);
+    };
+    const answered = this.#lastRequests.get(key)?.then(send, send) ?? send();
+    const forget = () => this.#lastRequests.get(key) === answered && this.#lastRequests.delete(key);
+    this.#lastRequests.set(key, answered);
+    answered.then(forget, forget);
+    const answer = await race(answered, signal);
+    if (type !== "authenticate") silentCounts.delete(this.#client);
+    if (answer.error_code || answer.success === false) throw this.#failure(type, answer);
+    return answer;
+  }
+
+  /**
+   * @param {import("./platform.js").Platform} platform
+   * @param {number} timeout
+   */
+  async #connect(platform, timeout) {
     const socket = this.#socket = platform.connect(this, {
       open: () => {
         this.#lastReceivedAt = now();
@@ -102,57 +190,43 @@ export class Channel {
     });
     this.#scope.defer(() => socket.close());
     this.#watch(probeInterval(timeout));
-    await race(this.#opened.until(() => this.#isOpen, this.signal), signal);
-    this.signal.throwIfAborted();
-    const expiresIn = await this.#authenticate(token, signal);
-    if (typeof expiresIn === "number") this.#stayAuthenticated(expiresIn);
-  }
-
-  /** @param {unknown} [reason] */
-  close(reason = new AttemptError("the connection was closed", { keepNode: true })) {
-    this.#scope.abort(reason);
+    await this.#opened.until(() => this.#isOpen, this.signal);
   }
 
   /**
    * @param {string} type
    * @param {Json} data
-   * @param {AbortSignal} signal
+   * @param {string} text
    * @returns {Promise<Json>}
    */
-  async request(type, data, signal) {
-    const text = JSON.stringify({ type, data });
-    // The node would close the connection, which would look like a retryable failure.
-    if (new TextEncoder().encode(text).length > 1 << 20) {
-      throw new ParleyError("A request must not exceed 1 MiB.", { status: 413 });
-    }
-    // The node's error for such JSON would not identify the request.
-    if (Object.values(data).some((value) => /\p{Surrogate}/u.test(String(value)))) {
-      throw new ParleyError("A string has half a character, as in a cut emoji.", { status: 400 });
-    }
-    const scope = new Scope(signal, this.signal);
-    try {
-      scope.signal.throwIfAborted();
-      const answer = await new Promise((resolve, reject) => {
-        const pending = { types: ANSWERS[type], id: data.client_message_id, answer: resolve };
-        this.#pending.add(pending);
-        scope.defer(() => this.#pending.delete(pending));
-        onAbort(scope.signal, () => reject(scope.signal.reason));
-        this.#socket?.send(text);
-      });
-      if (type !== "authenticate") silentCounts.delete(this.#client);
-      if (answer.error_code) throw this.#failure(answer);
-      return answer;
-    } finally {
-      scope.abort();
-    }
+  #exchange(type, data, text) {
+    return new Promise((resolve, reject) => {
+      this.signal.throwIfAborted();
+      const cancel = onAbort(this.signal, () => reject(this.signal.reason));
+      /** @param {Json} json */
+      const answer = (json) => {
+        this.#pending.delete(pending);
+        cancel();
+        resolve(json);
+      };
+      const pending = { type, data, answer };
+      this.#pending.add(pending);
+      this.#socket?.send(text);
+    });
   }
 
-  /** @param {Json} answer */
-  #failure(answer) {
-    const status = STATUSES[answer.error_code] ?? 400;
+  /**
+   * @param {string} type
+   * @param {Json} answer
+   */
+  #failure(type, answer) {
+    const code = answer.error_code;
+    if (isUnknownType(type, answer)) return unsupported(type, this.node);
+    const status = STATUSES[code] ?? 400;
     const detail = answer.error ?? answer.reason ?? answer.message;
-    if ([429, 503, 504].includes(status)) {
-      const keepNode = status === 429;
+    // After NOT_MEMBER, the room joins again.
+    if ([429, 503, 504].includes(status) || code === "NOT_MEMBER") {
+      const keepNode = code === "RATE_LIMITED" || code === "OVERLOADED";
       return new AttemptError(detail, {
         status, refused: status !== 504, keepNode, retryAfter: keepNode ? 1 : 0,
       });
@@ -171,11 +245,8 @@ export class Channel {
     }
     this.#lastReceivedAt = now();
     this.#leaderlessSince = data.has_leader === false ? this.#leaderlessSince ?? now() : undefined;
-    for (const { types, id, answer } of this.#pending) {
-      const isAnswer = types.includes(type) && (data.client_message_id ?? id) === id;
-      // An `error` does not identify its request. Older nodes answer a ping with an `error` that
-      // has no code.
-      if (isAnswer || (type === "error" && data.error_code)) answer(data);
+    if (ANSWER_TYPES.has(type)) {
+      for (const { answer } of answeredBy(type, data, [...this.#pending])) answer(data);
     }
     this.#listener?.(type, data);
   }
@@ -205,25 +276,85 @@ export class Channel {
     }
   }
 
-  /**
-   * @param {string | undefined} token
-   * @param {AbortSignal} signal
-   * @returns {Promise<number | null | undefined>} The token's remaining lifetime in seconds.
-   */
-  async #authenticate(token, signal) {
-    return token ? (await this.request("authenticate", { token }, signal)).expires_in : undefined;
-  }
-
-  /** @param {number} expiresIn */
-  async #stayAuthenticated(expiresIn) {
-    while (!this.signal.aborted) {
-      expiresIn /= 2;
-      await sleep(Math.max(1, expiresIn), this.signal);
-      if (this.signal.aborted) return;
-      // If all attempts fail, the node closes the connection, and the next one reports the cause.
-      expiresIn = await race(this.#client.token.get(), this.signal)
-        .then((token) => this.#authenticate(token, this.signal))
-        .catch(() => undefined) ?? expiresIn;
+  /** @param {string | undefined} token */
+  async #authenticate(token) {
+    if (!token) return;
+    try {
+      const answer = await this.request("authenticate", { token }, this.signal);
+      this.#scheduleRenewal(answer.expires_in);
+    } catch (error) {
+      // Let the next room try again.
+      this.#authentication = undefined;
+      throw error;
     }
   }
+
+  /** @param {number | null} expiresIn The token's remaining lifetime in seconds. */
+  #scheduleRenewal(expiresIn) {
+    this.#cancelRenewal();
+    if (typeof expiresIn !== "number" || this.signal.aborted) return;
+    this.#cancelRenewal = after(Math.max(1, expiresIn / 2), async () => {
+      try {
+        const token = await race(this.#client.token.get(), this.signal);
+        if (!token) return this.#scheduleRenewal(expiresIn / 2);
+        const answer = await this.request("authenticate", { token }, this.signal);
+        this.#authentication = { token, accepted: Promise.resolve() };
+        this.#scheduleRenewal(answer.expires_in);
+      } catch {
+        // If all attempts fail, the node closes the connection, and the next one reports the cause.
+        this.#scheduleRenewal(expiresIn / 2);
+      }
+    });
+  }
+}
+
+/**
+ * @param {string} type
+ * @param {Json} data
+ */
+function encode(type, data) {
+  const text = JSON.stringify({ type, data });
+  // The node would close the connection, which would look like a retryable failure.
+  if (text.length > 1 << 18 && new TextEncoder().encode(text).length > 1 << 20) {
+    throw new ParleyError("A request must not exceed 1 MiB.", { status: 413 });
+  }
+  // The node's error for such JSON would not identify the request.
+  if (Object.values(data).some((each) => typeof each === "string" && /\p{Surrogate}/u.test(each))) {
+    throw new ParleyError("A string has half a character, as in a cut emoji.", { status: 400 });
+  }
+  return text;
+}
+
+/**
+ * The requests that a message answers.
+ * @param {string} type
+ * @param {Json} data
+ * @param {Pending[]} pending
+ */
+function answeredBy(type, data, pending) {
+  /** @param {Pending} request */
+  const fits = (request) => ["room_id", "client_message_id"].every((field) => {
+    const [sent, received] = [request.data[field], data[field]];
+    return sent === undefined || (received ?? sent) === sent;
+  });
+  if (type !== "error") {
+    return pending.filter((each) => ANSWERS[each.type].includes(type) && fits(each));
+  }
+  // Older nodes answer a ping, and other types that they do not know, without a code.
+  const unknown = pending.filter((each) => isUnknownType(each.type, data));
+  if (unknown.length > 0 || !data.error_code) return unknown;
+  if (data.error_code === "UNAUTHENTICATED") return pending;
+  const candidates = pending.filter(fits);
+  const likely = candidates.filter((each) => WITHOUT_ERROR_TYPE.includes(each.type));
+  // An error about a room names it.
+  const exact = likely.filter((each) => each.data.room_id === data.room_id);
+  return [exact, likely].find((list) => list.length > 0) ?? candidates;
+}
+
+/**
+ * @param {string} type
+ * @param {Json} error
+ */
+function isUnknownType(type, error) {
+  return error.message === `Unknown message type: ${type}`;
 }

@@ -1,6 +1,7 @@
 // Shared by all services: node selection, the token, and retries until the timeout.
 
 import { checkOptions, toJSON } from "./arguments.js";
+import { Batcher } from "./batcher.js";
 import {
   AttemptError, describe, OutcomeUnknown, ParleyError, refusal, Unavailable,
 } from "./errors.js";
@@ -25,6 +26,8 @@ import { Token } from "./token.js";
  * @property {boolean} [once] An attempt that may have arrived is not retried.
  * @property {AbortSignal} [until] Ends the call like a timeout. Defaults to `closing`.
  * @property {boolean} [hasChannel] Uses a WebSocket, which selects and monitors its own node.
+ * @property {number} [inDoubtSince] When an earlier attempt was sent that may have been applied.
+ * @property {(since: number) => void} [onDoubt] Called after each such attempt.
  *
  * @typedef {import("./platform.js").Incoming & {
  *   node: string, json: import("./index.js").Json, sentAt: number
@@ -36,8 +39,8 @@ const LOCAL_NODES = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003";
 export const MAX_WAIT = 240;
 /** A node remembers `dedup` for five minutes. A later retry could be applied twice. */
 const MAX_IN_DOUBT_TIME = 240;
-/** Further requests are queued. Each needs a socket, and a burst must leave some for renewals. */
-const MAX_CONCURRENT_REQUESTS = 64;
+/** Further calls are queued. Each may need a socket, and a burst must leave some for renewals. */
+const MAX_CONCURRENT_CALLS = 64;
 /** A long poll that stayed open for this many seconds was probably accepted by a node. */
 const ACCEPTED_AFTER = 1;
 const PROBE_TIMEOUT = 2;
@@ -47,7 +50,7 @@ export class Client {
   #ca;
   #closing = new Scope();
   #closed = new Scope();
-  #permits = new Semaphore(MAX_CONCURRENT_REQUESTS);
+  #permits = new Semaphore(MAX_CONCURRENT_CALLS);
   /** @type {Set<Promise<unknown>>} */
   #tasks = new Set();
   /** @type {Promise<import("./platform.js").Platform> | undefined} */
@@ -66,7 +69,8 @@ export class Client {
     // Do not treat `nodes` in `new Parley(config.nodes, config)` as an unknown option.
     const repeatsNodes = nodes !== undefined && Reflect.get(Object(options), "nodes") === nodes;
     const given = repeatsNodes ? { ...options, nodes: undefined } : options;
-    const { token, timeout = 30, shuffle = true, ca } = this.check("new Parley", given);
+    const { token, timeout = 30, shuffle = true, batching, ca } = this.check("new Parley", given);
+    this.batcher = new Batcher(batching ?? true);
     this.nodes = new Nodes(nodes ?? getEnv("PARLEY_HTTP_NODES") ?? LOCAL_NODES, shuffle);
     this.timeout = checkSeconds("timeout", timeout);
     this.token = new Token(token, () => this.platform());
@@ -118,6 +122,8 @@ export class Client {
     if (body && body !== request.body) headers["Content-Type"] = "application/json";
     /** @type {ReturnType<typeof takeKey> | undefined} */
     let slot;
+    // A caller's bytes may not be JSON. A retry goes alone, in case the bulk was the problem.
+    let bulkAttempts = policy.wait || policy.once || isBytes(request.body) ? 0 : 1;
     try {
       return await this.withRetries(policy, async (attempt) => {
         // Take the key only now, or every queued call would occupy a slot.
@@ -126,7 +132,7 @@ export class Client {
         if (policy.once && !await this.#isAlive(attempt, probeTimeout(this.timeout))) {
           throw new AttemptError("no answer to /health");
         }
-        return this.send(attempt, { ...request, headers, body }, expected);
+        return this.send(attempt, { ...request, headers, body }, expected, bulkAttempts-- > 0);
       });
     } finally {
       slot?.release();
@@ -138,9 +144,10 @@ export class Client {
    * @param {Attempt} attempt
    * @param {Request} request
    * @param {number[]} [expected]
+   * @param {boolean} [mayShare] It may travel in a bulk with concurrent calls.
    * @returns {Promise<Answer>}
    */
-  async send(attempt, request, expected = []) {
+  async send(attempt, request, expected = [], mayShare = false) {
     const [platform, token] = await Promise.all([this.platform(), this.token.get()]);
     attempt.signal.throwIfAborted();
     let { path } = request;
@@ -150,7 +157,9 @@ export class Client {
     if (attempt.wait > 0) path += `${path.includes("?") ? "&" : "?"}wait=${attempt.wait}`;
     const sentAt = now();
     const outgoing = { method: request.method, path, headers, bytes: encode(request.body) };
-    const incoming = await platform.exchange(attempt, outgoing);
+    const incoming = await (mayShare
+      ? this.batcher.exchange(platform, attempt, outgoing)
+      : platform.exchange(attempt, outgoing));
     const answer = { ...incoming, node: attempt.node, json: decode(incoming), sentAt };
     if (!isFromNode({ ...request, headers }, incoming, answer.json)) {
       throw foreignError(incoming, hasWaited(attempt, sentAt));
@@ -168,11 +177,15 @@ export class Client {
    */
   async withRetries(policy, action) {
     const { signal, timeout = this.timeout } = policy;
-    const deadline = now() + checkSeconds("timeout", timeout);
+    const retryUntil = (policy.inDoubtSince ?? Infinity) + MAX_IN_DOUBT_TIME;
+    const deadline = Math.min(now() + checkSeconds("timeout", timeout), retryUntil);
     // A long poll would hold a permit for minutes. Calls with `until` serve a lease or a room.
     if (policy.wait || policy.until) return this.#tryNodes(policy, action, deadline);
     if (!await this.#permits.acquire(timeout - minAttemptTime(timeout), signal, this.closing)) {
       signal?.throwIfAborted();
+      if (policy.inDoubtSince !== undefined) {
+        throw new OutcomeUnknown("The change may have been applied, and could not be retried.");
+      }
       this.closing.throwIfAborted();
       throw new Unavailable("Earlier calls of this client used up the timeout.");
     }
@@ -193,7 +206,7 @@ export class Client {
     const attemptTimeout = policy.once || policy.hasChannel
       ? Infinity
       : Math.max(3, timeout * 2 / 3);
-    let [isInDoubt, wasUnauthorized] = [false, false];
+    let [isInDoubt, wasUnauthorized] = [policy.inDoubtSince !== undefined, false];
     /** @type {{cause: string, node?: string, status?: number}} */
     let last = { cause: "timed out" };
     const onAlive = () => deadline = Math.max(deadline, Math.min(now(), waitUntil) + timeout);
@@ -233,6 +246,7 @@ export class Client {
       }
       if (policy.isMutation && attempt.sent && !failure.refused) {
         isInDoubt = true;
+        policy.onDoubt?.(startedAt);
         deadline = policy.once ? 0 : Math.min(deadline, startedAt + MAX_IN_DOUBT_TIME);
       }
       if (!failure.keepNode && !policy.hasChannel) this.nodes.failOver(attempt);
@@ -345,16 +359,17 @@ function minAttemptTime(timeout) {
 }
 
 /** @param {unknown} body */
-function encode(body) {
+export function encode(body) {
   if (body === undefined || isBytes(body)) return body;
   return new TextEncoder().encode(toJSON(body));
 }
 
 /**
  * The node sends these refusals before it checks whether an earlier attempt was applied.
- * @param {unknown} error
+ * @template T
+ * @param {T} error
  */
-function asOutcomeUnknown(error) {
+export function asOutcomeUnknown(error) {
   const isEarly = error instanceof ParleyError && [401, 403, 429, 507].includes(error.status ?? 0);
   if (!isEarly) return error;
   return new OutcomeUnknown(`An earlier attempt may have been applied. ${error.detail}`, error);

@@ -91,10 +91,14 @@ export class Delivery {
     };
   }
 
-  /** @param {unknown} result */
-  acknowledge(result) {
+  /**
+   * @param {unknown} result
+   * @param {(request: import("./request.js").Request) => Promise<boolean>} offer Returns true if
+   *   the request was answered as a part of another one.
+   */
+  async acknowledge(result, offer) {
     const request = this.#request("queue.ack", this.#resultFields(result));
-    return this.#settle(request, this.#request("queue.ack", {}));
+    if (!await offer(request)) await this.#settle(request, this.#request("queue.ack", {}));
   }
 
   /** @param {unknown} error */

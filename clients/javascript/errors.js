@@ -2,6 +2,8 @@
 
 export class ParleyError extends Error {
   name = "ParleyError";
+  /** @type {(string | ParleyError | undefined)[] | undefined} Set by `sendMany`. */
+  results;
 
   /**
    * @param {string} detail

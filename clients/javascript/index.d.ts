@@ -16,6 +16,8 @@ export interface ParleyOptions {
   timeout?: number;
   /** If false, start with the first node instead of a random one. */
   shuffle?: boolean;
+  /** If false, every call has its own request. By default, concurrent calls share one. */
+  batching?: boolean;
   /** Node.js only: the certificate of your own CA, as PEM. */
   ca?: string | Uint8Array;
   /** Receives warnings and background errors, such as a job's. Default: `console.error`. */
@@ -35,6 +37,10 @@ export interface RouteParameters {
   body?: unknown;
   /** For the routes of one job or schedule. */
   id?: string;
+  /** For the routes of one chat message. */
+  sequenceNumber?: number;
+  /** For the routes of one user of a private room. */
+  user?: string;
   [parameter: string]: unknown;
 }
 
@@ -64,6 +70,7 @@ export class Parley {
   get nodes(): readonly string[];
   set nodes(nodes: string | readonly string[]);
   readonly cache: Cache;
+  readonly chat: Chat;
   readonly registers: Registers;
   readonly schedules: Schedules;
 
@@ -81,6 +88,11 @@ export class Parley {
 
   /** Enqueues a JSON object and returns the job's ID. */
   send(queue: string, data: object, options?: SendOptions): Promise<string>;
+  /**
+   * Enqueues the items in order, in as few requests as possible, and returns their IDs. It is not
+   * atomic: after a failure, the error's `results` show which items were sent.
+   */
+  sendMany(queue: string, items: Iterable<object>, options?: SendManyOptions): Promise<string[]>;
   /**
    * Returns a job once it has ended or `wait` (default: 0) is over, or undefined if it is unknown.
    * A job that was sent without `keep` is unknown as soon as it is done.
@@ -115,10 +127,10 @@ export class Parley {
     options?: WorkOptions,
   ): Promise<void>;
 
-  /** Joins a room in the background, and creates it if it does not exist. */
+  /** Joins a room in the background, and creates it if it does not exist; or only watches it. */
   room(name: string, options: RoomOptions): Room;
-  /** With `stale`, a node without a leader may respond from its local state. */
-  rooms(options?: CallOptions & { stale?: boolean }): Promise<RoomInfo[]>;
+  /** Includes other clusters. With `stale`, a node without a leader may use its local state. */
+  rooms(options?: UserOptions & { stale?: boolean }): Promise<RoomInfo[]>;
 
   /** Uploads an image and returns its ID. A string is a file path (Node.js only). */
   upload(
@@ -142,6 +154,8 @@ export interface WriteOptions extends CallOptions {
 
 export interface Cache {
   get<T = Json>(key: string, options?: CallOptions): Promise<T | undefined>;
+  /** Missing keys are left out. The values may be read at different times. */
+  getMany<T = Json>(keys: Iterable<string>, options?: CallOptions): Promise<Map<string, T>>;
   entry<T = Json>(
     key: string,
     options?: CallOptions,
@@ -210,6 +224,11 @@ export interface SendOptions extends CallOptions, JobOptions {
   delay?: number;
   /** Messages with the same key are deduplicated for five minutes. Must not be empty. */
   dedup?: string;
+}
+
+export interface SendManyOptions extends Omit<SendOptions, "dedup"> {
+  /** The time limit for each request, of up to 256 items. */
+  timeout?: number;
 }
 
 /** A job that is canceled or past its time limit counts as lost. */
@@ -337,10 +356,14 @@ export interface WorkOptions extends CallOptions {
   grace?: number;
 }
 
-export interface RoomOptions extends CallOptions {
+/** Only a watcher may leave out `user`. */
+export type RoomOptions = RoomSettings & ({ user: string } | { watch: true });
+
+export interface RoomSettings extends UserOptions {
   /** Closes the room. */
   signal?: AbortSignal;
-  user: string;
+  /** Receive what a member receives, without appearing in the room. It never creates the room. */
+  watch?: boolean;
   /** Start after this `sequence`. */
   since?: number;
   /** The `epoch` of the message that `since` refers to. */
@@ -355,47 +378,215 @@ export interface RoomOptions extends CallOptions {
   onChange?: (room: Room) => void;
 }
 
+export interface UserOptions extends CallOptions {
+  /** Act as this user. Default: the token's user, or on open nodes a moderator. */
+  user?: string;
+}
+
+export interface DataOptions extends CallOptions {
+  /** Up to 4 KiB of JSON that travels with the message. In an edit, null removes it. */
+  data?: unknown;
+}
+
+/** Without `after`, the page has the newest messages before `before`, or of the room. */
+export interface HistoryOptions extends CallOptions {
+  before?: number;
+  after?: number;
+  /** 1 to 200. Default: 50. */
+  limit?: number;
+}
+
 /** "connecting" also covers reconnecting. "deleted" and "closed" are final. */
 export type RoomState = "connecting" | "joined" | "deleted" | "closed";
 
 /**
- * Iterate to receive messages, including your own. The loop ends when the room is closed or
+ * Iterate to receive new messages, including your own. The loop ends when the room is closed or
  * deleted, and throws `error` if it is set. Leaving the loop closes the room.
  */
 export interface Room extends AsyncIterable<Message> {
   readonly name: string;
+  /** Undefined until the room has been found. */
+  readonly id: string | undefined;
+  /** Known once the room has been joined. */
+  readonly private: boolean;
+  /** A watcher is also "joined" while it is connected. */
   readonly state: RoomState;
   readonly members: readonly string[];
-  /** Why the room closed itself: the first join timed out, or a node refused it permanently. */
+  /**
+   * Why the room closed itself: the first join timed out, a node refused it permanently, or the
+   * user was removed from a private room (status 403).
+   */
   readonly error: Error | undefined;
   /** Waits until `state` is "joined". */
   joined(options?: CallOptions): Promise<void>;
+  /** Iterate over this instead of the room to receive everything, not only new messages. */
+  events(): AsyncIterableIterator<RoomEvent>;
   /** Returns the message's sequence number. Messages are sent in call order. */
-  send(text: string, options?: CallOptions): Promise<number>;
+  send(text: string, options?: DataOptions): Promise<number>;
+  /** What is undefined stays as it is. Only the author or a moderator may change a message. */
+  edit(sequence: number, text: string | undefined, options?: DataOptions): Promise<Change>;
+  deleteMessage(sequence: number, options?: CallOptions): Promise<Change>;
+  history(options?: HistoryOptions): Promise<HistoryPage>;
+  /** Moves the user's read position forward. Sending does not move it. */
+  markRead(sequence: number, options?: CallOptions): Promise<ReadPosition>;
+  /** Sends a transient event, such as "typing", to the others. A refusal is only logged. */
+  signal(name: string, data?: unknown, options?: CallOptions): Promise<void>;
   /** Deletes the room for everyone. Only its creator may do so. */
   delete(options?: CallOptions): Promise<void>;
+  close(): void;
+}
+
+/**
+ * A change may concern a message that you do not have, or repeat what you have seen. Apply it if
+ * its `revision` is higher than that of your copy.
+ */
+export type RoomEvent =
+  | { kind: "message"; message: Message }
+  | { kind: "edited" | "deleted"; message: Message }
+  | { kind: "joined" | "left"; username: string }
+  | Signal;
+
+/** It is delivered at most once, and not to a client that is reconnecting or reads too slowly. */
+export interface Signal {
+  kind: "signal";
+  /** The sender. Anybody may signal any user, so check it. */
+  username: string;
+  name: string;
+  data: Json;
+}
+
+/** Iterate to receive the signals to a user. Leaving the loop closes it. */
+export interface Signals extends AsyncIterable<Signal> {
+  /** Waits until signals are being received. */
+  listening(options?: CallOptions): Promise<void>;
   close(): void;
 }
 
 export interface Message {
   id: string;
   username: string;
+  /** "[deleted]" after a deletion. */
   content: string;
+  /** Whatever the sender attached, or undefined. Validate it before you use it. */
+  data: Json;
   sequence: number;
   /** 0 unless the cluster was restored from a backup. */
   epoch: number;
   /** ISO 8601. */
   timestamp: string;
+  /** 0 until the message is edited or deleted. Each change raises it. */
+  revision: number;
+  editedAt: string | undefined;
+  deleted: boolean;
   /** True if messages before this one are missing. */
   gap: boolean;
 }
 
-export interface RoomInfo {
+export interface HistoryPage {
+  /** Oldest first. */
+  messages: Message[];
+  /** More messages are stored in the direction of the request. */
+  hasMore: boolean;
+  /** The oldest message that the room still keeps. */
+  firstSequence: number;
+  lastSequence: number;
+}
+
+/** The result of an edit or a deletion. */
+export interface Change {
+  revision: number;
+  /** Other clusters may have received the message, and the change has not reached them. */
+  remoteCopies: boolean;
+}
+
+export interface ReadPosition {
+  readSequence: number;
+  lastSequence: number;
+  unreadCount: number;
+}
+
+/** Other clusters and older nodes report no position. Two of its fields also need a user. */
+export interface RoomInfo extends Partial<ReadPosition> {
   id: string;
   name: string;
   description: string | undefined;
   creator: string;
   memberCount: number;
+  private: boolean;
+}
+
+export interface CreateRoomOptions extends CallOptions {
+  /** Default: the token's user. Open nodes require it. */
+  creator?: string;
+  description?: string;
+  /** Only `users` and moderators can use the room. Creating it needs `write moderate:NAME`. */
+  private?: boolean;
+  /** The creator is not added automatically. */
+  users?: readonly string[];
+}
+
+/** The epoch that a sequence number refers to. Default: the current one. */
+export interface EpochOption {
+  epoch?: number;
+}
+
+/** This cluster's rooms over HTTP, without joining them. `room` is always an ID. */
+export interface Chat {
+  /** Throws `Conflict` if the name is taken. */
+  createRoom(name: string, options?: CreateRoomOptions): Promise<RoomInfo>;
+  findRoom(name: string, options?: UserOptions): Promise<RoomInfo | undefined>;
+  /** The rooms that the user may read, with their unread counts. */
+  rooms(options?: UserOptions): Promise<RoomInfo[]>;
+  getRoom(room: string, options?: UserOptions): Promise<RoomInfo>;
+  deleteRoom(room: string, options?: UserOptions): Promise<void>;
+  /** Who is in the room now. */
+  members(room: string, options?: UserOptions): Promise<string[]>;
+  /** Who may use a private room. */
+  users(room: string, options?: UserOptions): Promise<string[]>;
+  addUser(room: string, user: string, options?: CallOptions): Promise<void>;
+  /** The user stops receiving at once. */
+  removeUser(room: string, user: string, options?: CallOptions): Promise<void>;
+
+  /** Returns the message's sequence number. */
+  publish(room: string, user: string, text: string, options?: DataOptions): Promise<number>;
+  history(room: string, options?: HistoryOptions & UserOptions & EpochOption): Promise<HistoryPage>;
+  /** What is undefined stays as it is. */
+  edit(
+    room: string,
+    sequence: number,
+    text: string | undefined,
+    options?: DataOptions & UserOptions & EpochOption,
+  ): Promise<Change>;
+  deleteMessage(
+    room: string,
+    sequence: number,
+    options?: UserOptions & EpochOption,
+  ): Promise<Change>;
+  markRead(
+    room: string,
+    user: string,
+    sequence: number,
+    options?: CallOptions & EpochOption,
+  ): Promise<ReadPosition>;
+
+  /** Sends a signal from `user` to a room. It is not retried once it may have arrived. */
+  signal(
+    room: string,
+    user: string,
+    name: string,
+    data?: unknown,
+    options?: CallOptions,
+  ): Promise<void>;
+  /** Sends a signal from `user` to all connections of `to`. */
+  signalUser(
+    to: string,
+    user: string,
+    name: string,
+    data?: unknown,
+    options?: CallOptions,
+  ): Promise<void>;
+  /** Listens on the WebSocket of the rooms. The option `signal` closes the stream. */
+  signals(user: string, options?: CallOptions): Signals;
 }
 
 /** A web stream, a Node.js stream, or an async generator. `upload` reads and closes it. */
@@ -424,6 +615,8 @@ export class ParleyError extends Error {
   readonly node: string | undefined;
   /** The JSON of the error response, such as `operation` and `answer` for a batch. */
   readonly answer: Json;
+  /** After `sendMany`, for each item: its ID, its error, or undefined if it was not sent. */
+  readonly results: readonly (string | ParleyError | undefined)[] | undefined;
 }
 /** No node could serve the request in time. Nothing was changed. */
 export class Unavailable extends ParleyError {}

@@ -24,8 +24,9 @@ async function builtin(name) {
  * @returns {Promise<import("./platform.js").Platform>}
  */
 export async function create(ca) {
-  const names = ["http", "https", "dns", "fs/promises", "path", "crypto", "os", "process"];
-  const [http, https, dns, files, paths, crypto, os, { pid }] = await Promise.all(
+  const names =
+    ["http", "https", "dns", "fs/promises", "path", "crypto", "os", "timers", "process"];
+  const [http, https, dns, files, paths, crypto, os, timers, { pid }] = await Promise.all(
     names.map(builtin),
   );
   /** @type {unknown} Only thrown for https requests. */
@@ -33,8 +34,10 @@ export async function create(ca) {
   const authorities = await readAuthorities(ca, files, crypto).catch((error) => {
     caError = error;
   });
-  const plain = byAddress(new http.Agent({ keepAlive: true }));
-  const secure = byAddress(new https.Agent({ keepAlive: true, ca: authorities }));
+  // A node limits the rate of each connection, so use all that are open in turn.
+  const pooling = { keepAlive: true, scheduling: "fifo" };
+  const plain = byAddress(new http.Agent(pooling));
+  const secure = byAddress(new https.Agent({ ...pooling, ca: authorities }));
   /** @type {(target: import("./platform.js").Target, path: string, options: object) => Untyped} */
   const begin = ({ node, addresses }, path, options) => {
     if (addresses) options = { ...options, addresses, lookup: lookupOf(addresses) };
@@ -52,6 +55,8 @@ export async function create(ca) {
       return finish(request, bytes, attempt);
     },
     connect: (target, events) => connect((options) => begin(target, "/", options), crypto, events),
+    // Unlike the global function, this one keeps working while a test fakes the timers.
+    defer: (action) => void timers.setImmediate(action),
     resolve: (host) =>
       new Promise((resolve, reject) => {
         dns.lookup(host, { all: true }, (/** @type {Untyped[]} */ ...[error, found]) => {

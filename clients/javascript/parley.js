@@ -2,12 +2,15 @@
 
 import { requireObject } from "./arguments.js";
 import { batch, call } from "./call.js";
+import { createChat } from "./chat.js";
 import { Client } from "./client.js";
 import { deleteImage, download, upload } from "./images.js";
 import { cancel, configure, createSchedules, listJobs, lookUp, rateLimit } from "./jobs.js";
 import { withLock } from "./lock.js";
+import { sendMany } from "./many.js";
 import { build, isBytes, uniqueId } from "./request.js";
-import { listRooms, Room } from "./room.js";
+import { Room } from "./room.js";
+import { listRooms } from "./room-list.js";
 import { version } from "./routes.js";
 import { createCache, createRegisters } from "./values.js";
 import { Worker } from "./worker.js";
@@ -30,6 +33,7 @@ export class Parley {
   constructor(nodes, options = {}) {
     this.#client = new Client(nodes, options);
     this.cache = createCache(this.#client);
+    this.chat = createChat(this.#client);
     this.registers = createRegisters(this.#client);
     this.schedules = createSchedules(this.#client);
   }
@@ -112,6 +116,15 @@ export class Parley {
 
   /**
    * @param {string} queue
+   * @param {Iterable<object>} items
+   * @param {import("./index.js").SendManyOptions} [options]
+   */
+  sendMany(queue, items, options) {
+    return sendMany(this.#client, queue, items, options);
+  }
+
+  /**
+   * @param {string} queue
    * @param {string} id
    * @param {CallOptions & {wait?: number}} [options]
    */
@@ -189,7 +202,7 @@ export class Parley {
     return new Room(this.#client, name, options);
   }
 
-  /** @param {CallOptions & {stale?: boolean}} options */
+  /** @param {CallOptions & {stale?: boolean, user?: string}} options */
   async rooms(options = {}) {
     return await listRooms(this.#client, this.#client.check("rooms", options));
   }

@@ -23,6 +23,7 @@
  * @property {number} status
  * @property {(name: string) => string | undefined} header Takes a lowercase name.
  * @property {Uint8Array} bytes
+ * @property {import("./index.js").Json} [json] In place of `bytes`, for an operation of a bulk.
  *
  * @typedef {object} SocketEvents
  * @property {() => void} open
@@ -43,6 +44,7 @@
  * @property {(attempt: Attempt, request: Outgoing) => Promise<Incoming>} exchange Throws
  *   `AttemptError` if the connection fails.
  * @property {(target: Target, events: SocketEvents) => Socket} connect
+ * @property {(action: () => void) => void} defer Runs it after the code that is ready to run now.
  * @property {(host: string) => Promise<string[]>} [resolve] The IP addresses of a host name.
  * @property {(path: string) => Promise<string>} readText
  * @property {(next: () => Promise<Uint8Array | undefined>) => Promise<Source>} spool Stores all

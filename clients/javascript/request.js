@@ -21,15 +21,21 @@ import { routes } from "./routes.js";
 export function build(id, name, { body, ...parameters } = {}) {
   if (!Object.hasOwn(routes, id)) throw new TypeError(`There is no operation "${id}".`);
   const route = routes[id];
-  // The routes of a job or a schedule have its ID after the name of the queue.
-  const hasId = /\}.*\{id\}/.test(route.path);
+  // Some paths have a second variable after the name, such as the ID of a job.
+  const second = route.path.match(/\}.*\{(\w+)\}/)?.[1];
+  /** @type {unknown} */
+  let secondValue;
   const query = [];
   /** @type {Record<string, string>} */
   const headers = {};
   for (const [given, value] of Object.entries(parameters)) {
-    if (value === undefined || value === null || (hasId && given === "id")) continue;
+    if (value === undefined || value === null) continue;
     /** @param {string} known */
     const matches = (known) => normalize(known) === normalize(given);
+    if (second && matches(second)) {
+      secondValue = second === "sequence_number" ? sequenceNumber(value) : value;
+      continue;
+    }
     const inQuery = route.query.find(matches);
     const header = [...route.headers, "Accept"].find(matches);
     if (inQuery) {
@@ -45,7 +51,7 @@ export function build(id, name, { body, ...parameters } = {}) {
   if (name !== undefined && !route.path.includes("{")) throw new TypeError(`${id} takes no name.`);
   const path = route.path.replace(/\{(\w+)\}/g, (_, kind) => {
     if (kind === "file") return String(name).split("/").map(segment).join("/");
-    return segment(hasId && kind === "id" ? parameters.id : name);
+    return segment(kind === second ? secondValue : name);
   });
   const search = query.length > 0 ? `?${query.join("&")}` : "";
   return { method: route.method, path: path + search, headers, body };
@@ -87,6 +93,12 @@ function format(name, value) {
     throw new TypeError("dedup is empty. Leave it out if the message has no such key.");
   }
   return checkUnicode(name, text);
+}
+
+/** @param {unknown} value */
+function sequenceNumber(value) {
+  if (/^\d+$/.test(String(value))) return String(value);
+  throw new TypeError(`A sequence number must be an integer, not ${kindOf(value)}.`);
 }
 
 /** @param {string} name */

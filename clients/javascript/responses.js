@@ -7,20 +7,23 @@ import { AttemptError } from "./errors.js";
  * @typedef {import("./request.js").Request} Request
  */
 
-const JSON_TYPE = "application/json";
-const PROBLEM_TYPE = "application/problem+json";
+export const JSON_TYPE = "application/json";
+export const PROBLEM_TYPE = "application/problem+json";
 /** The routes whose successful responses are not JSON. */
 const NOT_JSON = /^\/(metrics|openapi\.yaml|backup|clients\/.*)(\?|$)/;
 /**
- * By path, a field in every successful response of a node. `{"status": "ok"}` from a proxy lacks
- * it.
+ * By method and path, a field in every successful response of a node. `{"status": "ok"}` from a
+ * proxy lacks it.
  */
 const SIGNATURES = /** @type {const} */ ([
-  [/^\/lock\/[^?]/, "lock_name"],
-  [/^\/queue\/[^?]/, "queue"],
-  [/^\/(cache|registers)\/[^?]/, "key"],
-  [/^\/batch/, "answers"],
-  [/^\/images/, "next"],
+  [/ \/lock\/[^?]/, "lock_name"],
+  [/ \/queue\/[^?]/, "queue"],
+  [/ \/(cache|registers)\/[^?]/, "key"],
+  [/ \/batch/, "answers"],
+  [/ \/bulk/, "responses"],
+  [/ \/images/, "next"],
+  [/^GET \/rooms(\?|$)/, "rooms"],
+  [/^POST \/rooms$| \/rooms\/(?![^/]*\/signals)/, "room_id"],
 ]);
 
 /** @param {Incoming} incoming */
@@ -34,6 +37,7 @@ function mediaType({ header }) {
  * @returns {import("./index.js").Json}
  */
 export function decode(incoming) {
+  if (incoming.json) return incoming.json;
   if (![JSON_TYPE, PROBLEM_TYPE].includes(mediaType(incoming))) return undefined;
   try {
     const json = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(incoming.bytes));
@@ -62,7 +66,8 @@ export function isFromNode({ method, path, headers, acceptsInvalidJSON }, incomi
   if (path.startsWith("/images") && (isTus || status === 206)) return true;
   if (type !== JSON_TYPE) return false;
   if (method === "HEAD" || json === undefined) return method === "HEAD" || !!acceptsInvalidJSON;
-  return SIGNATURES.every(([paths, field]) => !paths.test(path) || field in json);
+  const line = `${method} ${path}`;
+  return SIGNATURES.every(([pattern, field]) => !pattern.test(line) || field in json);
 }
 
 /**

@@ -3,6 +3,7 @@
 import { checkFunction } from "./arguments.js";
 import { call } from "./call.js";
 import { Conflict } from "./errors.js";
+import { getMany } from "./many.js";
 import { build } from "./request.js";
 import { race } from "./time.js";
 
@@ -21,6 +22,10 @@ export function createCache(client) {
     async get(key, options, ...rest) {
       const checked = client.check("cache.get", unlessIndex(options, rest));
       return (await read(client, "cache.get", key, checked))?.data;
+    },
+
+    async getMany(keys, options) {
+      return await getMany(client, keys, client.check("cache.getMany", options));
     },
 
     async entry(key, options, ...rest) {

@@ -1,12 +1,24 @@
-// Receives jobs from a queue and runs a handler for each.
+// Receives jobs from a queue and runs a handler for each. While the queue has jobs, one request
+// acknowledges those that are done and fetches the next ones.
 
 import { checkFunction } from "./arguments.js";
+import { countFitting } from "./bulk.js";
 import { MAX_WAIT, CLOSE_TIMEOUT } from "./client.js";
 import { Delivery } from "./delivery.js";
 import { LeaseLost, ParleyError, Unavailable } from "./errors.js";
+import { STALE } from "./lease.js";
+import { toOperation, tryBulk } from "./many.js";
 import { onTerminate } from "./platform.js";
 import { build } from "./request.js";
 import { after, backoff, checkSeconds, Condition, onAbort, race, Scope, sleep } from "./time.js";
+
+/**
+ * @typedef {import("./client.js").Answer} Answer
+ *
+ * @typedef {object} HeldAck An acknowledgment that waits for the next receive.
+ * @property {import("./bulk.js").Encoded} operation
+ * @property {(isAnswered: boolean) => void} resolve
+ */
 
 /** The maximum number of messages that a node delivers in one response. */
 const MAX_BATCH_SIZE = 100;
@@ -20,7 +32,10 @@ export class Worker {
   #grace;
   #timeout;
   #signal;
+  /** Includes the jobs that are being acknowledged. */
   #running = 0;
+  /** @type {HeldAck[] | undefined} Undefined while the next receive may be far away. */
+  #held;
   #jobEnded = new Condition();
   /** Aborted when the grace period ends. */
   #handlers = new Scope();
@@ -60,13 +75,16 @@ export class Worker {
     };
     this.#requests.defer(onTerminate(() => receiving.abort(), stopHandlers));
     this.#requests.defer(onAbort(closing, stopHandlers));
+    onAbort(receiving.signal, () => {
+      this.#releaseAcks();
+      this.#requests.defer(after(this.#grace, stopHandlers));
+    });
     try {
       await this.#receive(receiving.signal);
     } catch (error) {
       if (!receiving.signal.aborted) throw error;
     } finally {
       receiving.abort();
-      this.#requests.defer(after(this.#grace, stopHandlers));
       await this.#jobEnded.until(() => this.#running === 0);
       this.#requests.abort();
     }
@@ -74,45 +92,118 @@ export class Worker {
 
   /** @param {AbortSignal} signal */
   async #receive(signal) {
-    let undecodable = 0;
-    // The first request does not wait: if it fails, the address is probably wrong.
-    for (let wait = 0; !signal.aborted; wait = MAX_WAIT) {
-      await this.#jobEnded.until(() => this.#running < this.#concurrency, signal);
-      const max = Math.min(MAX_BATCH_SIZE, this.#concurrency - this.#running);
-      const request = build("queue.receive", this.#queue, { max, visibility: this.#lease });
-      request.acceptsInvalidJSON = true;
+    const { defer } = await this.#client.platform();
+    let [undecodable, mayHaveMore] = [0, false];
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      const held = this.#held ??= [];
+      await this.#jobEnded.until(() => held.length > 0 || this.#freeHandlers > 0, signal);
+      // Handlers often finish together.
+      if (this.#running > 1) await new Promise((resolve) => defer(() => resolve(undefined)));
+      if (signal.aborted) return;
+      const acks = held.splice(0, countFitting(held, MAX_BATCH_SIZE));
+      const max = Math.min(MAX_BATCH_SIZE, this.#freeHandlers + acks.length);
+      // The first request does not wait: if it fails, the address is probably wrong.
+      const waits = !isFirst && !(mayHaveMore && this.#running > 0);
       try {
-        // If the response is lost, the message is redelivered when its lease expires.
-        const policy = { signal, wait, timeout: this.#timeout };
-        const { status, json, sentAt, node } = await this.#client.request(request, policy, [404]);
+        const answer = acks.length > 0
+          ? await this.#acknowledgeAndFetch(acks, max)
+          : await this.#fetch(max, waits, signal);
+        if (!answer) continue;
+        const { status, json, sentAt, node } = answer;
+        mayHaveMore = false;
         if (status === 404) continue;
         const received = Array.isArray(json?.messages) ? json.messages : [json];
         const deliveries = received.filter(isDelivery);
-        for (const delivery of deliveries) this.#start(delivery, sentAt);
+        mayHaveMore = deliveries.length === max;
+        for (const delivery of deliveries) this.#start(delivery, sentAt, signal.aborted);
         if (deliveries.length > 0) undecodable = 0;
         if (deliveries.length > 0 && deliveries.length === received.length) continue;
         // It cannot be requeued without its receipt, and eventually becomes a dead letter.
         const error = new ParleyError("The response has no valid job.", { status, node });
         this.#client.log(`Parley skips a job of "${this.#queue}" that it cannot decode.`, error);
+        this.#releaseAcks();
         await sleep(backoff(undecodable++), signal);
       } catch (error) {
-        if (!(error instanceof Unavailable) || wait === 0 || signal.aborted) throw error;
+        if (!(error instanceof Unavailable) || isFirst || signal.aborted) throw error;
         this.#client.log(`Parley cannot receive from "${this.#queue}", and is retrying.`, error);
+        mayHaveMore = false;
+        this.#releaseAcks();
         await sleep(1, signal);
       }
     }
   }
 
+  get #freeHandlers() {
+    return Math.max(0, this.#concurrency - this.#running);
+  }
+
+  /**
+   * If the response is lost, its jobs are redelivered when their leases expire.
+   * @param {number} max
+   * @param {boolean} waits
+   * @param {AbortSignal} signal
+   */
+  #fetch(max, waits, signal) {
+    if (waits || !this.#client.batcher.canUse(this.#client.nodes.current)) this.#releaseAcks();
+    const request = { ...this.#receiveRequest(max), acceptsInvalidJSON: true };
+    const policy = { signal, wait: waits ? MAX_WAIT : 0, timeout: this.#timeout };
+    return this.#client.request(request, policy, [404]);
+  }
+
+  /**
+   * Returns the answer to the receive, or undefined if it failed. Whatever fails here is repeated
+   * singly. Stopping the worker does not cancel this, because it has acknowledgments to deliver.
+   * @param {HeldAck[]} acks
+   * @param {number} max
+   */
+  async #acknowledgeAndFetch(acks, max) {
+    const receive = toOperation(this.#receiveRequest(max)) ?? [];
+    const operations = acks.map(({ operation }) => operation).concat(receive);
+    const policy = { timeout: this.#timeout, until: this.#requests.signal };
+    /** @type {(Answer | undefined)[]} */
+    const answers = await tryBulk(this.#client, operations, policy).catch(() => []);
+    for (const [index, { resolve }] of acks.entries()) {
+      resolve([200, ...STALE].includes(answers[index]?.status ?? 0));
+    }
+    const answer = answers[acks.length];
+    return answer?.status === 200 || answer?.status === 404 ? answer : undefined;
+  }
+
+  /** @param {number} max */
+  #receiveRequest(max) {
+    return build("queue.receive", this.#queue, { max, visibility: this.#lease });
+  }
+
+  /**
+   * Returns true if the acknowledgment was answered together with a receive.
+   * @param {import("./request.js").Request} request
+   * @returns {Promise<boolean>}
+   */
+  #hold(request) {
+    return new Promise((resolve) => {
+      const operation = this.#held && toOperation(request);
+      if (!operation) return resolve(false);
+      this.#held?.push({ operation, resolve });
+      this.#jobEnded.notify();
+    });
+  }
+
+  #releaseAcks() {
+    for (const { resolve } of this.#held?.splice(0) ?? []) resolve(false);
+    this.#held = undefined;
+  }
+
   /**
    * @param {import("./index.js").Json} json
    * @param {number} sentAt
+   * @param {boolean} isStopping
    */
-  async #start(json, sentAt) {
+  async #start(json, sentAt, isStopping) {
     const policy = { timeout: this.#timeout, until: this.#requests.signal };
     const delivery = new Delivery(this.#client, this.#queue, json, this.#lease, policy);
     this.#running += 1;
     try {
-      await this.#process(delivery, sentAt);
+      await (isStopping ? delivery.refund() : this.#process(delivery, sentAt));
     } catch (error) {
       this.#client.log(`Parley could not finish the ${delivery.what}. It may run again.`, error);
     } finally {
@@ -134,7 +225,7 @@ export class Worker {
       const result = await race(this.#handler(delivery.job(lease)), this.#handlers.signal);
       // A handler that was told to stop may return with half of its work done.
       if (!delivery.isCommitted && (lease.lost || lease.signal.aborted)) throw lease.signal.reason;
-      settle = () => delivery.acknowledge(result);
+      settle = () => delivery.acknowledge(result, (request) => this.#hold(request));
     } catch (error) {
       const isStopped = this.#handlers.signal.aborted || this.#client.closing.aborted;
       if (!isStopped) this.#client.log(`The ${delivery.what} failed.`, error);

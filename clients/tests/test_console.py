@@ -80,8 +80,9 @@ def test_every_view_outlives_the_node_that_served_the_page(
     expect(console.row(f"node{leader}")).to_contain_text("leader")
     console.inspect("cluster")
     console.go("/chat/tea")
+    console.sees("watching", "Tea at four?")
     console.submit({"Your name": "ann"})
-    console.sees("joined as ann", "Tea at four?")
+    expect(page.get_by_label("Message", exact=True)).to_be_visible()
 
     # The node hangs first, so that the message is certainly in flight when the node dies.
     console.allow_failed_connections(leader)
@@ -94,7 +95,7 @@ def test_every_view_outlives_the_node_that_served_the_page(
     expect(page.locator(".message p")).to_have_text(
         ["The backup is done.", MARKUP, "Tea at four?", "Yes, please.", "I bring the cake."]
     )
-    console.sees("ann", "ben", within=".members")
+    expect(page.locator(".members li")).to_have_text(["ben"])
     console.sees(re.compile(f"Connected to node[^{leader}]"), within="header")
     assert hosts <= {urlsplit(url).netloc for url in own_cluster.urls}
     console.inspect("room")
@@ -139,7 +140,7 @@ def test_the_listed_addresses_are_the_http_ports(cluster: Cluster) -> None:
         assert [f"http://{address}" for address in listed] == cluster.urls
 
 
-def test_a_room_beyond_the_first_megabyte_is_listed_and_joined(
+def test_a_room_beyond_the_first_megabyte_is_listed_and_opened(
     own_cluster: Cluster, held: contextlib.ExitStack, new_console: Opener
 ) -> None:
     ben = chat_user(own_cluster, 1, held)
@@ -149,8 +150,7 @@ def test_a_room_beyond_the_first_megabyte_is_listed_and_joined(
     console = new_console(own_cluster)
     console.open("/chat?prefix=team+269")
     console.page.get_by_role("link", name="team 269").click()
-    console.submit({"Your name": "ann"})
-    console.sees("joined as ann")
+    console.sees("watching")
 
 
 def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: Opener) -> None:
@@ -234,7 +234,7 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
     console.sees("No messages yet")
     console.go("/chat/other")
     console.press("Create the room")
-    console.sees("joined as ann")
+    console.sees("watching")
     ben = chat_user(cluster, 1, held)
     for number in range(130):
         ben.send(f"{number}")
@@ -245,6 +245,28 @@ def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: 
     console.submit({"Message": "130"})
     expect(page.locator(".unsent")).to_have_count(0)
     expect(page.locator(".message p")).to_have_text([f"{number}" for number in range(131)])
+
+
+def test_a_private_room_with_edits_and_deletions(own_cluster: Cluster, new_console: Opener) -> None:
+    cluster, console = own_cluster, new_console(own_cluster)
+    page = console.page
+    room = {"room_name": "board", "creator_id": "ben", "private": True, "users": ["ben", "cat"]}
+    path = f"/rooms/{cluster.request('POST', '/rooms', room)[1]['room_id']}"
+    for text in ["Lunch at 21?", "my password", "Yes"]:
+        message = {"username": "ben", "content": text, "data": {"note": MARKUP}}
+        assert cluster.request("POST", f"{path}/messages", message)[0] == 201
+    console.open("/chat")
+    console.row("board private").get_by_role("link").click()
+    console.sees("watching", "my password", MARKUP)
+    allowed = page.get_by_role("list", name="Allowed users").get_by_role("listitem")
+    expect(allowed).to_have_text(["ben", "cat"])
+    call(cluster, "PATCH", f"{path}/messages/1", {"content": "Lunch at 12?"})
+    call(cluster, "DELETE", f"{path}/messages/2")
+    texts = ["Lunch at 12?", "This message was deleted.", "Yes"]
+    expect(page.locator(".message p")).to_have_text(texts)
+    expect(page.locator(".message").first).to_contain_text("edited")
+    assert call(cluster, "GET", f"{path}/members")["members"] == []
+    console.inspect("private-room")
 
 
 def test_jobs_schedules_and_settings(own_cluster: Cluster, new_console: Opener) -> None:
@@ -443,7 +465,7 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     expect(page.get_by_label("Your name")).to_have_value("zoë")
     console.submit({"Room": "tea"})
     console.submit({"Message": "before"})
-    console.sees("joined as zoë", "before")
+    console.sees("watching", "before")
     expect(page.locator(".unsent")).to_have_count(0)
 
     # A message typed while the token is revoked is sent with the next token.
@@ -452,7 +474,7 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     expect(page.locator(".link.feeds")).to_have_count(2)
     assert urlsplit(page.url).fragment == ""
     console.go("/chat/tea")
-    console.sees("joined as ann", "before")
+    console.sees("watching", "before")
     caller = json.loads(page.evaluate("atob(sessionStorage.token.split('.')[1])"))["iss"]
     call(cluster, "POST", f"/access/revoked/{caller}%2Fann")
     console.sees("Enter a token", "before")
@@ -491,5 +513,7 @@ def test_chat_knows_the_user_of_an_identity_provider(tmp_path: Path, browser: Br
             console.go("/chat")
             expect(console.page.get_by_label("Your name")).to_have_value("ann")
             console.submit({"Room": "tea"})
-            console.sees("joined as ann")
+            console.submit({"Message": "hello"})
+            expect(console.page.locator(".unsent")).to_have_count(0)
+            console.sees("ann", "hello", within=".log")
     assert console.errors == []

@@ -57,6 +57,7 @@ def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
             "key": lambda backend: backend_key(cluster, backend),
             "lose": lambda marker, hang=False: proxy.lose(marker.encode(), hang),
             "lost": lambda: proxy.lost,
+            "connections": lambda: proxy.connections,
             "directory": lambda: str(directory),
             "certificate": lambda: make_certificate(directory),
         }
@@ -75,7 +76,8 @@ def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
             process.kill()
 
 
-SHARED = cases("arguments.js", "calls.js", "leases.js", "rooms.js", "streams.js")
+SHARED = cases("arguments.js", "bulks.js", "calls.js", "chat.js", "leases.js", "rooms.js")
+SHARED += cases("streams.js")
 
 
 @pytest.mark.parametrize(("file", "name"), SHARED)

@@ -77,14 +77,23 @@ END
 BEGIN("/clients/javascript/arguments.js")
 #embed "../../../clients/javascript/arguments.js"
 END
+BEGIN("/clients/javascript/batcher.js")
+#embed "../../../clients/javascript/batcher.js"
+END
 BEGIN("/clients/javascript/browser.js")
 #embed "../../../clients/javascript/browser.js"
+END
+BEGIN("/clients/javascript/bulk.js")
+#embed "../../../clients/javascript/bulk.js"
 END
 BEGIN("/clients/javascript/call.js")
 #embed "../../../clients/javascript/call.js"
 END
 BEGIN("/clients/javascript/channel.js")
 #embed "../../../clients/javascript/channel.js"
+END
+BEGIN("/clients/javascript/chat.js")
+#embed "../../../clients/javascript/chat.js"
 END
 BEGIN("/clients/javascript/client.js")
 #embed "../../../clients/javascript/client.js"
@@ -94,6 +103,9 @@ BEGIN("/clients/javascript/delivery.js")
 END
 BEGIN("/clients/javascript/errors.js")
 #embed "../../../clients/javascript/errors.js"
+END
+BEGIN("/clients/javascript/feed.js")
+#embed "../../../clients/javascript/feed.js"
 END
 BEGIN("/clients/javascript/images.js")
 #embed "../../../clients/javascript/images.js"
@@ -109,6 +121,12 @@ BEGIN("/clients/javascript/lease.js")
 END
 BEGIN("/clients/javascript/lock.js")
 #embed "../../../clients/javascript/lock.js"
+END
+BEGIN("/clients/javascript/many.js")
+#embed "../../../clients/javascript/many.js"
+END
+BEGIN("/clients/javascript/messages.js")
+#embed "../../../clients/javascript/messages.js"
 END
 BEGIN("/clients/javascript/node-socket.js")
 #embed "../../../clients/javascript/node-socket.js"
@@ -131,17 +149,26 @@ END
 BEGIN("/clients/javascript/responses.js")
 #embed "../../../clients/javascript/responses.js"
 END
+BEGIN("/clients/javascript/room-list.js")
+#embed "../../../clients/javascript/room-list.js"
+END
 BEGIN("/clients/javascript/room.js")
 #embed "../../../clients/javascript/room.js"
 END
 BEGIN("/clients/javascript/routes.js")
 #embed "../../../clients/javascript/routes.js"
 END
+BEGIN("/clients/javascript/signals.js")
+#embed "../../../clients/javascript/signals.js"
+END
 BEGIN("/clients/javascript/slots.js")
 #embed "../../../clients/javascript/slots.js"
 END
 BEGIN("/clients/javascript/streams.js")
 #embed "../../../clients/javascript/streams.js"
+END
+BEGIN("/clients/javascript/subscription.js")
+#embed "../../../clients/javascript/subscription.js"
 END
 BEGIN("/clients/javascript/time.js")
 #embed "../../../clients/javascript/time.js"

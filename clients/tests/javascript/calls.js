@@ -131,7 +131,7 @@ export async function aBurstIsQueued() {
     if (isHolding && request.url.startsWith("/cache")) open.push(answer);
     else answer();
   });
-  const [parley, stop] = [connect(slow.url), new AbortController()];
+  const [parley, stop] = [connect(slow.url, { batching: false }), new AbortController()];
   const reads = Array.from({ length: 200 }, () => parley.cache.get(name));
   const cancelled = fails(parley.cache.get(name, { signal: stop.signal }), "AbortError");
   await until(() => open.length >= 64);

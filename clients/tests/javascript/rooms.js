@@ -33,7 +33,9 @@ export async function membersTalkUntilTheRoomIsDeleted() {
 
   const cat = parley.room(name, { user: "cat", since: 2 });
   const [{ id, timestamp, ...rest }] = await receive(cat, 1);
-  assert.deepEqual(rest, { username: "ann", content: long, sequence: 3, epoch: 0, gap: false });
+  const unchanged = { data: undefined, revision: 0, editedAt: undefined, deleted: false };
+  const position = { sequence: 3, epoch: 0, gap: false };
+  assert.deepEqual(rest, { username: "ann", content: long, ...position, ...unchanged });
   assert.ok(id && Date.parse(timestamp));
   await until(() => changes.length === 4);
   await ann.delete();

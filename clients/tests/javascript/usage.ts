@@ -26,6 +26,11 @@ export async function program(file: File, signal: AbortSignal): Promise<unknown[
   }
   await parley.schedules.set("photos", "nightly", { size }, { cron: "0 3 * * *", attempts: 1 });
   for await (const { gap } of parley.room("tea", { user: "ann" })) if (gap) break;
+  for await (const event of parley.room("tea", { watch: true }).events()) {
+    if (event.kind === "edited") await parley.chat.deleteMessage("id", event.message.sequence);
+  }
+  const ids: string[] = await parley.sendMany("photos", [{ file: "a" }], { priority: 9 });
+  (await parley.cache.getMany<number>(ids)).get("a")?.toFixed();
   const id: string = await parley.upload(file, { progress: (done, total) => done / total });
   const metrics = await parley.call<Uint8Array>("node.metrics", { accept: "text/plain" });
 

@@ -1,0 +1,106 @@
+// The format of `POST /bulk`, which carries independent operations in one request.
+
+import { decode, foreignError, isFromNode, JSON_TYPE, PROBLEM_TYPE } from "./responses.js";
+
+/**
+ * @typedef {import("./platform.js").Incoming} Incoming
+ * @typedef {import("./platform.js").Outgoing} Outgoing
+ */
+
+export const MAX_OPERATIONS = 256;
+/** In bytes. A node accepts 1 MiB. */
+const MAX_SIZE = 512 << 10;
+/** A larger body gains little from sharing a request, and would delay the others. */
+const MAX_BODY_SIZE = 16 << 10;
+
+/** Requests that never wait. Locks and receives go alone, so that canceling them revokes them. */
+const SHAREABLE = [
+  /^GET \/(cache|registers)\/[^?]+$/,
+  /^GET \/queue\/[^/?]+\/(stats|messages\/[^/?]+)$/,
+  /^(POST|PUT|DELETE) \/(cache|registers)\//,
+  /^POST \/batch$/,
+  /^POST \/queue\/[^/?]+(\/ack|\/nack)?(\?|$)/,
+  /^(POST|PUT|PATCH|DELETE) \/rooms\/[^/?]+\/(messages|read|users)\b/,
+];
+
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+const NO_BYTES = new Uint8Array();
+
+/** @param {Outgoing} request */
+export function isShareable({ method, path, headers }) {
+  const line = `${method} ${path}`;
+  const isPlain = headers.Accept === JSON_TYPE && !(method === "GET" && headers["If-None-Match"]);
+  return isPlain && SHAREABLE.some((pattern) => pattern.test(line));
+}
+
+/**
+ * The JSON text of a request as an operation, or undefined if it is too large.
+ * @param {Outgoing} request Its body must be valid JSON.
+ */
+export function encodeOperation({ method, path, headers, bytes }) {
+  if (path.length + (bytes?.length ?? 0) > MAX_BODY_SIZE) return undefined;
+  const { "If-Match": ifMatch, "If-None-Match": ifNoneMatch, "Idempotency-Key": key } = headers;
+  const hasCondition = (ifMatch ?? ifNoneMatch) !== undefined;
+  const text = JSON.stringify({
+    method,
+    path,
+    idempotency_key: key,
+    headers: hasCondition ? { "If-Match": ifMatch, "If-None-Match": ifNoneMatch } : undefined,
+  });
+  return {
+    text: bytes ? `${text.slice(0, -1)},"body":${decoder.decode(bytes)}}` : text,
+    size: text.length + (bytes?.length ?? 0),
+  };
+}
+
+/** @typedef {NonNullable<ReturnType<typeof encodeOperation>>} Encoded */
+
+/**
+ * How many of the first items fit into one bulk.
+ * @param {{operation: Encoded | undefined}[]} items
+ */
+export function countFitting(items, limit = MAX_OPERATIONS) {
+  let [count, size] = [0, 0];
+  for (const { operation } of items) {
+    if (!operation || count === limit || (size += operation.size) > MAX_SIZE) break;
+    count += 1;
+  }
+  return count;
+}
+
+/**
+ * @param {Encoded[]} operations
+ * @param {string | undefined} authorization
+ * @returns {Outgoing}
+ */
+export function encodeBulk(operations, authorization) {
+  /** @type {Record<string, string>} */
+  const headers = { Accept: JSON_TYPE, "Content-Type": JSON_TYPE };
+  if (authorization) headers.Authorization = authorization;
+  const bytes = encoder.encode(`{"operations":[${operations.map(({ text }) => text).join(",")}]}`);
+  return { method: "POST", path: "/bulk", headers, bytes };
+}
+
+/**
+ * Returns the response to each operation. A failure of the whole bulk is that of each of them.
+ * @param {Outgoing} bulk
+ * @param {Incoming} incoming
+ * @param {number} count
+ * @returns {Incoming[]}
+ */
+export function decodeBulk(bulk, incoming, count) {
+  const json = decode(incoming);
+  if (incoming.status >= 400 && isFromNode(bulk, incoming, json)) {
+    return Array(count).fill(incoming);
+  }
+  const responses = incoming.status === 200 && json?.responses;
+  const isComplete = Array.isArray(responses) && responses.length === count &&
+    responses.every((response) => Number.isInteger(response?.status));
+  if (!isComplete) throw foreignError(incoming, false);
+  return responses.map(({ status, body, headers }) => {
+    const type = status < 400 ? JSON_TYPE : PROBLEM_TYPE;
+    /** @param {string} name */
+    const header = (name) => (name === "content-type" ? type : headers?.[name]);
+    return { status, header, bytes: NO_BYTES, json: body ?? undefined };
+  });
+}

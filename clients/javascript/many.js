@@ -1,0 +1,195 @@
+// Calls that send their own bulks: `sendMany`, `getMany` and a worker's acknowledgments.
+
+import { kindOf, requireObject } from "./arguments.js";
+import { countFitting, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
+import { asOutcomeUnknown, encode } from "./client.js";
+import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
+import { build, uniqueId } from "./request.js";
+import { decode, retryableError } from "./responses.js";
+import { checkSeconds, now } from "./time.js";
+
+/**
+ * @typedef {import("./client.js").Answer} Answer
+ * @typedef {import("./client.js").Client} Client
+ * @typedef {import("./client.js").Policy} Policy
+ * @typedef {import("./request.js").Request} Request
+ *
+ * @typedef {object} Item One message of `sendMany`.
+ * @property {Request} request
+ * @property {import("./bulk.js").Encoded | undefined} operation
+ * @property {string | ParleyError} [result]
+ * @property {number} [inDoubtSince]
+ */
+
+/**
+ * Returns undefined if the request is too large for a bulk.
+ * @param {Request} request
+ */
+export function toOperation({ method, path, headers, body }) {
+  return encodeOperation({ method, path, headers, bytes: encode(body) });
+}
+
+/**
+ * Makes one attempt with a bulk. The caller sends singly whatever gets no final answer, so that the
+ * rules for retries exist only once.
+ * @param {Client} client
+ * @param {import("./bulk.js").Encoded[]} operations
+ * @param {Policy} policy
+ * @returns {Promise<Answer[]>} Empty if the attempt failed.
+ */
+export async function tryBulk(client, operations, policy) {
+  if (operations.length < 2 || !client.batcher.canUse(client.nodes.current)) return [];
+  let attempts = 0;
+  return await client.withRetries(policy, async (attempt) => {
+    if (++attempts > 1) return [];
+    const [platform, token] = await Promise.all([client.platform(), client.token.get()]);
+    attempt.signal.throwIfAborted();
+    const [{ node }, sentAt] = [attempt, now()];
+    const responses =
+      await client.batcher.sendBulk(platform, attempt, operations, token && `Bearer ${token}`);
+    return responses?.map((each) => ({ ...each, json: decode(each), node, sentAt })) ?? [];
+  });
+}
+
+/**
+ * @param {Client} client
+ * @param {Iterable<string>} keys
+ * @param {import("./index.js").CallOptions} options
+ */
+export async function getMany(client, keys, { signal, timeout }) {
+  const unique = [...new Set(toArray("keys", keys))];
+  const requests = unique.map((key) => build("cache.get", key));
+  /** @type {Map<string, import("./index.js").Json>} */
+  const found = new Map();
+  for (let first = 0; first < unique.length;) {
+    const items = requests.slice(first, first + MAX_OPERATIONS)
+      .map((request) => ({ request, operation: toOperation(request) }));
+    items.length = Math.max(1, countFitting(items));
+    const limits = limitsFromNow(client, { signal, timeout });
+    const answers = await tryBulk(client, operationsOf(items), limits());
+    const results = await Promise.all(items.map(({ request }, index) => {
+      const isFinal = [200, 404].includes(answers[index]?.status);
+      return isFinal ? answers[index] : client.request(request, limits(), [404]);
+    }));
+    for (const { status, json } of results) {
+      if (status === 200) found.set(unique[first], json.data);
+      first += 1;
+    }
+  }
+  return found;
+}
+
+/**
+ * @param {Client} client
+ * @param {string} queue
+ * @param {Iterable<object>} messages
+ * @param {import("./index.js").SendManyOptions} [options]
+ */
+export async function sendMany(client, queue, messages, options) {
+  const { signal, timeout, ...parameters } = requireObject("sendMany", options);
+  if (Reflect.get(parameters, "dedup") !== undefined) {
+    throw new TypeError("sendMany takes no dedup, because all items would count as one.");
+  }
+  const prefix = uniqueId();
+  /** @type {Item[]} Encoded first, so that nothing is sent if one of them is invalid. */
+  const items = toArray("items", messages).map((data, index) => {
+    const dedup = `${prefix}-${index}`;
+    const request = build("queue.send", queue, { ...parameters, dedup, body: data });
+    const operation = ArrayBuffer.isView(data) ? undefined : toOperation(request);
+    return { request, operation };
+  });
+  for (let first = 0; first < items.length;) {
+    const unsent = items.slice(first, first + MAX_OPERATIONS).filter(({ result }) => !result);
+    const next = unsent.slice(0, Math.max(1, countFitting(unsent)));
+    await sendSome(client, next, limitsFromNow(client, { signal, timeout }));
+    const failure = next.find(({ result }) => result instanceof ParleyError)?.result;
+    if (failure instanceof ParleyError) throw withResults(failure, items);
+    while (items[first]?.result) first += 1;
+  }
+  return items.map(({ result }) => String(result));
+}
+
+/**
+ * Gives at least one of the items a result.
+ * @param {Client} client
+ * @param {Item[]} items
+ * @param {() => Policy} limits
+ */
+async function sendSome(client, items, limits) {
+  /** @param {number} since */
+  const onDoubt = (since) => items.forEach((item) => item.inDoubtSince ??= since);
+  /** @type {Item | undefined} */
+  let first = items[0];
+  try {
+    // The nodes may have forgotten the `dedup` of an item that has been in doubt for long.
+    const policy = { ...limits(), isMutation: true, onDoubt, inDoubtSince: first.inDoubtSince };
+    const answers = await tryBulk(client, operationsOf(items), policy);
+    answers.forEach((answer, index) => record(items[index], answer));
+    first = items.find(({ result }) => typeof result !== "string");
+    if (!first || items.some(({ result }) => result instanceof ParleyError)) return;
+    // This waits out an outage or a rate limit, and finds a node for the next bulk.
+    const alone = { ...limits(), isMutation: true, inDoubtSince: first.inDoubtSince };
+    first.result = (await client.request(first.request, alone)).json.id;
+  } catch (error) {
+    if (!(error instanceof ParleyError) || !first) throw error;
+    first.result = error;
+  }
+}
+
+/**
+ * @param {Item} item
+ * @param {Answer} answer
+ */
+function record(item, answer) {
+  const retryable = retryableError(answer);
+  if (answer.status < 300) {
+    item.result = answer.json.id;
+  } else if (retryable) {
+    if (!retryable.refused) item.inDoubtSince ??= answer.sentAt;
+  } else if (answer.status !== 401) {
+    const error = refusal(answer);
+    item.result = item.inDoubtSince === undefined ? error : asOutcomeUnknown(error);
+  }
+}
+
+/**
+ * @param {ParleyError} failure
+ * @param {Item[]} items
+ */
+function withResults(failure, items) {
+  const inDoubt = new OutcomeUnknown("The item may have been sent.", { node: failure.node });
+  const Kind = /** @type {typeof ParleyError} */ (failure.constructor);
+  const error = new Kind(failure.detail, failure);
+  error.results = items.map(({ result, inDoubtSince }) => {
+    return result ?? (inDoubtSince === undefined ? undefined : inDoubt);
+  });
+  return error;
+}
+
+/**
+ * Lets consecutive requests share one timeout.
+ * @param {Client} client
+ * @param {import("./index.js").CallOptions} options
+ * @returns {() => Policy}
+ */
+function limitsFromNow(client, { signal, timeout = client.timeout }) {
+  const end = now() + checkSeconds("timeout", timeout);
+  return () => ({ signal, timeout: Math.max(0, end - now()) });
+}
+
+/** @param {{operation: import("./bulk.js").Encoded | undefined}[]} items */
+function operationsOf(items) {
+  return items.flatMap(({ operation }) => operation ?? []);
+}
+
+/**
+ * @template T
+ * @param {string} name
+ * @param {Iterable<T>} values
+ */
+function toArray(name, values) {
+  if (typeof values === "string" || typeof values?.[Symbol.iterator] !== "function") {
+    throw new TypeError(`The ${name} must be an array or another iterable, not ${kindOf(values)}.`);
+  }
+  return [...values];
+}

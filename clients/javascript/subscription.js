@@ -1,0 +1,122 @@
+// Shares one WebSocket among the rooms of a client, and routes each message to its room.
+
+import { Channel } from "./channel.js";
+import { AttemptError } from "./errors.js";
+import { backoff, race, Scope, sleep } from "./time.js";
+
+/**
+ * @typedef {import("./client.js").Client} Client
+ * @typedef {import("./channel.js").Listener} Listener
+ * @typedef {import("./index.js").Json} Json
+ *
+ * @typedef {object} SharedChannel
+ * @property {Channel} channel
+ * @property {Set<string>} keys Those in use, and those that the node has not released yet.
+ * @property {Map<string, Listener>} listeners Keyed by topic.
+ * @property {number} users
+ */
+
+const UNSUBSCRIBE = { join_room: "leave_room", watch_room: "unwatch_room", listen: "unlisten" };
+
+/**
+ * A node sends a room's messages once per connection, so a client has several channels only while
+ * it has opened the same room more than once.
+ * @type {WeakMap<Client, SharedChannel[]>}
+ */
+const channelsOf = new WeakMap();
+
+/** One room's use of a channel, until either of them ends. */
+export class Subscription {
+  #shared;
+  #key;
+  #listener;
+  #scope;
+  #topic = "";
+  /** @type {Promise<unknown>} Settles when the node has answered the last `start`. */
+  #starting = Promise.resolve();
+  /** @type {[type: string, data: Json] | undefined} The request that ends it at the node. */
+  #stop;
+
+  /**
+   * Opens a channel to the attempt's node, unless one is open already.
+   * @param {Client} client
+   * @param {import("./platform.js").Target} target
+   * @param {string} key The same for subscriptions that cannot share a channel.
+   * @param {Listener} listener
+   */
+  constructor(client, target, key, listener) {
+    const open = (channelsOf.get(client) ?? []).filter(({ channel }) => !channel.signal.aborted);
+    const shared = open.find(({ keys }) => !keys.has(key)) ?? createShared(client, target);
+    channelsOf.set(client, open.includes(shared) ? open : [...open, shared]);
+    shared.keys.add(key);
+    shared.users += 1;
+    this.#shared = shared;
+    this.#key = key;
+    this.#listener = listener;
+    this.channel = shared.channel;
+    this.#scope = new Scope(this.channel.signal);
+    this.signal = this.#scope.signal;
+    this.#scope.defer(() => this.#release());
+  }
+
+  /**
+   * Subscribes at the node. Calling it again restarts the subscription with the new fields.
+   * @param {keyof typeof UNSUBSCRIBE} type
+   * @param {Json} fields
+   * @param {AbortSignal} signal
+   */
+  async start(type, fields, signal) {
+    this.signal.throwIfAborted();
+    const { room_id, username } = fields;
+    this.#topic = room_id ?? `@${username}`;
+    this.#shared.listeners.set(this.#topic, this.#listener);
+    const stop = type === "watch_room" ? { room_id } : { room_id, username };
+    // Not canceled with `signal`: only the answer shows whether there is something to undo.
+    const starting = this.channel.request(type, fields, this.channel.signal).then(() => {
+      this.#stop = [UNSUBSCRIBE[type], stop];
+    });
+    this.#starting = starting.catch(() => {});
+    await race(race(starting, this.signal), signal);
+  }
+
+  /** Call this if the node has ended the subscription itself. */
+  forget() {
+    this.#stop = undefined;
+  }
+
+  /** @param {unknown} [reason] */
+  end(reason = new AttemptError("the room is closed", { keepNode: true })) {
+    this.#scope.abort(reason);
+  }
+
+  async #release() {
+    const { channel, keys, listeners } = this.#shared;
+    listeners.delete(this.#topic);
+    if (--this.#shared.users === 0) {
+      if (this.#stop) channel.notify(...this.#stop);
+      return channel.close();
+    }
+    await this.#starting;
+    // Otherwise the user would stay in the room for as long as the channel is open.
+    for (let failures = 0; this.#stop && !channel.signal.aborted; failures++) {
+      const error = await channel.request(...this.#stop, channel.signal).catch((error) => error);
+      if (!(error instanceof AttemptError)) break;
+      await sleep(backoff(failures), channel.signal);
+    }
+    keys.delete(this.#key);
+  }
+}
+
+/**
+ * @param {Client} client
+ * @param {import("./platform.js").Target} target
+ * @returns {SharedChannel}
+ */
+function createShared(client, target) {
+  /** @type {SharedChannel["listeners"]} */
+  const listeners = new Map();
+  const channel = new Channel(client, target, (type, data) => {
+    listeners.get(data.room_id ?? `@${data.to_user}`)?.(type, data);
+  });
+  return { channel, keys: new Set(), listeners, users: 0 };
+}

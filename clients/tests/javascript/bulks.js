@@ -1,0 +1,196 @@
+// Calls that share a request, on healthy nodes.
+
+import assert from "node:assert/strict";
+import { text } from "node:stream/consumers";
+import {
+  connect, control, fails, logged, mockNode, name, proxy, reply, until, urls,
+} from "./tools.js";
+
+/** @typedef {import("./tools.js").Json} Json */
+
+const other = connect();
+const stats = () => other.call("queue.stats", name);
+const numbers = (/** @type {number} */ length) => Array.from({ length }, (_, n) => n);
+
+/**
+ * A proxy that records each request as the list of its operations' paths, without their queries.
+ * @param {(operations: Json[] | undefined, response: Json) => unknown} [intercept] Returns true if
+ *   it has responded. Only a bulk has operations.
+ */
+async function spy(intercept) {
+  /** @type {string[][]} */
+  const seen = [];
+  const { url } = await mockNode(async (request, response) => {
+    const body = await text(request) || undefined;
+    const operations = request.url === "/bulk" ? JSON.parse(String(body)).operations : undefined;
+    /** @type {{path: string}[]} */
+    const parts = operations ?? [{ path: request.url }];
+    if (request.url !== "/health") seen.push(parts.map(({ path }) => path.split("?")[0]));
+    if (await intercept?.(operations, response)) return;
+    const stop = new AbortController();
+    response.on("close", () => stop.abort());
+    const options = { method: request.method, body, signal: stop.signal };
+    const answer = await fetch(urls[0] + request.url, options).catch(() => undefined);
+    const headers = { "Content-Type": answer?.headers.get("content-type") ?? "" };
+    response.writeHead(answer?.status ?? 502, headers).end(await answer?.text());
+  });
+  return { url, seen, sizes: () => seen.splice(0).map(({ length }) => length) };
+}
+
+/** The `n` of each job in the queue, in order. */
+async function queued() {
+  const found = [];
+  for await (const job of other.jobs(name)) found.push(job.data.n);
+  return found;
+}
+
+export async function concurrentCallsShareARequestAndKeepTheirResults() {
+  const { url, sizes } = await spy();
+  const parley = connect(url);
+  await parley.cache.set(name, "first");
+  assert.deepEqual(sizes(), [1]);
+  const [id, conflict, invalid, sum, [answer]] = await Promise.all([
+    parley.send(name, { n: 1 }),
+    fails(parley.cache.set(name, 2, { version: 0 }), "Conflict"),
+    fails(parley.send(name, {}, { priority: 99 }), "ParleyError", /priority/),
+    parley.cache.increment(`${name}-sum`, { by: 7 }),
+    parley.batch([parley.operation("cache.set", `${name}-2`, { body: { data: "茶" } })]),
+  ]);
+  assert.deepEqual([conflict.status, invalid.status, sum, answer.new_data], [412, 400, 7, "茶"]);
+  const reads = [parley.cache.get(name), parley.cache.get(`${name}-none`), parley.job(name, id)];
+  const [value, missing, job] = await Promise.all(reads);
+  assert.deepEqual([value, missing, job.data, sizes()], ["first", undefined, { n: 1 }, [5, 3]]);
+
+  const plain = connect(url, { batching: false });
+  await Promise.all([plain.cache.get(name), plain.cache.getMany([name, "b"])]);
+  assert.deepEqual(sizes(), [1, 1, 1]);
+}
+
+export async function aLostBulkIsAppliedOnce() {
+  const parley = connect(proxy);
+  await control("lose", '"responses"');
+  const sends = numbers(3).map((n) => parley.send(name, { n }));
+  const sums = await Promise.all(numbers(3).map(() => parley.cache.increment(name)));
+  await Promise.all(sends);
+  await control("lose", '"responses"');
+  await parley.sendMany(name, [{ n: 3 }, { n: 4 }, { n: 5 }]);
+  assert.deepEqual([sums, await queued(), await control("lost")], [[1, 2, 3], numbers(6), 2]);
+}
+
+export async function cancelingOneCallLeavesTheOthers() {
+  let isHolding = true;
+  const { url, seen } = await spy(() => until(() => !isHolding));
+  const [parley, early, late] = [connect(url), new AbortController(), new AbortController()];
+  const never = fails(parley.send(name, { n: -1 }, { signal: early.signal }), "AbortError");
+  const canceled = fails(parley.send(name, { n: 0 }, { signal: late.signal }), "AbortError");
+  const sent = parley.send(name, { n: 1 });
+  early.abort();
+  await until(() => seen.length > 0);
+  late.abort();
+  await Promise.all([never, canceled]);
+  isHolding = false;
+  await sent;
+  assert.deepEqual([await queued(), seen.length], [[0, 1], 1]);
+}
+
+export async function aSlowBulkDoesNotHoldBackLaterCalls() {
+  const { url, seen } = await spy((operations) => operations !== undefined);
+  const [parley, stop] = [connect(url), new AbortController()];
+  const stuck = [];
+  for (const round of numbers(6)) {
+    const reads = numbers(2).map(() => parley.cache.get(name, { signal: stop.signal }));
+    stuck.push(...reads.map((read) => fails(read, "AbortError")));
+    await until(() => seen.length > round);
+  }
+  assert.equal(await parley.cache.get(name), undefined);
+  stop.abort();
+  await Promise.all(stuck);
+}
+
+export async function eachCallOfAFailedBulkKnowsWhetherItsOutcomeIsUnknown() {
+  const { url } = await spy((operations, response) => {
+    const responses = [503, 504].map((status) => ({ status, body: { title: "No leader" } }));
+    reply(response, operations ? 200 : 507, { responses });
+    return true;
+  });
+  const parley = connect(url);
+  await Promise.all(["Full", "OutcomeUnknown"].map((kind) => fails(parley.send(name, {}), kind)));
+  const error = await fails(parley.sendMany(name, [{}, {}]), "Full");
+  assert.deepEqual(error.results.map((/** @type {Error} */ { name }) => name), [
+    "Full",
+    "OutcomeUnknown",
+  ]);
+}
+
+export async function anOlderNodeGetsSingleRequests() {
+  const { url, sizes } = await spy((operations, response) => {
+    if (operations) reply(response, 404, { title: "No such resource" });
+    return operations !== undefined;
+  });
+  const parley = connect(url);
+  await Promise.all([parley.cache.set(name, 1), parley.cache.set(`${name}-2`, 2)]);
+  assert.deepEqual(sizes(), [2, 1, 1]);
+  await parley.sendMany(name, numbers(3).map((n) => ({ n })));
+  assert.deepEqual([...await parley.cache.getMany([name, "none"])], [[name, 1]]);
+  assert.deepEqual([await queued(), sizes()], [numbers(3), [1, 1, 1, 1, 1]]);
+}
+
+export async function manyItemsTravelInOrderInBoundedBulks() {
+  const { url, sizes } = await spy();
+  const parley = connect(url);
+  const items = numbers(300).map((n) => ({ n, text: n === 280 ? "x".repeat(20_000) : "" }));
+  const ids = await parley.sendMany(name, items, { attempts: 2 });
+  assert.deepEqual([await queued(), sizes()], [numbers(300), [256, 24, 1, 19]]);
+  assert.equal((await other.job(name, ids[299]))?.data.n, 299);
+
+  await other.cache.set(`${name}-299`, null);
+  const found = await parley.cache.getMany(numbers(300).map((n) => `${name}-${n}`));
+  assert.deepEqual([[...found], sizes()], [[[`${name}-299`, null]], [256, 44]]);
+  assert.deepEqual(await parley.sendMany(name, []), []);
+  await fails(parley.sendMany(name, [{}, { n: NaN }]), "TypeError", /NaN/);
+  await fails(parley.sendMany(name, [{}], /** @type {Json} */ ({ dedup: "a" })), "TypeError");
+  assert.deepEqual(sizes(), []);
+}
+
+export async function sendManyTellsWhichItemsWereSent() {
+  const options = /** @type {Json} */ ({ limit: 2 });
+  const { results } = await fails(other.sendMany(name, Array(300).fill({}), options), "Full");
+  const kinds = results.map((/** @type {Json} */ result) => result?.name ?? typeof result);
+  assert.deepEqual(kinds, [
+    ...Array(2).fill("string"),
+    ...Array(254).fill("Full"),
+    ...Array(44).fill("undefined"),
+  ]);
+}
+
+export async function aWorkerAcknowledgesInTheRequestThatFetches() {
+  const { url, seen } = await spy();
+  const stop = new AbortController();
+  await other.sendMany(name, Array(8).fill({}));
+  const working = connect(url).work(name, () => {}, { concurrency: 4, signal: stop.signal });
+  await until(async () => (await stats()).waiting_consumers === 1);
+  stop.abort();
+  await working;
+  const [ack, receive] = [`/queue/${name}/ack`, `/queue/${name}/receive`];
+  const bulk = [ack, ack, ack, ack, receive];
+  assert.deepEqual([seen, (await stats()).in_flight], [[[receive], bulk, bulk, [receive]], 0]);
+}
+
+export async function aWaitingReceiveDoesNotDelayAnAcknowledgment() {
+  const stop = new AbortController();
+  const id = await other.send(name, {}, { keep: 600 });
+  const handler = () => until(async () => (await stats()).waiting_consumers === 1);
+  const working = connect().work(name, handler, { concurrency: 2, signal: stop.signal });
+  assert.equal((await other.job(name, id, { wait: Infinity }))?.state, "done");
+  stop.abort();
+  await working;
+}
+
+export async function aJobThatArrivesAfterTheStopIsReturned() {
+  const stop = new AbortController();
+  const { url } = await spy((operations) => operations && stop.abort());
+  await other.sendMany(name, [{ n: 0 }, { n: 1 }], { attempts: 1 });
+  let runs = 0;
+  await connect(url).work(name, () => void runs++, { signal: stop.signal });
+  assert.deepEqual([runs, await queued(), (await stats()).in_flight, logged], [1, [1], 0, []]);
+}
