@@ -8,8 +8,8 @@
 ///
 /// Each node holds all values in memory. To answer without contacting the leader, a node needs a
 /// read lease, which the leader grants for 200 ms at a time; see `Leases`.
-public struct Cache: TableService {
-    public var table = ExpiringTable<CachedValue>()
+public struct Cache: Service {
+    private var table = CacheTable()
     /// The maximum number of keys in a list.
     private var listLimit = StateLimits().cacheKeysPerPage
 
@@ -30,6 +30,11 @@ public struct Cache: TableService {
     public init() {}
 
     public mutating func configure(_ limits: StateLimits) { listLimit = limits.cacheKeysPerPage }
+
+    public var count: Int { table.count }
+    public var byteCount: Int { table.byteCount }
+    public var nominalByteCount: Int { table.nominalByteCount }
+    public var nextExpiry: ClusterTime? { table.nextExpiry }
 
     public subscript(key: String) -> CachedValue? { table[TextKey(key)] }
 
@@ -60,7 +65,7 @@ public struct Cache: TableService {
             guard let value = table[TextKey(key)] else { return isFirst }
             return isFirst && value.integer?.addingReportingOverflow(amount).overflow == false
         }
-        let version = table.values.read(TextKey(key)) { $0.version } ?? 0
+        let version = table.version(of: TextKey(key))
         if case .remove = command, version == 0 { return false }
         return isFirst && command.expected ?? version == version
     }
@@ -83,9 +88,9 @@ public struct Cache: TableService {
     ) throws(Refusal) -> Reply<CacheAnswer> {
         guard Cache.isValid(command, for: key) else { throw .malformed }
         let key = TextKey(key)
-        let version = table.values.read(key) { $0.version } ?? 0
-        if let expected = command.expected, expected != version {
-            return .done(.changed(version: version))
+        if let expected = command.expected {
+            let version = table.version(of: key)
+            guard version == expected else { return .done(.changed(version: version)) }
         }
         switch command {
         case .put(let bytes, _, let lifetime):
@@ -94,8 +99,8 @@ public struct Cache: TableService {
                 CachedValue(bytes, version: entry.fence, end: lifetime.map { entry.stamp + $0 }))
             return .done(.written(version: entry.fence))
         case .remove:
-            guard version > 0 else { return .done(.absent) }
-            table.set(key, nil)
+            guard table.version(of: key) > 0 else { return .done(.absent) }
+            table.remove(key)
             return .done(.removed(version: entry.fence))
         case .increment(let amount, let lifetime):
             guard entry.version >= Cache.incrementSince else { throw .malformed }
@@ -120,6 +125,19 @@ public struct Cache: TableService {
         return .incremented(sum, version: entry.fence, life: end.map { $0 - stamp })
     }
 
+    /// Removes the values that are due, in the order of their expiry and then of their keys.
+    public mutating func expire(_ entry: inout AppliedEntry) {
+        var budget = entry.limits.expiriesPerEntry
+        while budget > 0, let end = nextExpiry, end <= entry.stamp, let key = table.nextExpiringKey
+        {
+            budget -= 1
+            table.remove(key)
+            entry.changed.append(ServiceKey(Self.number, key))
+        }
+    }
+
+    // MARK: - Queries
+
     public static func isList(_ query: CacheQuery) -> Bool { query == .list }
 
     public func answer(_ query: CacheQuery, of key: String, at time: ClusterTime) -> CacheAnswer {
@@ -128,7 +146,7 @@ public struct Cache: TableService {
         case .invalidation: return .current
         case .list:
             var keys: [CachedKey] = []
-            for (key, value) in table.values.elements(from: TextKey(key)) {
+            for (key, value) in table.elements(from: TextKey(key)) {
                 guard keys.count < listLimit else {
                     return .list(keys, next: key.text, at: time)
                 }
@@ -136,5 +154,38 @@ public struct Cache: TableService {
             }
             return .list(keys, next: nil, at: time)
         }
+    }
+
+    /// Saves the copy of a value that `answer(_:of:at:)` would make.
+    public func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
+        guard let decoded = try? CacheQuery(decoding: query.body) else { return nil }
+        if decoded == .value { return table.encodedAnswer(for: TextKey(query.key)) }
+        return answer(decoded, of: query.key, at: time).encoded()
+    }
+
+    // MARK: - Snapshots
+
+    /// Writes one value per part, in key order.
+    public struct Parts: SnapshotParts {
+        fileprivate var values: MergedIterator<TextKey, CachedValue>
+
+        public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+            guard let (key, value) = values.next() else { return false }
+            writer.item { $0.write(kind: 1, key.text, value) }
+            return true
+        }
+    }
+
+    public func makeParts() -> Parts { Parts(values: table.elements(from: .lowest)) }
+
+    /// Restores the next value. Keys must arrive in ascending order.
+    public mutating func restore(
+        _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
+    ) throws(DecodeError) {
+        guard kind == 1 else { throw .malformed }
+        let key = TextKey(try reader.stream.read())
+        guard table.isAfterLast(key) else { throw .malformed }
+        let value: CachedValue = try reader.stream.read()
+        table.set(key, value)
     }
 }

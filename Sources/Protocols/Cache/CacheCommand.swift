@@ -78,9 +78,12 @@ public enum CacheAnswer: Wire {
     /// Nothing was added, because the sum would not be a 64-bit integer.
     case overflow
 
+    /// The first byte of `value`.
+    static let valueKind: UInt8 = 0
+
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .value(let value): writer.write(kind: 0, value)
+        case .value(let value): writer.write(kind: Self.valueKind, value)
         case .absent: writer.write(byte: 1)
         case .written(let version): writer.write(kind: 2, version)
         case .removed(let version): writer.write(kind: 3, version)
@@ -95,7 +98,7 @@ public enum CacheAnswer: Wire {
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
-        case 0: self = .value(try reader.read())
+        case Self.valueKind: self = .value(try reader.read())
         case 1: self = .absent
         case 2: self = .written(version: try reader.read())
         case 3: self = .removed(version: try reader.read())
@@ -121,8 +124,10 @@ public struct CachedValue: ExpiringValue {
     /// When the value expires; nil if it does not.
     public var end: ClusterTime?
 
-    /// Estimated memory use.
-    public var weight: Int { 160 + bytes.count }
+    /// The nominal size; see `Service.nominalByteCount`.
+    public var weight: Int { Self.nominalOverhead + bytes.count }
+
+    static let nominalOverhead = 160
 
     /// The value if it is a 64-bit integer, whose text has at most 20 bytes.
     var integer: Int? { bytes.count <= 20 ? Int(String(decoding: bytes, as: UTF8.self)) : nil }

@@ -89,6 +89,9 @@ public struct OrderedMap<Key: Comparable, Value> {
         return (block.keys[block.keys.count - 1], block.values[block.values.count - 1])
     }
 
+    /// The largest key, without a copy of its value.
+    @inlinable public var lastKey: Key? { isEmpty ? nil : blocks[blocks.count - 1].keys.last }
+
     /// Assigning nil removes the key.
     @inlinable
     public subscript(key: Key) -> Value? {
@@ -115,10 +118,22 @@ public struct OrderedMap<Key: Comparable, Value> {
     /// The largest key that is less than or equal to `key`.
     @inlinable
     public func keyAtMost(_ key: Key) -> Key? {
-        let position = lowerBound(of: key)
-        if hasKey(key, at: position) { return key }
-        if position.offset > 0 { return blocks[position.block].keys[position.offset - 1] }
-        return position.block > 0 ? blocks[position.block - 1].keys.last : nil
+        find(atMost: key).map { blocks[$0.block].keys[$0.offset] }
+    }
+
+    /// Like `read`, for the largest key that is less than or equal to `key`.
+    @inlinable
+    public func read<Result>(atMost key: Key, _ body: (borrowing Value) -> Result) -> Result? {
+        guard let position = find(atMost: key) else { return nil }
+        return body(blocks[position.block].values[position.offset])
+    }
+
+    /// Modifies the value of the largest key that is less than or equal to `key`, if there is one.
+    @inlinable
+    public mutating func update(atMost key: Key, _ body: (Key, inout Value) -> Void) {
+        guard let position = find(atMost: key) else { return }
+        let found = blocks[position.block].keys[position.offset]
+        body(found, &blocks[position.block].values[position.offset])
     }
 
     /// Calls `body` with the value of `key` without copying it. Returns nil if the key is absent.
@@ -213,6 +228,15 @@ public struct OrderedMap<Key: Comparable, Value> {
         return hasKey(key, at: position) ? position : nil
     }
 
+    @inlinable
+    func find(atMost key: Key) -> Position? {
+        guard !isEmpty else { return nil }
+        let block = Self.count(in: separators) { !(key < $0) }
+        let end = Self.count(in: blocks[block].keys) { !(key < $0) }
+        if end > 0 { return (block: block, offset: end - 1) }
+        return block > 0 ? (block: block - 1, offset: blocks[block - 1].keys.count - 1) : nil
+    }
+
     /// Inserts a key that is absent and returns its position.
     @inlinable @discardableResult
     mutating func insert(_ key: Key, _ value: Value, at target: Position) -> Position {
@@ -257,8 +281,11 @@ public struct OrderedMap<Key: Comparable, Value> {
             keys: Array(blocks[blockIndex].keys[half...]),
             values: Array(blocks[blockIndex].values[half...])
         )
-        blocks[blockIndex].keys.removeSubrange(half...)
-        blocks[blockIndex].values.removeSubrange(half...)
+        // Copy the lower half too. It may never grow again, and would keep twice the capacity.
+        blocks[blockIndex] = Block(
+            keys: Array(blocks[blockIndex].keys[..<half]),
+            values: Array(blocks[blockIndex].values[..<half])
+        )
         separators.insert(upper.keys[0], at: blockIndex)
         blocks.insert(upper, at: blockIndex + 1)
     }
@@ -274,11 +301,9 @@ public struct OrderedMap<Key: Comparable, Value> {
             blocks.remove(at: position.block)
             if !separators.isEmpty { separators.remove(at: Swift.max(0, position.block - 1)) }
         } else if size < mergeBelow {
-            if position.block + 1 < blocks.count {
-                merge(position.block)
-            } else if position.block > 0 {
-                merge(position.block - 1)
-            }
+            // Try both neighbors, or removals in ascending order could leave one pair per block.
+            if position.block + 1 < blocks.count { merge(position.block) }
+            if position.block > 0 { merge(position.block - 1) }
         }
         return (key, value)
     }
@@ -297,9 +322,14 @@ public struct OrderedMap<Key: Comparable, Value> {
 
 extension OrderedMap: Sequence {
     /// Iterates in ascending key order over the map as it was when the iterator was created.
+    ///
+    /// It lets go of the blocks behind it. A snapshot therefore keeps the old version of a block that
+    /// is written to only until it has passed that block.
     public struct Iterator: IteratorProtocol, Sequence {
-        @usableFromInline let blocks: [Block]
+        @usableFromInline var blocks: [Block]
         @usableFromInline var position: Position
+        /// How many of `blocks` the iterator has finished.
+        @usableFromInline var visited = 0
 
         @inlinable init(blocks: [Block], position: Position) {
             self.blocks = blocks
@@ -317,8 +347,17 @@ extension OrderedMap: Sequence {
                     )
                 }
                 position = (block: position.block + 1, offset: 0)
+                visited += 1
+                // Waiting for a share of the blocks amortizes the copy.
+                if visited > 2 + blocks.count / 32 { releaseVisited() }
             }
             return nil
+        }
+
+        @inlinable
+        mutating func releaseVisited() {
+            blocks = Array(blocks[position.block...])
+            (position.block, visited) = (0, 0)
         }
     }
 

@@ -55,7 +55,8 @@ public struct TextKey: Comparable, Sendable {
         }
     }
 
-    private static func compare(
+    /// Compares two byte strings in the order of keys.
+    public static func compare(
         _ left: UnsafeRawBufferPointer, _ right: UnsafeRawBufferPointer
     ) -> Int {
         let commonLength = min(left.count, right.count)

@@ -6,6 +6,7 @@
 /// ```
 extension Queue {
     /// Puts a message at the end of its group. `order` must be a new number.
+    @inline(__always)
     func join(_ group: TextKey, _ message: inout QueuedMessage, as order: UInt64) {
         message.details.order = order
         message.details.turn = index.first(of: group) == nil ? order : nil

@@ -9,10 +9,10 @@ extension Queue {
         view.done = finished.count
         view.waiting = consumers.count
         view.schedules = scheduleCount
-        view.bytes = byteCount
+        view.bytes = size.nominal
         view.settings = control.throttle.settings
         view.totals = control.totals
-        if let oldest = messages.first?.value.sentAt { view.oldest = max(.zero, stamp - oldest) }
+        if let oldest = messages.first?.sentAt { view.oldest = max(.zero, stamp - oldest) }
         let readySince = index.readySince { number in messages.read(number) { $0.sentAt } }
         if let readySince { view.oldestReady = max(.zero, stamp - readySince) }
         return view
@@ -56,7 +56,7 @@ extension Queue {
             guard let message = message(number) else { continue }
             page.append(message.view(number))
             page[page.count - 1].body = message.body
-            bytes += message.byteCount
+            bytes += message.size.nominal
         }
         return .jobs(page, next: nil, at: stamp)
     }
@@ -71,10 +71,12 @@ extension Queue {
         case .canceled: []
         }
     }
+}
 
+extension MessageTable {
     /// Fills in a stored delivery; nil if the client no longer holds the message.
     func finalize(_ delivery: Delivery) -> Delivery? {
-        messages.read(delivery.receipt.message) { message -> Delivery? in
+        read(delivery.receipt.message) { message -> Delivery? in
             guard case .inFlight(delivery.receipt.delivery, _, _) = message.state else {
                 return nil
             }

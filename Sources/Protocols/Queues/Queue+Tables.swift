@@ -6,41 +6,42 @@ extension Queue {
     func message(_ number: UInt64) -> QueuedMessage? { messages[number] ?? finished[number] }
 
     /// The state of a message that is not acknowledged.
-    func state(of number: UInt64) -> QueuedMessage.State? { messages.read(number) { $0.state } }
+    @inline(__always)
+    func state(of number: UInt64) -> QueuedMessage.State? { messages.state(of: number) }
 
     mutating func add(_ message: QueuedMessage, _ number: UInt64) {
         if case .done = message.state {
-            finished[number] = message
+            finished.insert(message, number, inFlight: 0)
         } else {
-            messages[number] = message
+            messages.insert(message, number, inFlight: index.active.count)
         }
-        tableBytes += message.byteCount
+        tableSize += message.size
         index.set(message, number, isPresent: true)
     }
 
     @discardableResult
     mutating func remove(_ number: UInt64) -> QueuedMessage? {
-        guard let message = messages.removeValue(forKey: number) else { return nil }
-        tableBytes -= message.byteCount
+        guard let message = messages.remove(number) else { return nil }
+        tableSize -= message.size
         index.set(message, number, isPresent: false)
         return message
     }
 
     @discardableResult
     mutating func removeFinished(_ number: UInt64) -> QueuedMessage? {
-        guard let message = finished.removeValue(forKey: number) else { return nil }
-        tableBytes -= message.byteCount
+        guard let message = finished.remove(number) else { return nil }
+        tableSize -= message.size
         index.set(message, number, isPresent: false)
         return message
     }
 
-    /// Changes a message that is not acknowledged, in place.
+    /// Changes a message that is not acknowledged.
     mutating func updateMessage(_ number: UInt64, _ change: (inout QueuedMessage) -> Void) {
-        messages.update(number) { message in
-            tableBytes -= message.byteCount
+        messages.update(number, inFlight: index.active.count) { message in
+            tableSize -= message.size
             index.set(message, number, isPresent: false)
             change(&message)
-            tableBytes += message.byteCount
+            tableSize += message.size
             index.set(message, number, isPresent: true)
         }
     }
@@ -49,21 +50,21 @@ extension Queue {
 
     mutating func add(_ consumer: Consumer, _ number: UInt64) {
         consumers[number] = consumer
-        tableBytes += Consumer.overheadBytes
+        tableSize += QueueSize(Consumer.overheadBytes)
         index.expiries[.init(time: consumer.expiresAt, number: number)] = Nothing()
         index.byTicket[Pair(consumer.ticket, number)] = Nothing()
     }
 
     mutating func removeConsumer(_ number: UInt64) {
         guard let consumer = consumers.removeValue(forKey: number) else { return }
-        tableBytes -= Consumer.overheadBytes
+        tableSize -= QueueSize(Consumer.overheadBytes)
         index.expiries[.init(time: consumer.expiresAt, number: number)] = nil
         index.byTicket[Pair(consumer.ticket, number)] = nil
     }
 
     mutating func add(_ watcher: JobWatcher, _ number: UInt64) {
         watchers[number] = watcher
-        tableBytes += JobWatcher.overheadBytes
+        tableSize += QueueSize(JobWatcher.overheadBytes)
         index.expiries[.init(time: watcher.expiresAt, number: number)] = Nothing()
         index.byTicket[Pair(watcher.ticket, number)] = Nothing()
         index.watchers[Pair(watcher.message, number)] = Nothing()
@@ -72,7 +73,7 @@ extension Queue {
     @discardableResult
     mutating func removeWatcher(_ number: UInt64) -> JobWatcher? {
         guard let watcher = watchers.removeValue(forKey: number) else { return nil }
-        tableBytes -= JobWatcher.overheadBytes
+        tableSize -= QueueSize(JobWatcher.overheadBytes)
         index.expiries[.init(time: watcher.expiresAt, number: number)] = nil
         index.byTicket[Pair(watcher.ticket, number)] = nil
         index.watchers[Pair(watcher.message, number)] = nil
@@ -82,27 +83,25 @@ extension Queue {
     // MARK: Deduplication keys and holds
 
     mutating func addKey(_ key: TextKey, _ sent: DeduplicationRecord) {
-        keys[key] = sent
-        tableBytes += DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count
-        index.expiries[.init(time: sent.expiresAt, number: sent.message, key: key)] = Nothing()
+        keys.insert(key, sent)
+        tableSize += QueueSize(DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count)
     }
 
     mutating func removeKey(_ key: TextKey) {
-        guard let sent = keys.removeValue(forKey: key) else { return }
-        tableBytes -= DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count
-        index.expiries[.init(time: sent.expiresAt, number: sent.message, key: key)] = nil
+        guard keys.remove(key) else { return }
+        tableSize -= QueueSize(DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count)
     }
 
     mutating func add(_ hold: GroupHold, _ number: UInt64) {
         holds[number] = hold
-        tableBytes += hold.byteCount
+        tableSize += hold.size
         index.expiries[.init(time: hold.expiresAt, number: number)] = Nothing()
         index.groups[Pair(TextKey(hold.group), hold.order)] = number
     }
 
     mutating func removeHold(_ number: UInt64) -> GroupHold? {
         guard let hold = holds.removeValue(forKey: number) else { return nil }
-        tableBytes -= hold.byteCount
+        tableSize -= hold.size
         index.expiries[.init(time: hold.expiresAt, number: number)] = nil
         index.groups[Pair(TextKey(hold.group), hold.order)] = nil
         return hold

@@ -1,15 +1,17 @@
 /// One queue: its messages, and the consumers that wait for one.
+///
+/// Calling a nonmutating member from a mutating one copies the whole struct, and retains each of its
+/// arrays. Those that every command uses are therefore inlined.
 struct Queue: Equatable, Sendable {
     /// All messages that are not acknowledged, including dead letters.
-    var messages = OrderedMap<UInt64, QueuedMessage>()
+    var messages = MessageTable()
     /// The acknowledged messages that are kept.
-    var finished = OrderedMap<UInt64, QueuedMessage>()
+    var finished = MessageTable()
     /// By number, in order of arrival.
     var consumers = OrderedMap<UInt64, Consumer>()
     /// By number, in order of arrival.
     var watchers = OrderedMap<UInt64, JobWatcher>()
-    /// Recent deduplication keys, each with the message that was sent with it.
-    var keys = OrderedMap<TextKey, DeduplicationRecord>()
+    var keys = DeduplicationTable()
     /// By the number of the canceled message.
     var holds = OrderedMap<UInt64, GroupHold>()
     var control = QueueControl()
@@ -17,8 +19,8 @@ struct Queue: Equatable, Sendable {
     var scheduleCount = 0
 
     var index = QueueIndex()
-    /// Estimated memory use of the tables.
-    var tableBytes = 0
+    /// The size of the items in the tables.
+    var tableSize = QueueSize()
 
     static func == (a: Queue, b: Queue) -> Bool {
         a.messages == b.messages && a.finished == b.finished && a.consumers == b.consumers
@@ -26,21 +28,36 @@ struct Queue: Equatable, Sendable {
             && a.control == b.control && a.scheduleCount == b.scheduleCount
     }
 
-    /// Estimated memory use.
-    var byteCount: Int { tableBytes + control.throttle.byteCount }
+    /// The size of what the queue holds.
+    @inline(__always) var size: QueueSize {
+        var size = tableSize + QueueSize(control.throttle.byteCount)
+        let looseCount = min(messages.count + finished.count, MessageTable.shortLength)
+        size.estimated += looseCount * QueuedMessage.looseBytes
+        return size
+    }
 
     /// True if the queue has nothing but its totals, not even deduplication keys.
-    var isIdle: Bool {
+    @inline(__always) var isIdle: Bool {
         messages.isEmpty && consumers.isEmpty && keys.isEmpty && finished.isEmpty
             && holds.isEmpty && scheduleCount == 0 && control.throttle.isDefault
     }
 
     /// True if the queue can be removed without losing anything.
+    @inline(__always)
     var isEmpty: Bool { isIdle && control.totals == QueueTotals() }
 
     /// When `expire` next has something to do.
-    var nextExpiry: ClusterTime? {
-        earliest(index.expiries.first?.key.time, control.deliverAt ?? control.idleUntil)
+    @inline(__always) var nextExpiry: ClusterTime? {
+        earliest(firstExpiry?.at.time, control.deliverAt ?? control.idleUntil)
+    }
+
+    /// What expires next. A deduplication key comes after its message if their times are equal.
+    @inline(__always) private var firstExpiry: (at: QueueIndex.Expiry, key: TextKey?)? {
+        let other = index.expiries.first?.key
+        if let (expiry, key) = keys.firstExpiry, other.map({ expiry < $0 }) ?? true {
+            return (expiry, key)
+        }
+        return other.map { ($0, nil) }
     }
 
     // MARK: - Commands
@@ -53,7 +70,9 @@ struct Queue: Equatable, Sendable {
         case .send(let new): answer = send(new, origin: nil, &entry, &work)
         case .receive(let options): return receive(options, &entry, &work)
         case .acknowledge(let receipts):
-            guard receipts.allSatisfy(isCurrent) else { return refuse(receipts, &entry, &work) }
+            for receipt in receipts where !isCurrent(receipt) {
+                return refuse(receipts, &entry, &work)
+            }
             for receipt in receipts { complete(receipt.message, &entry, &work) }
             answer = .acknowledged
         case .complete(let receipt, let result):
@@ -108,14 +127,14 @@ struct Queue: Equatable, Sendable {
     mutating func send(
         _ new: NewMessage, origin: JobOrigin?, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) -> QueueAnswer {
-        let key = TextKey(new.key)
-        if !new.key.isEmpty, let sent = keys[key] { return .sent(sent.message, isRepeated: true) }
+        let key = new.key.isEmpty ? nil : TextKey(new.key)
+        if let key, let sent = keys[key] { return .sent(sent.message, isRepeated: true) }
         guard messages.count < new.limit else { return .full(messages.count) }
         let number = entry.increment(&work.lastNumber)
         var message = QueuedMessage(new, origin: origin, at: entry.stamp)
         if let group = message.group { join(group, &message, as: number) }
         add(message, number)
-        if !new.key.isEmpty {
+        if let key {
             let end = entry.stamp + entry.limits.deduplicationWindow
             addKey(key, DeduplicationRecord(message: number, expiresAt: end))
         }
@@ -179,6 +198,7 @@ struct Queue: Equatable, Sendable {
     }
 
     /// True if the receipt is for the latest delivery and its visibility timeout has not expired.
+    @inline(__always)
     func isCurrent(_ receipt: QueueReceipt) -> Bool {
         guard case .inFlight(receipt.delivery, _, _)? = state(of: receipt.message) else {
             return false
@@ -234,10 +254,9 @@ struct Queue: Equatable, Sendable {
             control.totals = QueueTotals()
         }
         deliver(&entry, &work)
-        while work.expiries > 0, let expiry = index.expiries.first?.key, expiry.time <= entry.stamp
-        {
+        while work.expiries > 0, let (expiry, key) = firstExpiry, expiry.time <= entry.stamp {
             work.expiries -= 1
-            if let key = expiry.key { removeKey(key) } else { expire(expiry.number, &entry, &work) }
+            if let key { removeKey(key) } else { expire(expiry.number, &entry, &work) }
             deliver(&entry, &work)
         }
     }
@@ -267,6 +286,7 @@ struct Queue: Equatable, Sendable {
     }
 
     /// Must follow every change.
+    @inline(__always)
     mutating func updateTimers(_ entry: borrowing AppliedEntry) {
         let (stamp, idleLife) = (entry.stamp, entry.limits.idleQueueLife)
         let isBacklogged = !consumers.isEmpty && index.hasNext

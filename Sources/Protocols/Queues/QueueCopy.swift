@@ -291,11 +291,11 @@ public struct QueueCopy: Machine {
 
     /// Brings a list up to date with the queue's messages, within the budget.
     private mutating func update(
-        _ name: TextKey, _ messages: OrderedMap<UInt64, QueuedMessage>, _ budget: inout Int,
+        _ name: TextKey, _ messages: MessageTable, _ budget: inout Int,
         _ out: inout Outbox<Effect>
     ) {
         // Message numbers only grow, so equal counts and last numbers imply equal contents.
-        if let list = lists[name], list.count == messages.count, list.last == messages.last?.key {
+        if let list = lists[name], list.count == messages.count, list.last == messages.lastNumber {
             return
         }
         let text = Array(name.text.utf8)
@@ -326,15 +326,15 @@ public struct QueueCopy: Machine {
 
     /// Removes messages that are no longer in the queue.
     private mutating func remove(
-        _ list: inout [UInt64], _ messages: OrderedMap<UInt64, QueuedMessage>, _ text: [UInt8],
+        _ list: inout [UInt64], _ messages: MessageTable, _ text: [UInt8],
         _ out: inout Outbox<Effect>
     ) {
         var remaining: [UInt64] = []
         var others = messages.makeIterator()
-        var next = others.next()?.key
+        var next = others.nextKey()
         var missing: [Int] = []
         for (index, number) in list.enumerated() {
-            while let other = next, other < number { next = others.next()?.key }
+            while let other = next, other < number { next = others.nextKey() }
             if next == number { remaining.append(number) } else { missing.append(index) }
         }
         guard !missing.isEmpty else { return }

@@ -15,22 +15,24 @@ struct QueueIndex: Sendable {
         /// The number of a message, consumer or watcher. For a key, the number of the message sent
         /// with it.
         let number: UInt64
-        var key: TextKey?
 
-        static func < (a: Expiry, b: Expiry) -> Bool {
-            (a.time, a.number, a.key == nil ? 0 : 1) < (b.time, b.number, b.key == nil ? 0 : 1)
-        }
+        static func < (a: Expiry, b: Expiry) -> Bool { (a.time, a.number) < (b.time, b.number) }
+    }
+
+    /// The ready messages that are not in `fresh`.
+    private struct OtherReady {
+        var numbers = OrderedMap<UInt64, Nothing>()
+        /// By the time since when they are ready.
+        var times = OrderedMap<Pair<ClusterTime, UInt64>, Nothing>()
+        /// Those that do not wait behind another job of their group.
+        var turns = OrderedMap<Turn, UInt64>()
     }
 
     /// The messages without a group that have been ready since they were sent; the position is the
     /// message's number. Within a priority, the order of delivery, of IDs and of age is the same,
     /// so the most common messages need only this one index.
     private var fresh = OrderedMap<Turn, Nothing>()
-    /// All other ready messages, by ID and by the time since when they are ready.
-    private var otherReady = OrderedMap<UInt64, Nothing>()
-    private var otherReadyTimes = OrderedMap<Pair<ClusterTime, UInt64>, Nothing>()
-    /// Those of them that do not wait behind another job of their group.
-    private var otherTurns = OrderedMap<Turn, UInt64>()
+    private var other = Boxed<OtherReady>()
 
     private(set) var delayed = OrderedMap<UInt64, Nothing>()
     private(set) var active = OrderedMap<UInt64, Nothing>()
@@ -43,14 +45,18 @@ struct QueueIndex: Sendable {
     /// The watchers of each message.
     var watchers = OrderedMap<Pair<UInt64, UInt64>, Nothing>()
 
-    var readyCount: Int { fresh.count + otherReady.count }
+    var readyCount: Int { fresh.count + (other.read { $0.numbers.count } ?? 0) }
 
     /// True if a message can be delivered, apart from the queue's settings.
-    var hasNext: Bool { !fresh.isEmpty || !otherTurns.isEmpty }
+    @inline(__always) var hasNext: Bool {
+        !fresh.isEmpty || other.read { !$0.turns.isEmpty } == true
+    }
 
     /// The message to deliver next.
-    var next: UInt64? {
-        guard let (turn, number) = otherTurns.first else { return fresh.first?.key.position }
+    @inline(__always) var next: UInt64? {
+        guard let (turn, number) = other.read({ $0.turns.first }) else {
+            return fresh.first?.key.position
+        }
         guard let first = fresh.first?.key, first < turn else { return number }
         return first.position
     }
@@ -90,17 +96,21 @@ struct QueueIndex: Sendable {
         _ message: borrowing QueuedMessage, _ number: UInt64, since start: ClusterTime,
         isPresent: Bool
     ) {
-        otherReady[number] = isPresent ? Nothing() : nil
-        otherReadyTimes[Pair(start, number)] = isPresent ? Nothing() : nil
-        guard let position = message.group == nil ? number : message.details.turn else { return }
-        otherTurns[Turn(priority: message.priority, position: position)] = isPresent ? number : nil
+        let priority = message.priority
+        let position = message.group == nil ? number : message.details.turn
+        other.update(default: OtherReady()) { other in
+            other.numbers[number] = isPresent ? Nothing() : nil
+            other.times[Pair(start, number)] = isPresent ? Nothing() : nil
+            guard let position else { return }
+            other.turns[Turn(priority: priority, position: position)] = isPresent ? number : nil
+        }
     }
 
     // MARK: Queries
 
     /// The first `count` ready messages from number `first` on, in order of their numbers.
     func ready(from first: UInt64, count: Int) -> [UInt64] {
-        var numbers = otherReady.elements(from: first).prefix(count).map(\.key)
+        var numbers = other.read { $0.numbers.elements(from: first).prefix(count).map(\.key) } ?? []
         for priority in Queues.priorities {
             let start = Turn(priority: Int16(priority), position: first)
             for (turn, _) in fresh.elements(from: start).prefix(count) {
@@ -113,7 +123,7 @@ struct QueueIndex: Sendable {
 
     /// Since when the message that has been ready the longest has been ready.
     func readySince(sentAt: (UInt64) -> ClusterTime?) -> ClusterTime? {
-        var oldest = otherReadyTimes.first?.key.first
+        var oldest = other.read { $0.times.first?.key.first }
         var first = fresh.first?.key
         while let turn = first {
             oldest = earliest(oldest, sentAt(turn.position))

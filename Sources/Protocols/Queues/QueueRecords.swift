@@ -61,7 +61,9 @@ struct GroupHold {
     let expiresAt: ClusterTime
 
     /// Less than that of the job, so canceling never grows the state.
-    var byteCount: Int { JobDetails.overheadBytes + 2 * group.utf8.count }
+    var size: QueueSize {
+        QueueSize(estimated: 160, nominal: 200) + QueueSize(2 * group.utf8.count)
+    }
 }
 
 extension GroupHold: Wire {
@@ -110,6 +112,7 @@ struct QueueWork {
     /// millions at once.
     var deliveries: Int
 
+    @inline(__always)
     init(lastNumber: UInt64, _ entry: borrowing AppliedEntry) {
         self.lastNumber = lastNumber
         expiries = entry.limits.queueWorkPerEntry
@@ -119,5 +122,5 @@ struct QueueWork {
 
 extension AppliedEntry {
     /// False while the state must stay exactly what older releases compute.
-    var hasJobs: Bool { version >= Queues.jobsSince }
+    @inline(__always) var hasJobs: Bool { version >= Queues.jobsSince }
 }

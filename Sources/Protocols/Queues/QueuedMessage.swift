@@ -1,7 +1,7 @@
 /// A message in a queue.
 ///
-/// A queue may hold a million of them, so the counts are narrow and rarely used fields are stored
-/// out of line.
+/// The counts are narrow, and rarely used fields are stored out of line. `MessageTable` packs most
+/// messages of a long queue into blocks.
 struct QueuedMessage: Equatable, Sendable {
     let body: [UInt8]
     let sentAt: ClusterTime
@@ -14,9 +14,11 @@ struct QueuedMessage: Equatable, Sendable {
     var deliveries: Int16 = 0
     var state = State.ready
 
-    /// Estimated memory use in bytes, without the body. It includes the history without its errors,
-    /// so that failures cannot grow a full state.
-    static let overheadBytes = 300
+    /// The size of a packed message without its content. The state and the history without its
+    /// errors add nothing to it, so that failures cannot grow a full state.
+    private static var overhead: QueueSize { QueueSize(estimated: 56, nominal: 300) }
+    /// The additional memory of a loose message.
+    static let looseBytes = 104
 
     enum State: Wire {
         /// Ready since it was sent. Before `Queues.jobsSince`, every ready message has this state.
@@ -31,6 +33,7 @@ struct QueuedMessage: Equatable, Sendable {
         case done(until: ClusterTime)
 
         /// The state of a message that becomes ready with this entry, after the delay.
+        @inline(__always)
         static func ready(after delay: Interval = .zero, _ entry: borrowing AppliedEntry) -> State {
             if delay > .zero { return .delayed(until: entry.stamp + delay) }
             return entry.hasJobs ? .requeued(since: entry.stamp) : .ready
@@ -89,9 +92,18 @@ struct QueuedMessage: Equatable, Sendable {
         return TextKey(boxedDetails[0].options.group)
     }
 
-    /// Estimated memory use.
-    var byteCount: Int {
-        Self.overheadBytes + body.count + (hasDetails ? boxedDetails[0].byteCount : 0)
+    /// The size of the body, and of the names and data in the details.
+    private var contentBytes: Int { body.count + (hasDetails ? boxedDetails[0].contentBytes : 0) }
+
+    /// A large message is never packed.
+    var isLarge: Bool { contentBytes > PackedValue.maxContentBytes }
+
+    @inline(__always) var size: QueueSize {
+        let content = contentBytes
+        var size = Self.overhead + QueueSize(content)
+        if content > PackedValue.maxContentBytes { size.estimated += Self.looseBytes }
+        if hasDetails { size += boxedDetails[0].overhead }
+        return size
     }
 
     /// When the latest delivery reaches the job's time limit; nil if there is none.
@@ -173,6 +185,31 @@ struct QueuedMessage: Equatable, Sendable {
     }
 }
 
+/// The form of a message in a `PackedMap`. It exists only in memory, so it may change.
+extension QueuedMessage: Unpackable {
+    func pack(into writer: inout ByteWriter) {
+        writer.write(fields: state, sentAt, Int(priority), Int(attempts), Int(deliveries))
+        writer.write(fields: startedAt, hasDetails)
+        if hasDetails { boxedDetails[0].write(to: &writer) }
+        writer.bytes.append(contentsOf: body)
+    }
+
+    init(_ packed: PackedValue) { self = packed.decode { try QueuedMessage(unpacking: &$0) } }
+
+    private init(unpacking reader: inout ByteReader) throws(DecodeError) {
+        state = try reader.read()
+        sentAt = try reader.read()
+        priority = Int16(try reader.signed())
+        attempts = Int16(try reader.signed())
+        deliveries = Int16(try reader.signed())
+        startedAt = try reader.read()
+        if try reader.flag() { boxedDetails = [try reader.read()] }
+        body = try reader.take(reader.remaining)
+    }
+
+    static func state(of packed: PackedValue) -> State { packed.decode { try State(from: &$0) } }
+}
+
 /// The fields of a message that most messages do not need.
 struct JobDetails {
     var options = JobOptions()
@@ -188,13 +225,16 @@ struct JobDetails {
     var history: [FailedDelivery] = []
 
     /// Charged for a job with options or an origin, when it is sent.
-    static let overheadBytes = 200
+    var overhead: QueueSize {
+        guard !options.isDefault || origin != nil else { return QueueSize() }
+        return QueueSize(estimated: options.group.isEmpty ? 24 : 112, nominal: 200)
+    }
 
-    var byteCount: Int {
-        let fixed = options.isDefault && origin == nil ? 0 : Self.overheadBytes
+    /// The name of a group counts twice, because the index has a copy.
+    var contentBytes: Int {
         let names = 2 * options.group.utf8.count + (origin?.schedule.utf8.count ?? 0)
         let errors = history.reduce(0) { $0 + ($1.reportedError?.utf8.count ?? 0) }
-        return fixed + names + errors + (progress?.count ?? 0) + (result?.count ?? 0)
+        return names + errors + (progress?.count ?? 0) + (result?.count ?? 0)
     }
 
     mutating func record(_ failure: FailedDelivery) {

@@ -52,6 +52,7 @@ extension Queues {
             return true
         }
 
+        @inline(__always)
         private func write(
             _ kind: PartKind, to writer: inout SnapshotWriter, _ fields: (inout ByteWriter) -> Void
         ) {
@@ -79,13 +80,13 @@ extension Queues {
             return
         }
         let name = TextKey(try reader.stream.read())
-        guard kind == .schedule || (table.last?.key ?? name) <= name else { throw .malformed }
+        guard kind == .schedule || (table.lastKey ?? name) <= name else { throw .malformed }
         switch kind {
         case .message, .extendedMessage:
             let number: UInt64 = try reader.stream.read()
             let message = try QueuedMessage(from: &reader.stream, isExtended: kind != .message)
             let isDone = message.jobState == .done
-            try append(number, to: name, after: { (isDone ? $0.finished : $0.messages).last?.key })
+            try append(number, to: name, after: { (isDone ? $0.finished : $0.messages).lastNumber })
             {
                 $0.add(message, number)
             }
@@ -139,8 +140,8 @@ extension Queues {
 
 /// The part of a queue that is still to be written to a snapshot.
 private struct QueueParts: Sendable {
-    var messages: OrderedMap<UInt64, QueuedMessage>.Iterator
-    var finished: OrderedMap<UInt64, QueuedMessage>.Iterator
+    var messages: MessageTable.Iterator
+    var finished: MessageTable.Iterator
     var consumers: OrderedMap<UInt64, Consumer>.Iterator
     var keys: OrderedMap<TextKey, DeduplicationRecord>.Iterator
     var watchers: OrderedMap<UInt64, JobWatcher>.Iterator
@@ -152,7 +153,7 @@ private struct QueueParts: Sendable {
         messages = queue.messages.makeIterator()
         finished = queue.finished.makeIterator()
         consumers = queue.consumers.makeIterator()
-        keys = queue.keys.makeIterator()
+        keys = queue.keys.records.makeIterator()
         watchers = queue.watchers.makeIterator()
         holds = queue.holds.makeIterator()
         control = queue.control == QueueControl() ? nil : queue.control

@@ -19,15 +19,16 @@ public struct Queues: Service {
     /// The last number assigned to a message, a delivery, a waiting client, a place in a group or
     /// in the line for workers, or a revision of a schedule.
     var lastNumber: UInt64 = 0
-    /// Estimated memory use of `table`.
-    var tableBytes = 0
+    /// The size of `table`.
+    var tableSize = QueueSize()
     /// The number of dead letters in all queues.
     public internal(set) var deadCount = 0
 
     /// How many queues are not empty.
     public var count: Int { table.count }
     /// Estimated memory use.
-    public var byteCount: Int { tableBytes + schedules.byteCount }
+    public var byteCount: Int { tableSize.estimated + schedules.byteCount }
+    public var nominalByteCount: Int { tableSize.nominal + schedules.byteCount }
 
     public static let number: UInt8 = 4
     public static let name = "queue"
@@ -71,7 +72,8 @@ public struct Queues: Service {
     public static let maxScheduleBytes = 64 << 10
     /// An answer is full once its messages reach this size. The last message may exceed it.
     static let maxAnswerBytes = 1 << 20
-    private static let queueBytes = 400
+    /// The size of a queue without its content.
+    private static var overhead: QueueSize { QueueSize(estimated: 900, nominal: 400) }
 
     public init() {}
 
@@ -140,16 +142,17 @@ public struct Queues: Service {
     }
 
     mutating func update<Result>(_ name: TextKey, _ change: (inout Queue) -> Result) -> Result {
-        func size(_ queue: inout Queue) -> Int {
-            queue.isEmpty ? 0 : Self.queueBytes + queue.byteCount
+        func size(_ queue: inout Queue) -> QueueSize {
+            queue.isEmpty ? QueueSize() : Self.overhead + queue.size
         }
         let (result, expiry, isEmpty) = table.update(name, default: Queue()) { queue in
             let (before, dead) = (size(&queue), queue.index.dead.count)
             let result = change(&queue)
             let after = size(&queue)
-            tableBytes += after - before
+            tableSize += after
+            tableSize -= before
             deadCount += queue.index.dead.count - dead
-            return (result, queue.nextExpiry, after == 0)
+            return (result, queue.nextExpiry, after == QueueSize())
         }
         if isEmpty { table.removeValue(forKey: name) }
         if let expiry { expiries.schedule(name, at: expiry) } else { expiries.cancel(name) }
@@ -210,11 +213,8 @@ public struct Queues: Service {
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         switch answer.answer(of: Queues.self) {
         case .received(let found)?:
-            let name = TextKey(answer.key)
-            let messages = found.compactMap { delivery -> Delivery? in
-                if delivery.body != nil { return delivery }
-                return table.read(name) { $0.finalize(delivery) } ?? nil
-            }
+            let held = table.read(TextKey(answer.key)) { $0.messages }
+            let messages = found.compactMap { $0.body != nil ? $0 : held?.finalize($0) }
             return answer.answered(
                 (messages.isEmpty ? QueueAnswer.empty : .received(messages)).encoded())
         case .job(var job, let time)?:

@@ -65,7 +65,8 @@ public struct AppliedEntry: Sendable {
     public func nextNumber(after last: UInt64) -> UInt64 { max(last + 1, epoch << 40 + 1) }
 
     /// Advances a counter and returns its new value.
-    package func increment(_ last: inout UInt64) -> UInt64 {
+    @inline(__always)
+    public func increment(_ last: inout UInt64) -> UInt64 {
         last = nextNumber(after: last)
         return last
     }

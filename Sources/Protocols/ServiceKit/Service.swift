@@ -34,6 +34,9 @@ public protocol Service: ServiceBytes {
     /// An estimate of the memory in use. It must depend only on the state, and be 0 before the
     /// first command.
     var byteCount: Int { get }
+    /// The size that goes into the digest that members compare. Its formula must never change,
+    /// whereas `byteCount` follows the layout in memory. Defaults to `byteCount`.
+    var nominalByteCount: Int { get }
     /// Executes a command. The result must depend only on the state and the arguments.
     mutating func apply(
         _ command: Command, to key: String, _ entry: inout AppliedEntry
@@ -113,6 +116,7 @@ extension Service where Query == Nothing {
 
 extension Service {
     public static var scope: String { name }
+    public var nominalByteCount: Int { byteCount }
     public static var allowsLocalReads: Bool { false }
     public static var canUndoInBatch: Bool { false }
     public static var rollsBackSingleCommand: Bool { true }

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import ParleyKernel
+
 @Suite("OrderedMap")
 struct OrderedMapTests {
     @Test(
@@ -81,5 +83,13 @@ struct OrderedMapTests {
         #expect(ascending.isEmpty)
         descending.removeAll()
         #expect(ascending == descending)
+    }
+
+    @Test("removals in ascending order do not leave a block for each survivor")
+    func survivorsAreMerged() {
+        var map = OrderedMap<Int, Int>()
+        for key in 0..<5_120 { map[key] = key }
+        for key in 0..<5_120 where key % 256 != 0 { map[key] = nil }
+        #expect(map.map(\.key) == (0..<20).map { $0 * 256 } && map.blocks.count == 1)
     }
 }

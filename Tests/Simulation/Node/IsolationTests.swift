@@ -172,7 +172,7 @@ struct IsolationTests {
     @Test("the caller that fills the state is refused and identified, and others continue")
     func reserve() throws {
         var cluster = ClosedNet(stateBytes: 1 << 20)
-        #expect((85...91).contains(cluster.fill("hoard", as: "ann")))
+        #expect((85...93).contains(cluster.fill("hoard", as: "ann")))
         #expect(cluster.net.marks.contains(.reserveRefused))
         #expect(cluster.state.isNearlyExhausted && cluster.state.caller == "web/ann")
         _ = cluster.fill("hoard", as: "ann", size: 1)

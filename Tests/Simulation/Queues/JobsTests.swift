@@ -264,7 +264,7 @@ struct JobsTests {
         writer.item { $0.bytes += [UInt8](repeating: 0, count: 9) }
         while parts.writeNext(to: &writer) {}
         #expect(writer.finish()[0].dropFirst(9) == [1, 2, 2, 1, 0x61, 1, 1, 0x78, 0, 10, 0, 2, 0])
-        #expect(table.service.byteCount == 701)
+        #expect(table.service.nominalByteCount == 701)
         var upgraded = table
         #expect(table.drain() == [1])
         #expect(table.service.byteCount == 0 && table.service.nextExpiry == nil)

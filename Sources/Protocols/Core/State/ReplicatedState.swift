@@ -186,7 +186,7 @@ public struct ReplicatedState: Equatable, Sendable {
             digest.combine(scratch.bytes)
             scratch.bytes.removeAll(keepingCapacity: true)
         }
-        digest.combine(byteCount)
+        digest.combine(sessions.byteCount + services.nominalByteCount)
         rollingDigest = digest.value
         guard logged.index.rawValue % checkpointEntries == 0 else { return }
         checkpoints.append(CheckpointPayload(index: logged.index, digest: rollingDigest))

@@ -9,6 +9,7 @@ public struct ServiceTable: Sendable {
     private var summaries: [Summary]
     /// The memory of all services except chat.
     public private(set) var otherByteCount = 0
+    private var otherNominalByteCount = 0
     /// The earliest expiry in any of `others`.
     public private(set) var nextExpiry: ClusterTime?
 
@@ -16,6 +17,7 @@ public struct ServiceTable: Sendable {
         let number: UInt8
         let type: any Service.Type
         var byteCount = 0
+        var nominalByteCount = 0
         var nextExpiry: ClusterTime?
     }
 
@@ -36,6 +38,9 @@ public struct ServiceTable: Sendable {
 
     /// An estimate of the memory in use.
     public var byteCount: Int { chat.byteCount + otherByteCount }
+
+    /// See `Service.nominalByteCount`.
+    var nominalByteCount: Int { chat.byteCount + otherNominalByteCount }
 
     public var sizes: [ServiceSize] {
         all.map { ServiceSize(name: Swift.type(of: $0).name, count: $0.count, bytes: $0.byteCount) }
@@ -186,6 +191,9 @@ public struct ServiceTable: Sendable {
     /// Must follow every change of one of `others`.
     private mutating func summarize(_ index: Int) {
         let (bytes, expiry) = (others[index].byteCount, others[index].nextExpiry)
+        let nominal = others[index].nominalByteCount
+        otherNominalByteCount +=
+            nominal - exchange(&summaries[index].nominalByteCount, with: nominal)
         let known = summaries[index]
         guard bytes != known.byteCount || expiry != known.nextExpiry else { return }
         summaries[index].byteCount = bytes

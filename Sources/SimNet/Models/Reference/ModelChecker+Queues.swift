@@ -25,11 +25,17 @@ extension ModelChecker {
             return
         }
         let queues = model.services.queues
-        let actual = (state.count, state.byteCount, state.deadCount, state.nextExpiry)
-        let expected = (queues.queues.count, queues.byteCount, queues.deadCount, queues.nextExpiry)
+        let actual = (
+            state.count, state.byteCount, state.nominalByteCount, state.deadCount, state.nextExpiry
+        )
+        let expected = (
+            queues.queues.count, queues.byteCount, queues.nominalByteCount, queues.deadCount,
+            queues.nextExpiry
+        )
         try step.require(
             actual == expected,
-            "has (queues, bytes, dead letters, next expiry) \(actual) instead of \(expected)")
+            "has (queues, bytes, nominal bytes, dead letters, next expiry) \(actual) instead of "
+                + "\(expected)")
     }
 
     /// True if a client may receive `actual` for the logged answer `expected`. The node fills in

@@ -37,7 +37,7 @@ extension QueueModel {
         case .job(let id): return job(id, in: name).map { .job($0.view, at: now) } ?? .notFound
         case .jobs(let state, let after, let limit):
             let jobs = queue.jobs.filter { $0.view.state == state && $0.view.id > after }
-            let page = Self.page(of: jobs, limit: max(limit, 1), size: \.byteCount).map(\.view)
+            let page = Self.page(of: jobs, limit: max(limit, 1), size: \.nominalBytes).map(\.view)
             return .jobs(page, next: page.count < jobs.count ? page.last?.id : nil, at: now)
         case .settings: return .settings(queue.settings)
         case .schedule(let id):
@@ -61,10 +61,14 @@ extension QueueModel {
     }
 
     /// The memory that all queues and schedules are charged for.
-    var byteCount: Int {
+    var byteCount: Int { queues.values.reduce(scheduleBytes) { $0 + 900 + $1.estimatedBytes } }
+
+    /// The size that goes into the digest.
+    var nominalByteCount: Int { queues.values.reduce(scheduleBytes) { $0 + 400 + $1.nominalBytes } }
+
+    private var scheduleBytes: Int {
         var bytes = 0
         for (name, queue) in queues {
-            bytes += 400 + queue.byteCount
             for schedule in queue.schedules.values {
                 bytes += 600 + name.text.utf8.count + schedule.id.utf8.count
                 bytes += schedule.definition.encoded().count + schedule.creator.encoded().count
@@ -82,12 +86,21 @@ extension QueueModel.Queue {
     /// When the oldest job that is not done was sent.
     fileprivate var oldest: ClusterTime? { jobs.first { $0.view.state != .done }?.view.sentAt }
 
-    fileprivate var byteCount: Int {
+    fileprivate var nominalBytes: Int {
+        jobs.reduce(otherBytes + 200 * holds.count) { $0 + $1.nominalBytes }
+    }
+
+    /// The first 16 jobs are not packed.
+    fileprivate var estimatedBytes: Int {
+        let fixed = otherBytes + 160 * holds.count + 104 * min(jobs.count, 16)
+        return jobs.reduce(fixed) { $0 + $1.estimatedBytes }
+    }
+
+    private var otherBytes: Int {
         var bytes = 300 * (consumers.count + watchers.count)
         if settings != QueueSettings() { bytes += 1_200 }
-        for job in jobs { bytes += job.byteCount }
         for key in keys { bytes += 200 + 2 * key.text.utf8.count }
-        for hold in holds { bytes += 200 + 2 * hold.group.utf8.count }
+        for hold in holds { bytes += 2 * hold.group.utf8.count }
         return bytes
     }
 
@@ -95,7 +108,9 @@ extension QueueModel.Queue {
         var view = QueueView()
         (view.ready, view.delayed, view.taken) = (count(.ready), count(.delayed), count(.active))
         (view.dead, view.done) = (count(.dead), count(.done))
-        (view.waiting, view.schedules, view.bytes) = (consumers.count, schedules.count, byteCount)
+        (view.waiting, view.schedules, view.bytes) = (
+            consumers.count, schedules.count, nominalBytes
+        )
         (view.settings, view.totals) = (settings, totals)
         view.oldest = max(.zero, now - (oldest ?? now))
         let readySince = jobs.lazy.filter { $0.view.state == .ready }.map(\.readySince).min()
@@ -105,9 +120,17 @@ extension QueueModel.Queue {
 }
 
 extension QueueModel.Job {
-    fileprivate var byteCount: Int {
-        var bytes = options == JobOptions() && view.origin == nil ? 300 : 500
-        bytes += 2 * options.group.utf8.count + (view.origin?.schedule.utf8.count ?? 0)
+    private var isPlain: Bool { options == JobOptions() && view.origin == nil }
+
+    fileprivate var nominalBytes: Int { contentBytes + (isPlain ? 300 : 500) }
+
+    fileprivate var estimatedBytes: Int {
+        let (content, details) = (contentBytes, isPlain ? 0 : options.group.isEmpty ? 24 : 112)
+        return content + details + (content > 1_024 ? 160 : 56)
+    }
+
+    private var contentBytes: Int {
+        var bytes = 2 * options.group.utf8.count + (view.origin?.schedule.utf8.count ?? 0)
         bytes += (view.body?.count ?? 0) + (view.progress?.count ?? 0) + (view.result?.count ?? 0)
         for failure in view.history { bytes += failure.reportedError?.utf8.count ?? 0 }
         return bytes

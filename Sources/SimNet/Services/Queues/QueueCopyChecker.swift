@@ -73,7 +73,7 @@ struct QueueCopyChecker: ServiceChecker {
         let isDamaged = fault == .deletedList || fault == .changedElement
         let (start, rebuildsBefore) = (clock, rebuilds)
         // A tick copies or verifies about 1 MiB.
-        var ticks = 16 + 6 * (queues.byteCount >> 20)
+        var ticks = 16 + 6 * (queues.nominalByteCount >> 20)
         repeat {
             try Self.require(
                 ticks > 0,

@@ -1,0 +1,140 @@
+/// The values of the cache. Small ones are packed into blocks, and large ones keep their array.
+struct CacheTable: Equatable, Sendable {
+    /// Each value is its version, followed by its bytes.
+    private var small = PackedMap<TextKey>()
+    private var large = OrderedMap<TextKey, CachedValue>()
+    private var largeExpiries = TimerHeap<ClusterTime, TextKey>()
+    /// Estimated memory use.
+    private(set) var byteCount = 0
+    /// See `Service.nominalByteCount`.
+    private(set) var nominalByteCount = 0
+
+    /// What the size of a value in memory depends on.
+    private struct Shape {
+        let keyBytes: Int
+        let valueBytes: Int
+        let end: ClusterTime?
+
+        init(_ key: TextKey, _ value: CachedValue) {
+            (keyBytes, valueBytes, end) = (key.text.utf8.count, value.bytes.count, value.end)
+        }
+
+        init(_ key: TextKey, _ value: PackedValue) {
+            (keyBytes, end) = (key.text.utf8.count, value.expiry)
+            valueBytes = value.afterVersion.reader.remaining
+        }
+
+        var isSmall: Bool {
+            keyBytes + valueBytes <= PackedValue.maxContentBytes && keyBytes <= Int(UInt8.max)
+                && end?.nanoseconds != .max
+        }
+
+        var byteCount: Int {
+            let content = keyBytes + valueBytes
+            guard isSmall else { return content + (end == nil ? 160 : 280) }
+            // The eighth stands for the headers and the spare capacity of blocks.
+            return content + content / 8 + (end == nil ? 20 : 32)
+        }
+    }
+
+    var count: Int { small.count + large.count }
+    var nextExpiry: ClusterTime? { earliest(small.nextExpiry, largeExpiries.next) }
+
+    /// True if the key is greater than all keys of the table.
+    func isAfterLast(_ key: TextKey) -> Bool {
+        small.lastKey.map { $0 < key } ?? true && large.lastKey.map { $0 < key } ?? true
+    }
+
+    /// The smallest of the keys that expire next.
+    var nextExpiringKey: TextKey? {
+        guard let time = small.nextExpiry, let key = small.nextExpiringKey else {
+            return largeExpiries.first?.id
+        }
+        guard let other = largeExpiries.first, (other.time, other.id) < (time, key) else {
+            return key
+        }
+        return other.id
+    }
+
+    /// An expired value stays until a log entry removes it, shortly afterwards.
+    subscript(key: TextKey) -> CachedValue? { small[key].map(CachedValue.init) ?? large[key] }
+
+    /// 0 if the key is absent.
+    @inline(__always)
+    func version(of key: TextKey) -> UInt64 {
+        small[key]?.afterVersion.version ?? large.read(key) { $0.version } ?? 0
+    }
+
+    /// The encoded answer to `CacheQuery.value`. A small value is copied straight from its block.
+    @inline(__always)
+    func encodedAnswer(for key: TextKey) -> [UInt8] {
+        guard let value = small[key] else {
+            return (large[key].map(CacheAnswer.value) ?? .absent).encoded()
+        }
+        let (version, reader) = value.afterVersion
+        var writer = ByteWriter(capacity: reader.remaining + 24)
+        writer.write(kind: CacheAnswer.valueKind, version, value.expiry)
+        writer.write(count: reader.remaining)
+        writer.bytes.append(contentsOf: reader.bytes[reader.offset..<reader.end])
+        return writer.bytes
+    }
+
+    // MARK: - Changes
+
+    /// Inserts or replaces a value.
+    mutating func set(_ key: TextKey, _ value: CachedValue) {
+        let shape = Shape(key, value)
+        account(shape, sign: 1)
+        guard shape.isSmall else {
+            remove(key)
+            large[key] = value
+            if let end = value.end { largeExpiries.schedule(key, at: end) }
+            return
+        }
+        let old = small.set(key, expiry: value.end, capacity: 10 + value.bytes.count) {
+            $0.write(value.version)
+            $0.bytes.append(contentsOf: value.bytes)
+        } old: {
+            Shape(key, $0)
+        }
+        if let old = old ?? removeLarge(key) { account(old, sign: -1) }
+    }
+
+    mutating func remove(_ key: TextKey) {
+        let old = removeLarge(key) ?? small.remove(key) { Shape(key, $0) }
+        if let old { account(old, sign: -1) }
+    }
+
+    private mutating func removeLarge(_ key: TextKey) -> Shape? {
+        guard let value = large.removeValue(forKey: key) else { return nil }
+        if value.end != nil { largeExpiries.cancel(key) }
+        return Shape(key, value)
+    }
+
+    private mutating func account(_ shape: Shape, sign: Int) {
+        byteCount += sign * shape.byteCount
+        nominalByteCount += sign * (CachedValue.nominalOverhead + shape.keyBytes + shape.valueBytes)
+    }
+
+    // MARK: - Iteration
+
+    /// The values whose key is greater than or equal to `key`, in ascending order.
+    func elements(from key: TextKey) -> MergedIterator<TextKey, CachedValue> {
+        MergedIterator(small.elements(from: key), large.elements(from: key))
+    }
+}
+
+extension CachedValue: Unpackable {
+    public init(_ packed: PackedValue) {
+        let (version, reader) = packed.afterVersion
+        self.init(
+            Array(reader.bytes[reader.offset..<reader.end]), version: version, end: packed.expiry)
+    }
+}
+
+extension PackedValue {
+    /// The version of a cached value, and a reader of its bytes.
+    fileprivate var afterVersion: (version: UInt64, reader: ByteReader) {
+        decode { (try $0.number(), $0) }
+    }
+}

@@ -1,0 +1,59 @@
+/// A key of a `PackedMap`. Its bytes must sort in the same order as the keys.
+public protocol PackedKey: Comparable, Sendable {
+    /// No key is less than this one.
+    static var lowest: Self { get }
+    init(packed bytes: UnsafeRawBufferPointer)
+    func withPackedBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result
+}
+
+extension UInt64: PackedKey {
+    @inlinable public static var lowest: UInt64 { 0 }
+
+    @inlinable
+    public init(packed bytes: UnsafeRawBufferPointer) {
+        self.init(bigEndian: bytes.loadUnaligned(as: UInt64.self))
+    }
+
+    @inlinable
+    public func withPackedBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+        withUnsafeBytes(of: bigEndian, body)
+    }
+}
+
+extension TextKey: PackedKey {
+    @inlinable public static var lowest: TextKey { TextKey("") }
+
+    @inlinable
+    public init(packed bytes: UnsafeRawBufferPointer) {
+        self.init(String(decoding: bytes, as: UTF8.self))
+    }
+
+    @inlinable
+    public func withPackedBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+        var text = text
+        return text.withUTF8 { body(UnsafeRawBufferPointer($0)) }
+    }
+}
+
+/// A value in a `PackedMap`. It shares the bytes of its block, so a write to the map while it is
+/// alive copies that block.
+public struct PackedValue: Sendable {
+    /// Reads the bytes of the value.
+    public var reader: ByteReader
+    public let expiry: ClusterTime?
+
+    /// Content of more than this size should stay in an array of its own. That array is shared
+    /// instead of copied, and its overhead is small in proportion.
+    @inlinable public static var maxContentBytes: Int { 1 << 10 }
+
+    @inlinable public var bytes: ArraySlice<UInt8> { reader.bytes[reader.offset..<reader.end] }
+
+    /// Decodes what the owner of the map has written, which cannot fail.
+    @inlinable
+    public func decode<Value>(_ read: (inout ByteReader) throws -> Value) -> Value {
+        var reader = reader
+        do { return try read(&reader) } catch {
+            preconditionFailure("a packed value failed to decode: \(error)")
+        }
+    }
+}
