@@ -10,6 +10,8 @@
 /// read lease, which the leader grants for 200 ms at a time; see `Leases`.
 public struct Cache: Service {
     private var table = CacheTable()
+    /// The version of the last write; 0 before `versionCounterSince`.
+    private var lastVersion: UInt64 = 0
     /// The maximum number of keys in a list.
     private var listLimit = StateLimits().cacheKeysPerPage
 
@@ -18,6 +20,8 @@ public struct Cache: Service {
     public static let since: UInt32 = 3
     /// The first cluster version that supports `increment`.
     public static let incrementSince: UInt32 = 12
+    /// The first cluster version in which the writes of one entry get different versions.
+    public static let versionCounterSince: UInt32 = 13
     /// A command that fails changes nothing.
     public static let rollsBackSingleCommand = false
     /// Nodes answer queries from their local copy.
@@ -94,14 +98,13 @@ public struct Cache: Service {
         }
         switch command {
         case .put(let bytes, _, let lifetime):
-            table.set(
-                key,
-                CachedValue(bytes, version: entry.fence, end: lifetime.map { entry.stamp + $0 }))
-            return .done(.written(version: entry.fence))
+            let (version, stamp) = (nextVersion(entry), entry.stamp)
+            table.set(key, CachedValue(bytes, version: version, end: lifetime.map { stamp + $0 }))
+            return .done(.written(version: version))
         case .remove:
             guard table.version(of: key) > 0 else { return .done(.absent) }
             table.remove(key)
-            return .done(.removed(version: entry.fence))
+            return .done(.removed(version: nextVersion(entry)))
         case .increment(let amount, let lifetime):
             guard entry.version >= Cache.incrementSince else { throw .malformed }
             return .done(increment(key, by: amount, lifetime: lifetime, &entry))
@@ -121,8 +124,18 @@ public struct Cache: Service {
             guard !result.overflow else { return .overflow }
             (sum, end) = (result.partialValue, value.end)
         }
-        table.set(key, CachedValue(Array(String(sum).utf8), version: entry.fence, end: end))
-        return .incremented(sum, version: entry.fence, life: end.map { $0 - stamp })
+        let version = nextVersion(entry)
+        table.set(key, CachedValue(Array(String(sum).utf8), version: version, end: end))
+        return .incremented(sum, version: version, life: end.map { $0 - stamp })
+    }
+
+    /// At least the entry's fence, so that it exceeds the versions from before the counter, and
+    /// those that a cluster issued after the backup from which this one was restored.
+    @inline(__always)
+    private mutating func nextVersion(_ entry: borrowing AppliedEntry) -> UInt64 {
+        guard entry.version >= Self.versionCounterSince else { return entry.fence }
+        lastVersion = max(lastVersion &+ 1, entry.fence)
+        return lastVersion
     }
 
     /// Removes the values that are due, in the order of their expiry and then of their keys.
@@ -165,24 +178,40 @@ public struct Cache: Service {
 
     // MARK: - Snapshots
 
-    /// Writes one value per part, in key order.
+    /// The first byte of a part.
+    private enum PartKind: UInt8 { case value = 1, lastVersion }
+
+    /// Writes the last version if there is one, then one value per part, in key order.
     public struct Parts: SnapshotParts {
+        fileprivate var lastVersion: UInt64?
         fileprivate var values: MergedIterator<TextKey, CachedValue>
 
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+            if let version = lastVersion.take() {
+                writer.item { $0.write(kind: PartKind.lastVersion.rawValue, version) }
+                return true
+            }
             guard let (key, value) = values.next() else { return false }
-            writer.item { $0.write(kind: 1, key.text, value) }
+            writer.item { $0.write(kind: PartKind.value.rawValue, key.text, value) }
             return true
         }
     }
 
-    public func makeParts() -> Parts { Parts(values: table.elements(from: .lowest)) }
+    public func makeParts() -> Parts {
+        Parts(
+            lastVersion: lastVersion > 0 ? lastVersion : nil, values: table.elements(from: .lowest))
+    }
 
-    /// Restores the next value. Keys must arrive in ascending order.
+    /// Restores the next part. Keys must arrive in ascending order.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {
-        guard kind == 1 else { throw .malformed }
+        if kind == PartKind.lastVersion.rawValue, lastVersion == 0, count == 0 {
+            lastVersion = try reader.stream.read()
+            guard lastVersion > 0 else { throw .malformed }
+            return
+        }
+        guard kind == PartKind.value.rawValue else { throw .malformed }
         let key = TextKey(try reader.stream.read())
         guard table.isAfterLast(key) else { throw .malformed }
         let value: CachedValue = try reader.stream.read()

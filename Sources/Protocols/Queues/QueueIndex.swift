@@ -32,7 +32,7 @@ struct QueueIndex: Sendable {
     /// message's number. Within a priority, the order of delivery, of IDs and of age is the same,
     /// so the most common messages need only this one index.
     private var fresh = OrderedMap<Turn, Nothing>()
-    private var other = Boxed<OtherReady>()
+    private var other = OtherReady()
 
     private(set) var delayed = OrderedMap<UInt64, Nothing>()
     private(set) var active = OrderedMap<UInt64, Nothing>()
@@ -45,16 +45,16 @@ struct QueueIndex: Sendable {
     /// The watchers of each message.
     var watchers = OrderedMap<Pair<UInt64, UInt64>, Nothing>()
 
-    var readyCount: Int { fresh.count + (other.read { $0.numbers.count } ?? 0) }
+    var readyCount: Int { fresh.count + other.numbers.count }
 
     /// True if a message can be delivered, apart from the queue's settings.
     @inline(__always) var hasNext: Bool {
-        !fresh.isEmpty || other.read { !$0.turns.isEmpty } == true
+        !fresh.isEmpty || !other.turns.isEmpty
     }
 
     /// The message to deliver next.
     @inline(__always) var next: UInt64? {
-        guard let (turn, number) = other.read({ $0.turns.first }) else {
+        guard let (turn, number) = other.turns.first else {
             return fresh.first?.key.position
         }
         guard let first = fresh.first?.key, first < turn else { return number }
@@ -96,21 +96,17 @@ struct QueueIndex: Sendable {
         _ message: borrowing QueuedMessage, _ number: UInt64, since start: ClusterTime,
         isPresent: Bool
     ) {
-        let priority = message.priority
-        let position = message.group == nil ? number : message.details.turn
-        other.update(default: OtherReady()) { other in
-            other.numbers[number] = isPresent ? Nothing() : nil
-            other.times[Pair(start, number)] = isPresent ? Nothing() : nil
-            guard let position else { return }
-            other.turns[Turn(priority: priority, position: position)] = isPresent ? number : nil
-        }
+        other.numbers[number] = isPresent ? Nothing() : nil
+        other.times[Pair(start, number)] = isPresent ? Nothing() : nil
+        guard let position = message.group == nil ? number : message.details.turn else { return }
+        other.turns[Turn(priority: message.priority, position: position)] = isPresent ? number : nil
     }
 
     // MARK: Queries
 
     /// The first `count` ready messages from number `first` on, in order of their numbers.
     func ready(from first: UInt64, count: Int) -> [UInt64] {
-        var numbers = other.read { $0.numbers.elements(from: first).prefix(count).map(\.key) } ?? []
+        var numbers = other.numbers.elements(from: first).prefix(count).map(\.key)
         for priority in Queues.priorities {
             let start = Turn(priority: Int16(priority), position: first)
             for (turn, _) in fresh.elements(from: start).prefix(count) {
@@ -123,7 +119,7 @@ struct QueueIndex: Sendable {
 
     /// Since when the message that has been ready the longest has been ready.
     func readySince(sentAt: (UInt64) -> ClusterTime?) -> ClusterTime? {
-        var oldest = other.read { $0.times.first?.key.first }
+        var oldest = other.times.first?.key.first
         var first = fresh.first?.key
         while let turn = first {
             oldest = earliest(oldest, sentAt(turn.position))

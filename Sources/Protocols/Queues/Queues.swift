@@ -73,7 +73,7 @@ public struct Queues: Service {
     /// An answer is full once its messages reach this size. The last message may exceed it.
     static let maxAnswerBytes = 1 << 20
     /// The size of a queue without its content.
-    private static var overhead: QueueSize { QueueSize(estimated: 900, nominal: 400) }
+    private static var overhead: QueueSize { QueueSize(estimated: 1_000, nominal: 400) }
 
     public init() {}
 

@@ -37,7 +37,7 @@ extension TextKey: PackedKey {
 
 /// A value in a `PackedMap`. It shares the bytes of its block, so a write to the map while it is
 /// alive copies that block.
-public struct PackedValue: Sendable {
+public struct PackedValue: Equatable, Sendable {
     /// Reads the bytes of the value.
     public var reader: ByteReader
     public let expiry: ClusterTime?
@@ -47,6 +47,11 @@ public struct PackedValue: Sendable {
     @inlinable public static var maxContentBytes: Int { 1 << 10 }
 
     @inlinable public var bytes: ArraySlice<UInt8> { reader.bytes[reader.offset..<reader.end] }
+
+    @inlinable
+    public static func == (a: PackedValue, b: PackedValue) -> Bool {
+        a.expiry == b.expiry && a.bytes == b.bytes
+    }
 
     /// Decodes what the owner of the map has written, which cannot fail.
     @inlinable

@@ -191,10 +191,6 @@ extension PackedMap: Equatable {
     @inlinable
     public static func == (a: PackedMap, b: PackedMap) -> Bool {
         guard a.count == b.count else { return false }
-        return a.blocks == b.blocks
-            || a.elementsEqual(b) {
-                $0.key == $1.key && $0.value.expiry == $1.value.expiry
-                    && $0.value.bytes == $1.value.bytes
-            }
+        return a.blocks == b.blocks || a.elementsEqual(b) { $0 == $1 }
     }
 }

@@ -7,6 +7,7 @@ enum StructuralDiff {
     /// The path to the first difference, with both values; nil if there is none.
     static func difference(_ a: Any, _ b: Any) -> String? {
         if let a = a as? any Writable { return a.isEqual(to: b) ? nil : ": \(a) and \(b)" }
+        if let a = a as? PackedValue { return a.isEqual(to: b) ? nil : ": a packed value" }
         if let a = a as? any Sequence { return elementsDifference(a, b) }
         let (left, right) = (Mirror(reflecting: a).children, Mirror(reflecting: b).children)
         guard left.count > 0 else { return "\(a)" == "\(b)" ? nil : ": \(a) and \(b)" }

@@ -50,6 +50,19 @@ struct CacheTests {
         #expect(cache.answer(.value, of: "b", at: .zero) == .absent)
     }
 
+    @Test("the writes of one entry get different versions, also after a restart")
+    func versionsInOneEntry() throws {
+        var cache = Cache()
+        #expect(apply(put("x"), to: &cache, 7) == .written(version: 7))
+        #expect(apply(.remove(ifVersion: 7), to: &cache, 7) == .removed(version: 8))
+        cache = try cache.restored()
+        #expect(apply(put("y"), to: &cache, 8) == .written(version: 9))
+        var (older, entry) = (Cache(), applied(7, version: 12))
+        for _ in 0..<2 {
+            #expect(try older.apply(put("x"), to: "a", &entry) == .done(.written(version: 7)))
+        }
+    }
+
     @Test("keys are listed in order, 100 at a time, without their values")
     func list() throws {
         var cache = Cache()

@@ -61,7 +61,7 @@ extension QueueModel {
     }
 
     /// The memory that all queues and schedules are charged for.
-    var byteCount: Int { queues.values.reduce(scheduleBytes) { $0 + 900 + $1.estimatedBytes } }
+    var byteCount: Int { queues.values.reduce(scheduleBytes) { $0 + 1_000 + $1.estimatedBytes } }
 
     /// The size that goes into the digest.
     var nominalByteCount: Int { queues.values.reduce(scheduleBytes) { $0 + 400 + $1.nominalBytes } }

@@ -43,6 +43,7 @@ struct ServiceModel: Sendable {
     private(set) var queues = QueueModel()
     var images = ImageModel()
     private(set) var cache = SortedMap<TextKey, CachedValue>()
+    private var lastCacheVersion: UInt64 = 0
     private(set) var registers = SortedMap<TextKey, RegisterValue>()
     /// The answers to batches with an idempotency key.
     private(set) var keyedBatches = SortedMap<TextKey, KeyedBatch>()
@@ -178,16 +179,17 @@ struct ServiceModel: Sendable {
             guard expected ?? current == current else {
                 return .refused(.changed(version: current))
             }
+            let version = nextCacheVersion()
             cache[key] = CachedValue(
-                value, version: entry.fence, end: lifetime.map { entry.stamp + $0 })
-            return .done(.written(version: entry.fence))
+                value, version: version, end: lifetime.map { entry.stamp + $0 })
+            return .done(.written(version: version))
         case .remove(let expected):
             guard expected ?? current == current else {
                 return .refused(.changed(version: current))
             }
             guard current > 0 else { return .refused(.absent) }
             cache[key] = nil
-            return .done(.removed(version: entry.fence))
+            return .done(.removed(version: nextCacheVersion()))
         case .increment(let amount, let lifetime):
             // A value whose time is up counts as missing, even if no entry has removed it yet.
             let value = cache[key].flatMap {
@@ -200,10 +202,17 @@ struct ServiceModel: Sendable {
             let (sum, isOverflow) = old.addingReportingOverflow(amount)
             guard !isOverflow else { return .refused(.overflow) }
             let end = value == nil ? lifetime.map { entry.stamp + $0 } : value?.end
-            cache[key] = CachedValue(Array("\(sum)".utf8), version: entry.fence, end: end)
-            return .done(
-                .incremented(sum, version: entry.fence, life: end.map { $0 - entry.stamp }))
+            let version = nextCacheVersion()
+            cache[key] = CachedValue(Array("\(sum)".utf8), version: version, end: end)
+            return .done(.incremented(sum, version: version, life: end.map { $0 - entry.stamp }))
         }
+    }
+
+    /// Before cluster version 13, the writes of one entry have the same version.
+    private mutating func nextCacheVersion() -> UInt64 {
+        guard entry.version >= 13 else { return entry.fence }
+        lastCacheVersion = max(lastCacheVersion + 1, entry.fence)
+        return lastCacheVersion
     }
 
     /// A register's version counts its writes.

@@ -296,7 +296,7 @@ struct BatchAtomicityChecker: ServiceChecker {
         guard values[0] != nil || values[1] != nil else { return }
         exercised += 1
         try Self.require(
-            values[0] == values[1],
+            values[0]?.bytes == values[1]?.bytes && values[0]?.end == values[1]?.end,
             "\(id) has version \(values[0]?.version ?? 0) of one half and "
                 + "\(values[1]?.version ?? 0) of the other")
     }
