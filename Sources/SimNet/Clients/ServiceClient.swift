@@ -303,7 +303,10 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             if answer.isQuery { lastQueryAnswer = answer }
             finish(answer)
             // An operation that was refused would be refused again at once.
-            if isQuiescing, answer.service == Bulk.service { nextActionAt = now + .seconds(1) }
+            if isQuiescing, answer.service == Bulk.service, !isSatisfied {
+                nextActionAt = now + .seconds(1)
+                failOverSometimes()
+            }
         case .failed(let error) where isOpeningSession:
             onFailure(error)
         case .serviceFailed(let service, let key, let error)

@@ -19,7 +19,7 @@ extension ModelChecker {
                     ? validity[index] != false
                     : error != .invalidRequest || validity[index] != true,
                 "\(results.items[index]) is the wrong result of \(operation) in \(request)")
-            if error != nil { try closeAttempt(of: operation, step) }
+            if error != nil, operation.bulk == nil { try closeAttempt(of: operation, step) }
         }
     }
 }
