@@ -2,6 +2,7 @@
 
 import contextlib
 import io
+import json
 import socket
 import threading
 from collections.abc import Callable
@@ -19,6 +20,22 @@ class Request:
     query: dict[str, str]
     #: Keyed by lowercase name.
     headers: dict[str, str]
+    body: bytes = b""
+
+    @property
+    def operations(self) -> list["Request"]:
+        """The requests inside a bulk; for any other request, the request itself."""
+        if not self.path.endswith("/bulk"):
+            return [self]
+        operations = []
+        for each in json.loads(self.body)["operations"]:
+            url = urlsplit(each["path"])
+            headers = {name.lower(): value for name, value in each.get("headers", {}).items()}
+            if "idempotency_key" in each:
+                headers["idempotency-key"] = each["idempotency_key"]
+            query, body = dict(parse_qsl(url.query, True)), json.dumps(each.get("body")).encode()
+            operations.append(Request(each["method"], url.path, query, headers, body))
+        return operations
 
 
 def page(status: int, body: str = "", kind: str = "text/html", **headers: str) -> bytes:
@@ -26,6 +43,12 @@ def page(status: int, body: str = "", kind: str = "text/html", **headers: str) -
     fields = {"Content-Type": kind, "Content-Length": len(body), "Connection": "close", **headers}
     lines = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
     return f"HTTP/1.1 {status} Page\r\n{lines}\r\n{body}".encode()
+
+
+def problem(status: int, title: str, **headers: str) -> bytes:
+    """An error as a node would send it."""
+    body = json.dumps({"title": title, "status": status, "detail": f"{title}."})
+    return page(status, body, "application/problem+json", **headers)
 
 
 class Gateway:
@@ -60,9 +83,14 @@ class Gateway:
         """Closes all connections."""
         _shut_down(*self._sockets)
 
+    @property
+    def operations(self) -> list[Request]:
+        """All requests, with each bulk replaced by the requests inside it."""
+        return [each for request in self.requests for each in request.operations]
+
     def seen(self, suffix: str) -> list[Request]:
-        """The requests whose path ends with `suffix`."""
-        return [request for request in self.requests if request.path.endswith(suffix)]
+        """The requests whose path ends with `suffix`, whether they came alone or in a bulk."""
+        return [request for request in self.operations if request.path.endswith(suffix)]
 
     def _accept(self) -> None:
         with contextlib.suppress(OSError):
@@ -92,7 +120,7 @@ class Gateway:
         headers = {name.lower(): value for name, value in parse_headers(reader).items()}
         body = reader.read(int(headers.get("content-length", 0)))
         url = urlsplit(target)
-        request = Request(method, url.path, dict(parse_qsl(url.query, True)), headers)
+        request = Request(method, url.path, dict(parse_qsl(url.query, True)), headers, body)
         self.requests.append(request)
         if self.is_frozen:
             return True

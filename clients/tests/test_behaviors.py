@@ -19,7 +19,7 @@ from websockets.sync.client import connect
 
 from cluster import ROOT, Cluster, Proxy, until
 from driving import TIMEOUT, Start
-from gateway import Gateway, Request, page
+from gateway import Gateway, Request, page, problem
 from parley import Parley
 
 #: What proxies, load balancers and captive portals send in place of a node's response.
@@ -352,7 +352,7 @@ def test_an_older_node_gets_a_plain_nack(
 
 
 def slots(gateway: Gateway) -> list[tuple[str, int]]:
-    keys = filter(None, (request.headers.get("idempotency-key") for request in gateway.requests))
+    keys = filter(None, (request.headers.get("idempotency-key") for request in gateway.operations))
     found = [re.fullmatch(r"parley-slot/([0-9a-z]{1,40})/([1-9][0-9]*)", key) for key in keys]
     assert all(found)
     return [(each[1], int(each[2])) for each in found if each]
@@ -373,18 +373,15 @@ def test_calls_in_sequence_share_a_slot_and_retries_keep_their_key(
 
 
 def test_concurrent_calls_have_a_slot_each(start: Start, gateway: Gateway, name: str) -> None:
-    together = threading.Barrier(4, timeout=TIMEOUT)
+    def refuse_until_all_have_come(_: Request) -> bytes | None:
+        return problem(503, "No leader") if len(set(slots(gateway))) % 4 else None
 
-    def hold(request: Request) -> None:
-        if "idempotency-key" in request.headers:
-            together.wait()
-
-    gateway.intercept = hold
+    gateway.intercept = refuse_until_all_have_come
     driver = start(gateway.url)
     for batch in "ab":
         driver.call("create_all", keys=[f"{name}-{batch}{number}" for number in range(4)])
     names = {slot for slot, _ in slots(gateway)}
-    assert (len(names), sorted(slots(gateway))) == (4, sorted(itertools.product(names, (1, 2))))
+    assert (len(names), set(slots(gateway))) == (4, set(itertools.product(names, (1, 2))))
 
 
 # Rooms and arguments

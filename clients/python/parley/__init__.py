@@ -1,7 +1,9 @@
 """Clients for a Parley cluster: `Parley` is blocking, `AsyncParley` is for asyncio."""
 
-from ._async import AsyncCache, AsyncJob, AsyncLock, AsyncParley, AsyncRegisters, AsyncRoom
-from ._blocking import Cache, Job, Lock, Parley, Registers, Room
+from ._async import AsyncCache, AsyncJob, AsyncLock, AsyncParley, AsyncRegisters
+from ._async_chat import AsyncChat, AsyncRoom, AsyncSignals
+from ._blocking import Cache, Job, Lock, Parley, Registers
+from ._blocking_chat import Chat, Room, Signals
 from ._errors import (
     Conflict,
     Full,
@@ -13,8 +15,8 @@ from ._errors import (
     Unavailable,
 )
 from ._jobs import FailedDelivery, JobInfo, JobState
+from ._messages import Change, Event, History, Message, ReadPosition, RoomInfo
 from ._requests import Operation
-from ._rooms import Message, RoomInfo
 from ._routes import VERSION
 from ._schedules import AsyncSchedules, Schedule, Schedules
 from ._values import Entry, Register
@@ -22,17 +24,23 @@ from ._values import Entry, Register
 __version__ = VERSION
 __all__ = [
     "AsyncCache",
+    "AsyncChat",
     "AsyncJob",
     "AsyncLock",
     "AsyncParley",
     "AsyncRegisters",
     "AsyncRoom",
     "AsyncSchedules",
+    "AsyncSignals",
     "Cache",
+    "Change",
+    "Chat",
     "Conflict",
     "Entry",
+    "Event",
     "FailedDelivery",
     "Full",
+    "History",
     "Job",
     "JobInfo",
     "JobState",
@@ -45,11 +53,13 @@ __all__ = [
     "Parley",
     "ParleyError",
     "PermanentError",
+    "ReadPosition",
     "Register",
     "Registers",
     "Room",
     "RoomInfo",
     "Schedule",
     "Schedules",
+    "Signals",
     "Unavailable",
 ]

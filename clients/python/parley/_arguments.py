@@ -14,6 +14,8 @@ Duration = float | timedelta
 #: Like `default` of `json.dumps`: returns a serializable value, or raises `TypeError`.
 JSONDefault = Callable[[Any], object]
 T = TypeVar("T")
+BYTES = (bytes, bytearray, memoryview)
+_CONTAINERS = (dict, list, tuple)
 
 
 def seconds(duration: T | timedelta) -> T | float:
@@ -40,28 +42,40 @@ def json_value(value: object, default: JSONDefault | None) -> Any:
 
 def json_body(body: object, default: JSONDefault | None) -> object:
     """Like `json_value`, but passes bytes through unchanged."""
-    return body if isinstance(body, bytes | bytearray | memoryview) else json_value(body, default)
+    return body if isinstance(body, BYTES) else json_value(body, default)
 
 
 def _check_keys(value: object) -> None:
     """`json` converts the key 1 to "1", even if the dict has both."""
-    pending, seen = [value], set()
+    if not isinstance(value, _CONTAINERS):
+        return
+    pending: list[Any] = [value]
+    seen = set()
     while pending:
-        item = pending.pop()
-        if not isinstance(item, dict | list | tuple) or id(item) in seen:
-            continue
-        seen.add(id(item))
-        pending += item.values() if isinstance(item, dict) else item
-        for key in item if isinstance(item, dict) else ():
-            if key is None or isinstance(key, int | float):
-                if (name := json.dumps(key)) in item:
-                    raise ValueError(f"The keys {key!r} and {name!r} are the same in JSON.")
-                kind = type(key).__name__
-                warn_once(f"Keys of type {kind} become strings in JSON, and are read back as such.")
+        children = item = pending.pop()
+        if isinstance(item, dict):
+            children = item.values()
+            for key in item:
+                if type(key) is not str:
+                    _check_key(key, item)
+        for child in children:
+            if isinstance(child, _CONTAINERS) and id(child) not in seen:
+                seen.add(id(child))
+                pending.append(child)
+
+
+def _check_key(key: object, owner: dict[Any, Any]) -> None:
+    if key is None or isinstance(key, int | float):
+        if (name := json.dumps(key)) in owner:
+            raise ValueError(f"The keys {key!r} and {name!r} are the same in JSON.")
+        kind = type(key).__name__
+        warn_once(f"Keys of type {kind} become strings in JSON, and are read back as such.")
 
 
 def check_has_run(result: object, what: str) -> None:
     """Raises if a function returned a coroutine or a generator, so its body has not run."""
+    if result is None:
+        return
     if inspect.iscoroutine(result):
         result.close()
         raise TypeError(f"An async {what} needs AsyncParley.")

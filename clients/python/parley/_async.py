@@ -4,42 +4,38 @@ import asyncio
 import contextlib
 import inspect
 import threading
-from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable, Mapping
-from typing import Any, ParamSpec, Self, TypeVar, cast
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from typing import Any, Self, TypeVar, cast
 
 from . import _calls, _images, _jobs, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, check_has_run, seconds
+from ._async_chat import AsyncChat, AsyncRoom
 from ._client import (
     BaseClient,
     BaseJob,
     BaseLock,
-    BaseRoom,
     CertificateAuthority,
     Core,
     Nodes,
     Progress,
 )
 from ._cluster import Cluster
+from ._deliveries import Delivery
 from ._errors import ParleyError
 from ._guard import LeaseGuard
+from ._handoff import bridge_to
 from ._jobs import JobInfo, JobState
 from ._locks import Hold
+from ._messages import RoomInfo
 from ._outcomes import error_fields
-from ._queues import Delivery, Worker
-from ._requests import Operation, Parameter
-from ._rooms import Membership, Message, RoomInfo
+from ._requests import Operation, Parameter, build_request
+from ._rooms import Membership
 from ._schedules import AsyncSchedules
 from ._signals import on_stop_signals
 from ._values import Entry, Register
+from ._workers import Finished, Worker
 
-P = ParamSpec("P")
 T = TypeVar("T")
-
-
-async def _run(
-    cluster: Cluster, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
-) -> T:
-    return await asyncio.wrap_future(cluster.start(function, *args, **kwargs))
 
 
 async def _resolved(result: object) -> Any:
@@ -84,7 +80,7 @@ class AsyncLock(BaseLock):
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies a batch only if you still hold the lock; otherwise raises `LeaseLost`."""
         with self._guard.shielded():
-            return await _run(self._hold.cluster, self._hold.commit, list(operations))
+            return await self._hold.cluster.run_async(self._hold.commit, list(operations))
 
 
 class AsyncJob(BaseJob):
@@ -96,53 +92,17 @@ class AsyncJob(BaseJob):
 
     async def progress(self, value: object) -> None:
         """Stores up to 4 KiB of JSON for lookups, or raises `LeaseLost`."""
-        await _run(self._delivery.cluster, self._delivery.report_progress, self._core.value(value))
+        await self._delivery.cluster.run_async(
+            self._delivery.report_progress, self._core.value(value)
+        )
 
     async def commit(self, operations: Iterable[Operation], *, result: object = None) -> list[Any]:
         """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
         delivery, outcome = self._delivery, self._core.result(result)
         with self._guard.shielded():
-            answers = await _run(delivery.cluster, delivery.commit, list(operations), outcome)
+            answers = await delivery.cluster.run_async(delivery.commit, list(operations), outcome)
             self._guard.disarm()
             return answers
-
-
-class AsyncRoom(BaseRoom):
-    """A chat room. It is joined by `await`, by `async with`, or on first use."""
-
-    async def send(self, text: str) -> int:
-        """Sends a message and returns its sequence number."""
-        return await _run(self._membership.cluster, self._membership.send, text)
-
-    async def close(self) -> None:
-        """Leaves the room, which ends any iteration over its messages."""
-        self._membership.leave()
-
-    def __aiter__(self) -> Self:
-        return self
-
-    async def __anext__(self) -> Message:
-        membership, cluster = self._membership, self._membership.cluster
-        with cluster.unless_closed():
-            while not (message := membership.pop()):
-                if not await _run(cluster, membership.wait_for_message):
-                    raise StopAsyncIteration
-            return message
-        raise StopAsyncIteration
-
-    def __await__(self) -> Generator[Any, None, Self]:
-        return self.__aenter__().__await__()
-
-    async def __aenter__(self) -> Self:
-        try:
-            await _run(self._membership.cluster, self._membership.join)
-        except BaseException:
-            self._membership.leave()
-            raise
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
 
 
 class AsyncCache:
@@ -158,27 +118,36 @@ class AsyncCache:
 
     async def entry(self, key: str) -> Entry | None:
         """Returns the value with its version, or None if the key is absent."""
+        return _values.parse_entry(
+            await self._core.cluster.request_async(build_request("cache.get", key))
+        )
+
+    async def get_many(self, keys: Iterable[str]) -> dict[str, Any]:
+        """Returns the values of the keys that exist. They are not read at one instant."""
         cluster = self._core.cluster
-        return await _run(cluster, _values.entry, cluster, key)
+        return await cluster.run_async(_values.get_many, cluster, _values.read_requests(keys))
 
     async def set(
         self, key: str, value: object, *, ttl: Duration | None = None, version: int | None = None
     ) -> int:
         """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
         cluster = self._core.cluster
-        return await _run(
-            cluster, _values.set_value, cluster, key, self._core.value(value), ttl, version
-        )
+        request = _values.set_request(key, self._core.value(value), ttl, version)
+        if version is None:
+            answer = await cluster.request_async(request)
+        else:
+            answer = await cluster.run_async(_values.write, cluster, request, version)
+        return int(answer.json()["version"])
 
     async def delete(self, key: str, *, version: int | None = None) -> None:
         """Deletes the value if it exists. Raises `Conflict` if `version` does not match."""
         cluster = self._core.cluster
-        await _run(cluster, _values.delete_value, cluster, key, version)
+        await cluster.run_async(_values.delete_value, cluster, key, version)
 
     async def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Adds to an integer and returns the sum. `ttl` applies only if the key was absent."""
         cluster = self._core.cluster
-        return await _run(cluster, _values.increment, cluster, key, by, ttl)
+        return await cluster.run_async(_values.increment, cluster, key, by, ttl)
 
     async def load(
         self, key: str, loader: Callable[[], Awaitable[T]], *, ttl: Duration | None = None
@@ -192,10 +161,10 @@ class AsyncCache:
         )
         outages = queue.outages
         async with queue.lock:
-            if entry := await _run(cluster, queue.entry, cluster, key, outages):
+            if entry := await cluster.run_async(queue.entry, cluster, key, outages):
                 return cast(T, entry.data)
             value = self._core.value(await _resolved(loader()))
-            return cast(T, await _run(cluster, _values.set_if_absent, cluster, key, value, ttl))
+            return cast(T, await cluster.run_async(_values.set_if_absent, cluster, key, value, ttl))
 
 
 class AsyncRegisters:
@@ -207,12 +176,12 @@ class AsyncRegisters:
     async def get(self, key: str) -> Register | None:
         """Returns the string with its version, or None if it was never written."""
         cluster = self._core.cluster
-        return await _run(cluster, _values.register, cluster, key)
+        return await cluster.run_async(_values.register, cluster, key)
 
     async def set(self, key: str, text: str, *, version: int | None = None) -> int:
         """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
         cluster = self._core.cluster
-        return await _run(cluster, _values.set_register, cluster, key, text, version)
+        return await cluster.run_async(_values.set_register, cluster, key, text, version)
 
 
 class AsyncParley(BaseClient):
@@ -220,7 +189,8 @@ class AsyncParley(BaseClient):
 
     `nodes` defaults to PARLEY_HTTP_NODES and `token` to PARLEY_ACCESS. `timeout` covers all
     attempts of one call. `ca` is the certificate authority for https, by default PARLEY_CA.
-    `json_default` is like `default` of `json.dumps`. Durations are seconds or `timedelta`.
+    `json_default` is like `default` of `json.dumps`. With `batching`, concurrent calls share
+    requests. Durations are seconds or `timedelta`.
     """
 
     def __init__(
@@ -231,9 +201,11 @@ class AsyncParley(BaseClient):
         timeout: Duration = 30,
         ca: CertificateAuthority = None,
         json_default: JSONDefault | None = None,
+        batching: bool = True,
     ) -> None:
         source = _TokenFunction(token, seconds(timeout)) if callable(token) else token
-        super().__init__(_AsyncCore(nodes, source, timeout, ca, json_default))
+        super().__init__(_AsyncCore(nodes, source, timeout, ca, json_default, batching))
+        self.chat = AsyncChat(self._core)
         self.cache = AsyncCache(self._core)
         self.registers = AsyncRegisters(self._core)
         self.schedules = AsyncSchedules(self._core)
@@ -249,11 +221,11 @@ class AsyncParley(BaseClient):
         """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types."""
         body = self._core.body(body)
         cluster = self._cluster
-        return await _run(cluster, _calls.call, cluster, operation_id, name, body, parameters)
+        return await cluster.run_async(_calls.call, cluster, operation_id, name, body, parameters)
 
     async def batch(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies all operations or none, and returns their results."""
-        return await _run(self._cluster, _calls.batch, self._cluster, list(operations))
+        return await self._cluster.run_async(_calls.batch, self._cluster, list(operations))
 
     @contextlib.asynccontextmanager
     async def lock(
@@ -274,7 +246,7 @@ class AsyncParley(BaseClient):
         cluster = self._cluster
         hold = Hold(cluster, name, ttl, wait, shared, keep)
         try:
-            await _run(cluster, hold.acquire)
+            await cluster.run_async(hold.acquire)
         except BaseException as error:
             if not isinstance(error, Exception):
                 cluster.start(hold.abandon)
@@ -310,21 +282,45 @@ class AsyncParley(BaseClient):
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
-        body = self._core.body(data)
-        return await _run(self._cluster, _queues.send, self._cluster, queue, body, dedup, options)
+        request = _queues.send_request(queue, self._core.body(data), dedup, options)
+        return str((await self._core.cluster.request_async(request)).json()["id"])
+
+    async def send_many(
+        self,
+        queue: str,
+        items: Iterable[Mapping[str, object]],
+        *,
+        delay: Duration | None = None,
+        priority: int | None = None,
+        attempts: int | None = None,
+        group: str | None = None,
+        keep: Duration | None = None,
+        time_limit: Duration | None = None,
+        backoff: Duration | None = None,
+    ) -> list[str]:
+        """Enqueues any number of jobs in order, with the options of `send`. Returns their IDs.
+
+        It is not atomic. After a failure, `error.results` shows which jobs were sent.
+        """
+        options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
+        options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
+        requests = _queues.send_requests(queue, items, self._core.body, options)
+        return await self._cluster.run_async(_queues.send_many, self._cluster, requests)
 
     async def job(self, queue: str, id: str, *, wait: Duration = 0) -> JobInfo | None:
         """Returns a job once it has ended or `wait` is over, or None if it is unknown.
 
         A job that was sent without `keep` is unknown as soon as it is done.
         """
-        return await _run(self._cluster, _jobs.look_up, self._cluster, queue, id, wait)
+        return await self._cluster.run_async(_jobs.look_up, self._cluster, queue, id, wait)
 
     async def jobs(self, queue: str, state: JobState = "ready") -> AsyncIterator[JobInfo]:
         """Iterates over the jobs in one state, oldest first. It fetches them in pages."""
         after = None
         while True:
-            jobs, after = await _run(self._cluster, _jobs.page, self._cluster, queue, state, after)
+            jobs, after = await self._cluster.run_async(
+                _jobs.page, self._cluster, queue, state, after
+            )
             for job in jobs:
                 yield job
             if after is None:
@@ -332,7 +328,7 @@ class AsyncParley(BaseClient):
 
     async def cancel(self, queue: str, id: str) -> JobState | None:
         """Removes a job. Returns the state that it had, or None if it is unknown."""
-        return await _run(self._cluster, _jobs.cancel, self._cluster, queue, id)
+        return await self._cluster.run_async(_jobs.cancel, self._cluster, queue, id)
 
     async def retry(self, queue: str, id: str) -> None:
         """Requeues a dead letter with all its attempts. Raises `Conflict` if it is not dead."""
@@ -369,7 +365,7 @@ class AsyncParley(BaseClient):
         if isinstance(stop, threading.Event):
             raise TypeError("stop must be an asyncio.Event. A threading.Event blocks the loop.")
         cluster = self._cluster
-        worker = Worker(cluster, queue, concurrency, lease, grace)
+        worker = Worker(cluster, queue, concurrency, lease, grace, bridge_to(cluster.loop).calls)
         if stop and stop.is_set():
             return
         tasks = [
@@ -380,7 +376,7 @@ class AsyncParley(BaseClient):
             tasks.append(asyncio.create_task(_stop_on(stop, worker)))
         with on_stop_signals(worker.on_signal), cluster.unless_closed():
             try:
-                await _run(cluster, worker.supervise)
+                await cluster.run_async(worker.supervise)
             finally:
                 worker.stop()
                 for task in tasks:
@@ -397,17 +393,20 @@ class AsyncParley(BaseClient):
         since: int | None = None,
         epoch: int | None = None,
         history: int | None = None,
+        watch: bool = False,
     ) -> AsyncRoom:
         """Returns a chat room, which is created if it does not exist.
 
         Earlier messages come first: all, the last `history`, or those after sequence number
-        `since`. With `since`, `history` is ignored.
+        `since`. With `since`, `history` is ignored. With `watch`, the user receives everything but
+        is not a member, and the room must exist.
         """
-        return AsyncRoom(Membership(self._cluster, name, user, since, epoch, history))
+        membership = Membership(self._cluster, name, user, since, epoch, history, watch)
+        return AsyncRoom(membership, self._core)
 
     async def rooms(self) -> list[RoomInfo]:
         """Lists the chat rooms, including those of federated clusters."""
-        return await _run(self._cluster, _rooms.list_rooms, self._cluster)
+        return await self._cluster.run_async(_rooms.list_rooms, self._cluster)
 
     async def upload(
         self,
@@ -420,22 +419,22 @@ class AsyncParley(BaseClient):
         """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total)."""
         async with _images.open_async_upload(self._cluster, source, name, piece_size) as upload:
             while not upload.is_done:
-                await _run(self._cluster, upload.advance)
+                await self._cluster.run_async(upload.advance)
                 if progress:
                     await _resolved(progress(upload.done, upload.total))
             return upload.id
 
     async def download(self, image_id: str) -> bytes:
         """Returns the bytes of an image."""
-        return await _run(self._cluster, _images.download, self._cluster, image_id)
+        return await self._cluster.run_async(_images.download, self._cluster, image_id)
 
     async def delete_image(self, image_id: str) -> None:
         """Deletes the image if it exists."""
-        await _run(self._cluster, _images.delete, self._cluster, image_id)
+        await self._cluster.run_async(_images.delete, self._cluster, image_id)
 
     async def close(self) -> None:
         """Stops all calls, workers and rooms. Locks and jobs that are still held count as lost."""
-        await asyncio.wrap_future(self._close())
+        await asyncio.wrap_future(self._cluster.close())
 
     async def __aenter__(self) -> Self:
         return self
@@ -447,9 +446,9 @@ class AsyncParley(BaseClient):
 async def _run_handlers(
     core: Core, worker: Worker, handler: Callable[[AsyncJob], Awaitable[object]]
 ) -> None:
-    cluster = core.cluster
+    cluster, finished = core.cluster, None
     with cluster.unless_closed():
-        while delivery := await _run(cluster, worker.take):
+        while delivery := await cluster.ask_async(worker.take, finished):
             try:
                 with LeaseGuard(delivery.lease) as guard:
                     result: object = handler(AsyncJob(delivery, core, guard))
@@ -461,10 +460,10 @@ async def _run_handlers(
                 # A handler may also raise CancelledError because one of its subtasks was cancelled.
                 if (task := asyncio.current_task()) and task.cancelling():
                     raise
-                await _run(cluster, worker.finish, delivery, error, error_fields(error))
+                finished = Finished(delivery, error, error_fields(error))
             else:
                 outcome = {} if delivery.is_committed else core.result(result)
-                await _run(cluster, worker.finish, delivery, None, outcome)
+                finished = Finished(delivery, None, outcome)
 
 
 async def _stop_on(event: asyncio.Event, worker: Worker) -> None:

@@ -10,11 +10,11 @@ from typing import Any, ParamSpec, Self, TypeVar, cast
 
 from . import _calls, _images, _jobs, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, check_has_run
+from ._blocking_chat import Chat, Room
 from ._client import (
     BaseClient,
     BaseJob,
     BaseLock,
-    BaseRoom,
     CertificateAuthority,
     Core,
     Nodes,
@@ -23,13 +23,14 @@ from ._client import (
 from ._errors import ParleyError
 from ._jobs import JobInfo, JobState
 from ._locks import Hold
+from ._messages import RoomInfo
 from ._outcomes import error_fields
-from ._queues import Worker
-from ._requests import Operation, Parameter
-from ._rooms import Membership, Message, RoomInfo
+from ._requests import Operation, Parameter, build_request
+from ._rooms import Membership
 from ._schedules import Schedules
 from ._signals import on_stop_signals
 from ._values import Entry, Register
+from ._workers import Finished, Worker
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -97,36 +98,6 @@ class Job(BaseJob):
         return delivery.cluster.run(delivery.commit, list(operations), self._core.result(result))
 
 
-class Room(BaseRoom):
-    """A chat room that you have joined. Iterate over it to receive messages."""
-
-    def send(self, text: str) -> int:
-        """Sends a message and returns its sequence number."""
-        return self._membership.cluster.run(self._membership.send, text)
-
-    def close(self) -> None:
-        """Leaves the room, which ends any iteration over its messages."""
-        self._membership.leave()
-
-    def __iter__(self) -> Self:
-        return self
-
-    def __next__(self) -> Message:
-        membership, cluster = self._membership, self._membership.cluster
-        with cluster.unless_closed():
-            while not (message := membership.pop()):
-                if not cluster.run(membership.wait_for_message):
-                    raise StopIteration
-            return message
-        raise StopIteration
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
-
-
 class Cache:
     """JSON values by key."""
 
@@ -140,15 +111,24 @@ class Cache:
 
     def entry(self, key: str) -> Entry | None:
         """Returns the value with its version, or None if the key is absent."""
+        return _values.parse_entry(self._core.cluster.request(build_request("cache.get", key)))
+
+    def get_many(self, keys: Iterable[str]) -> dict[str, Any]:
+        """Returns the values of the keys that exist. They are not read at one instant."""
         cluster = self._core.cluster
-        return cluster.run(_values.entry, cluster, key)
+        return cluster.run(_values.get_many, cluster, _values.read_requests(keys))
 
     def set(
         self, key: str, value: object, *, ttl: Duration | None = None, version: int | None = None
     ) -> int:
         """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
         cluster = self._core.cluster
-        return cluster.run(_values.set_value, cluster, key, self._core.value(value), ttl, version)
+        request = _values.set_request(key, self._core.value(value), ttl, version)
+        if version is None:
+            answer = cluster.request(request)
+        else:
+            answer = cluster.run(_values.write, cluster, request, version)
+        return int(answer.json()["version"])
 
     def delete(self, key: str, *, version: int | None = None) -> None:
         """Deletes the value if it exists. Raises `Conflict` if `version` does not match."""
@@ -198,7 +178,8 @@ class Parley(BaseClient):
 
     `nodes` defaults to PARLEY_HTTP_NODES and `token` to PARLEY_ACCESS. `timeout` covers all
     attempts of one call. `ca` is the certificate authority for https, by default PARLEY_CA.
-    `json_default` is like `default` of `json.dumps`. Durations are seconds or `timedelta`.
+    `json_default` is like `default` of `json.dumps`. With `batching`, concurrent calls share
+    requests. Durations are seconds or `timedelta`.
     """
 
     def __init__(
@@ -209,8 +190,10 @@ class Parley(BaseClient):
         timeout: Duration = 30,
         ca: CertificateAuthority = None,
         json_default: JSONDefault | None = None,
+        batching: bool = True,
     ) -> None:
-        super().__init__(Core(nodes, token, timeout, ca, json_default))
+        super().__init__(Core(nodes, token, timeout, ca, json_default, batching))
+        self.chat = Chat(self._core)
         self.cache = Cache(self._core)
         self.registers = Registers(self._core)
         self.schedules = Schedules(self._core)
@@ -269,8 +252,30 @@ class Parley(BaseClient):
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
-        body = self._core.body(data)
-        return self._cluster.run(_queues.send, self._cluster, queue, body, dedup, options)
+        request = _queues.send_request(queue, self._core.body(data), dedup, options)
+        return str(self._core.cluster.request(request).json()["id"])
+
+    def send_many(
+        self,
+        queue: str,
+        items: Iterable[Mapping[str, object]],
+        *,
+        delay: Duration | None = None,
+        priority: int | None = None,
+        attempts: int | None = None,
+        group: str | None = None,
+        keep: Duration | None = None,
+        time_limit: Duration | None = None,
+        backoff: Duration | None = None,
+    ) -> list[str]:
+        """Enqueues any number of jobs in order, with the options of `send`. Returns their IDs.
+
+        It is not atomic. After a failure, `error.results` shows which jobs were sent.
+        """
+        options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
+        options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
+        requests = _queues.send_requests(queue, items, self._core.body, options)
+        return self._cluster.run(_queues.send_many, self._cluster, requests)
 
     def job(self, queue: str, id: str, *, wait: Duration = 0) -> JobInfo | None:
         """Returns a job once it has ended or `wait` is over, or None if it is unknown.
@@ -355,20 +360,16 @@ class Parley(BaseClient):
         since: int | None = None,
         epoch: int | None = None,
         history: int | None = None,
+        watch: bool = False,
     ) -> Room:
         """Joins a chat room, and creates it if it does not exist.
 
         Earlier messages come first: all, the last `history`, or those after sequence number
-        `since`. With `since`, `history` is ignored.
+        `since`. With `since`, `history` is ignored. With `watch`, the user receives everything but
+        is not a member, and the room must exist.
         """
-        membership = Membership(self._cluster, name, user, since, epoch, history)
-        room = Room(membership)
-        try:
-            self._cluster.run(membership.join)
-        except BaseException:
-            room.close()
-            raise
-        return room
+        membership = Membership(self._cluster, name, user, since, epoch, history, watch)
+        return Room(membership, self._core)
 
     def rooms(self) -> list[RoomInfo]:
         """Lists the chat rooms, including those of federated clusters."""
@@ -400,7 +401,7 @@ class Parley(BaseClient):
 
     def close(self) -> None:
         """Stops all calls, workers and rooms. Locks and jobs that are still held count as lost."""
-        self._close().wait()
+        self._cluster.close().wait()
 
     def __enter__(self) -> Self:
         return self
@@ -427,14 +428,14 @@ def _hold(hold: Hold) -> Iterator[Lock]:
 
 
 def _run_handlers(core: Core, worker: Worker, handler: Callable[[Job], object]) -> None:
-    cluster = core.cluster
+    cluster, finished = core.cluster, None
     with cluster.unless_closed():
-        while delivery := cluster.run(worker.take):
+        while delivery := cluster.ask(worker.take, finished):
             try:
                 # Otherwise the job would be acknowledged although nothing has run.
                 check_has_run(result := handler(Job(delivery, core)), "handler")
             except BaseException as error:
-                cluster.run(worker.finish, delivery, error, error_fields(error))
+                finished = Finished(delivery, error, error_fields(error))
             else:
                 outcome = {} if delivery.is_committed else core.result(result)
-                cluster.run(worker.finish, delivery, None, outcome)
+                finished = Finished(delivery, None, outcome)

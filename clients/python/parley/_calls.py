@@ -1,20 +1,25 @@
 """Calls to any route by operation ID, and batches."""
 
 import contextlib
-import secrets
+import os
+import re
 import time
 from collections.abc import Iterable
 from typing import Any
 
-from ._cluster import Cluster, RetryState
-from ._requests import Answer, Operation, Parameter, Request, build_request
+from ._cluster import Cluster
+from ._requests import MAX_SHARED_BYTES, Answer, Operation, Parameter, Request, build_request
+from ._retries import RetryState
 from ._routes import ROUTES
 from ._slots import idempotency_key
+
+#: The operations that take a lock or jobs.
+_GRANT = re.compile(r"POST /lock/|POST /queue/[^?]*/receive|GET ", re.IGNORECASE)
 
 
 def new_key() -> str:
     """A unique key for one message, with which its queue or room deduplicates retries."""
-    return secrets.token_hex(16)
+    return os.urandom(16).hex()
 
 
 async def call(
@@ -26,7 +31,9 @@ async def call(
 ) -> Any:
     request = build_request(operation_id, name, body, **parameters)
     wait = _take_wait(request)
-    needs_key = ROUTES[operation_id].takes_key and "Idempotency-Key" not in request.headers
+    # A node ignores the key of a signal, so a retry could deliver it twice.
+    takes_key = ROUTES[operation_id].takes_key and not operation_id.endswith(".signal")
+    needs_key = takes_key and "Idempotency-Key" not in request.headers
     retry = RetryState(cluster)
     with contextlib.ExitStack() as stack:
         if needs_key and not wait:
@@ -59,4 +66,6 @@ async def batch(cluster: Cluster, operations: Iterable[Operation]) -> list[Any]:
         return []
     with idempotency_key() as key:
         request = build_request("batch", None, {"operations": steps}, idempotency_key=key)
+        has_grant = any(_GRANT.match(f"{step['method']} {step['path']}") for step in steps)
+        request.is_shareable = not has_grant and len(request.body) <= MAX_SHARED_BYTES
         return list((await cluster.send(request)).json()["answers"])

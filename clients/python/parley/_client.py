@@ -15,13 +15,12 @@ from ._addresses import parse_addresses
 from ._arguments import Duration, JSONDefault, json_body, json_value, seconds, warn_once
 from ._cluster import Cluster, Settings
 from ._credentials import tls_context, token_source
+from ._deliveries import Delivery
 from ._locks import Hold
-from ._loop import background_loop, submit
+from ._loop import background_loop
 from ._outcomes import result_fields
-from ._queues import Delivery
 from ._requests import operation, operation_with
-from ._rooms import Membership
-from ._threads import Result
+from ._rooms import Listening, Membership
 
 Nodes = str | Iterable[str] | None
 CertificateAuthority = str | os.PathLike[str] | ssl.SSLContext | None
@@ -41,6 +40,7 @@ class Core:
         timeout: Duration,
         ca: CertificateAuthority,
         json_default: JSONDefault | None,
+        batching: bool,
     ) -> None:
         timeout = seconds(timeout)
         if not 0 < timeout < math.inf:
@@ -55,7 +55,7 @@ class Core:
         elif ca:
             warn_once("ca has no effect, because no address starts with https://.")
         self.json_default = json_default
-        self._settings = Settings(addresses, token_source(token), timeout, tls)
+        self._settings = Settings(addresses, token_source(token), timeout, tls, batching)
         self._clusters: dict[asyncio.AbstractEventLoop, Cluster] = {}
 
     @property
@@ -87,10 +87,6 @@ class BaseClient:
     @property
     def _cluster(self) -> Cluster:
         return self._core.cluster
-
-    def _close(self) -> Result[None]:
-        cluster = self._cluster
-        return submit(cluster.close(), cluster.loop)
 
 
 class BaseLock:
@@ -124,12 +120,24 @@ class BaseJob:
 
 
 class BaseRoom:
-    def __init__(self, membership: Membership) -> None:
+    def __init__(self, membership: Membership, core: Core) -> None:
+        self._core = core
         self._membership = membership
         # Otherwise a `for` loop over `parley.room(...)` that ends with `break` would never leave.
         weakref.finalize(self, membership.leave).atexit = False
 
     @property
+    def id(self) -> str:
+        """The room's ID, for the methods of `chat`. It is empty until the room has been joined."""
+        return self._membership.id
+
+    @property
     def members(self) -> list[str]:
         """The users in the room, sorted by name."""
         return list(self._membership.members)
+
+
+class BaseSignals:
+    def __init__(self, listening: Listening) -> None:
+        self._listening = listening
+        weakref.finalize(self, listening.leave).atexit = False

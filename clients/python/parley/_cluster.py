@@ -6,9 +6,9 @@ the background loop.
 
 import asyncio
 import contextlib
+import functools
 import math
 import os
-import random
 import ssl
 import threading
 import time
@@ -18,19 +18,21 @@ from dataclasses import dataclass
 from typing import Any, ParamSpec, TypeVar, cast
 
 from ._addresses import Address
+from ._bulks import Outcome
 from ._credentials import TokenFile, clean_token
-from ._errors import AttemptError, OutcomeUnknown, ParleyError, Unavailable
+from ._errors import AttemptError, ParleyError, closed_error, interrupted_error
+from ._handoff import Mailbox, Reply, bridge_to
 from ._http import IdleConnections, Node, attempt_error
-from ._loop import background_loop, submit
+from ._lanes import Call, Lane, continue_alone
+from ._loop import background_loop
 from ._nodes import Nodes
 from ._requests import Answer, Request
+from ._retries import RetryState, raise_if_retryable
 from ._threads import Result, gevent_hub, run_detached
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
-#: Retries must stay within the deduplication window: five minutes for `dedup`, ten for other keys.
-_MAX_IN_DOUBT_SECONDS = 240
 #: Further requests are queued. Each needs a socket, and a burst must leave some for renewals.
 _MAX_CONCURRENT_REQUESTS = 64
 #: Seconds after which a token file is read again.
@@ -45,70 +47,7 @@ class Settings:
     token: str | Callable[[], str]
     timeout: float
     tls: ssl.SSLContext | None
-
-
-class RetryState:
-    """The deadline of one call, and why its attempts have failed."""
-
-    def __init__(self, cluster: "Cluster", timeout: float | None = None) -> None:
-        self.timeout = timeout or cluster.timeout
-        self.deadline = time.monotonic() + self.timeout
-        #: A node is probed after this much silence, early enough to try the others.
-        self.probe_interval = min(5.0, max(0.25, self.timeout / 4))
-        #: When an attempt first failed that may have applied the mutation.
-        self.in_doubt_since: float | None = None
-        self._nodes = cluster.nodes
-        self._failures: dict[Node, AttemptError] = {}
-        self._count = 0
-        self._pause = 0.0
-
-    @property
-    def remaining(self) -> float:
-        return self.deadline - time.monotonic()
-
-    def record(self, node: Node, failure: AttemptError, is_mutation: bool = False) -> None:
-        self._failures.pop(node, None)
-        self._failures[node] = failure
-        if failure.in_doubt and is_mutation:
-            self.in_doubt_since = self.in_doubt_since or time.monotonic()
-        self._count += 1
-        rounds, rest = divmod(self._count, len(self._nodes.all))
-        # Fail over immediately, and back off only after every node has been tried.
-        if not rest or failure.status == 429:
-            backoff = min(2.0, 0.1 * 2 ** min(rounds, 5)) * random.uniform(0.5, 1)
-            self._pause = max(backoff, failure.retry_after)
-
-    async def wait_for_attempt(self) -> None:
-        """Waits until the next attempt is due, or raises if there will be none."""
-        if self._failures and all(map(self._is_unusable, self._nodes.all)):
-            raise self.error()
-        pause, self._pause = self._pause, 0.0
-        if pause:
-            await asyncio.sleep(min(pause, self.remaining))
-        now = time.monotonic()
-        # A last-moment attempt would only turn `Unavailable` into `OutcomeUnknown`.
-        is_late = self.remaining <= min(0.2, self.timeout / 10)
-        if is_late or now - (self.in_doubt_since or now) > _MAX_IN_DOUBT_SECONDS:
-            raise self.error()
-
-    def _is_unusable(self, node: Node) -> bool:
-        """`localhost` may resolve to one address with a bad certificate and one that is down."""
-        if node not in self._failures:
-            return False
-        permanent = [other for other, failure in self._failures.items() if failure.is_permanent]
-        return node in permanent or (
-            not node.last_response_at and node.address in [n.address for n in permanent]
-        )
-
-    def error(self, cause: str = "") -> ParleyError:
-        causes = [f"{node.label}: {failure}" for node, failure in self._failures.items()] + [cause]
-        detail = "; ".join(filter(None, causes)) or f"no response within {self.timeout:g} s"
-        node, status = None, None
-        for failed_node, failure in self._failures.items():
-            node, status = str(failed_node), failure.status
-        if self.in_doubt_since:
-            return OutcomeUnknown(f"The change may have been applied. {detail}", status, node)
-        return Unavailable(f"No node could serve the request. {detail}", status, node)
+    batching: bool
 
 
 class Cluster:
@@ -121,6 +60,11 @@ class Cluster:
         self.is_closed = False
         #: False until a node has responded; until then, the addresses may be wrong.
         self.has_answered = False
+        #: Called when the client closes.
+        self.closers: set[Callable[[], object]] = set()
+        self._is_batching = settings.batching
+        self._reads, self._changes = Lane(), Lane()
+        self._mailbox = Mailbox(self.loop)
         self._loading = weakref.WeakValueDictionary[object, Any]()
         self._loading_lock = threading.Lock()
         self._permits = asyncio.Semaphore(_MAX_CONCURRENT_REQUESTS)
@@ -143,31 +87,62 @@ class Cluster:
     def start(
         self, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
     ) -> Result[T]:
-        """Starts `function` on the background loop. Cancelling the result cancels it."""
-        if self.is_inherited:
-            raise ParleyError("Locks, jobs and rooms stay with the parent of a forked process.")
-
-        async def tracked() -> T:
-            if self.is_closed:
-                raise ParleyError("The client is closed.")
-            self._track(asyncio.current_task())
-            try:
-                return await function(*args, **kwargs)
-            except asyncio.CancelledError:
-                if self.is_closed:
-                    raise OutcomeUnknown("The client was closed before a response came.") from None
-                raise
-
-        self._callers_hub = gevent_hub()
-        return submit(tracked(), self.loop)
+        """Starts `function` on the background loop."""
+        self._check_caller()
+        result = Result[T]()
+        self._mailbox.post(self._begin, Reply(result), functools.partial(function, *args, **kwargs))
+        return result
 
     def run(self, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
         """Blocks until `function` is done. Ctrl-C cancels it."""
-        future = self.start(function, *args, **kwargs)
+        return cast(T, self.ask(self._begin, functools.partial(function, *args, **kwargs)))
+
+    def run_async(
+        self, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> Awaitable[T]:
+        return self.ask_async(self._begin, functools.partial(function, *args, **kwargs))
+
+    def request(self, request: Request) -> Answer:
+        """Like `run(send, request)`, but cheaper, because it usually needs no task."""
+        return cast(Answer, self.ask(self._submit, request))
+
+    def request_async(self, request: Request) -> Awaitable[Answer]:
+        return self.ask_async(self._submit, request)
+
+    def ask(self, function: Callable[[Reply, T], None], argument: T) -> Any:
+        """Calls `function` on the background loop, and blocks until the reply is completed."""
+        self._check_caller()
+        result: Result[Any] = Result()
+        reply = Reply(result)
         try:
-            return future.wait()
-        finally:
-            future.cancel()
+            self._mailbox.post(function, reply, argument)
+            return result.wait()
+        except BaseException:
+            if result.cancel():
+                self.call_soon(reply.cancel)
+            raise
+
+    async def ask_async(self, function: Callable[[Reply, T], None], argument: T) -> Any:
+        self._check_caller()
+        bridge = bridge_to(self.loop)
+        reply = Reply(future := bridge.loop.create_future(), bridge.results)
+        bridge.calls.post(function, reply, argument)
+        try:
+            return await future
+        except asyncio.CancelledError:
+            # Not through the bridge, because the caller's loop may block or end now.
+            self.call_soon(reply.cancel)
+            raise
+
+    def close(self) -> Result[None]:
+        result = Result[None]()
+        self._mailbox.post(self._close, Reply(result))
+        return result
+
+    def _check_caller(self) -> None:
+        if self._process != os.getpid():
+            raise ParleyError("Locks, jobs and rooms stay with the parent of a forked process.")
+        self._callers_hub = gevent_hub()
 
     def call_soon(self, function: Callable[[], object]) -> None:
         """Calls `function` on the background loop. Safe in signal handlers and finalizers."""
@@ -193,15 +168,26 @@ class Cluster:
     def spawn(self, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Starts a task that is cancelled when the client closes."""
         task = self.loop.create_task(coroutine)
-        self._track(task)
-        return task
-
-    def _track(self, task: asyncio.Task[Any] | None) -> None:
-        assert task
         self._tasks.add(task)
         task.add_done_callback(self._forget)
         if self.is_closed:
             self.loop.call_soon(task.cancel)
+        return task
+
+    def relay(self, coroutine: Coroutine[Any, Any, object], reply: Reply) -> None:
+        """Starts a task whose outcome completes `reply`."""
+        task = self.spawn(coroutine)
+        task.add_done_callback(functools.partial(_complete, reply))
+        reply.on_cancel = task.cancel
+
+    def _begin(self, reply: Reply, function: Callable[[], Awaitable[object]]) -> None:
+        async def run() -> object:
+            return await function()
+
+        if self.is_closed:
+            reply.fail(closed_error())
+        elif not reply.future.cancelled():
+            self.relay(run(), reply)
 
     def _forget(self, task: asyncio.Task[Any]) -> None:
         self._tasks.discard(task)
@@ -209,13 +195,19 @@ class Cluster:
         if not task.cancelled():
             task.exception()
 
-    async def close(self) -> None:
+    def _close(self, reply: Reply) -> None:
+        async def finish() -> None:
+            if self._tasks:
+                await asyncio.wait(self._tasks, timeout=2)
+            self.nodes.idle.close_all()
+
         self.is_closed = True
+        for closer in [self._reads.close, self._changes.close, *self.closers]:
+            closer()
         for task in self._tasks:
-            task.cancel()
-        if self._tasks:
-            await asyncio.wait(self._tasks, timeout=2)
-        self.nodes.idle.close_all()
+            # After its first step, so that it runs its `finally` blocks.
+            self.loop.call_soon(task.cancel)
+        self.loop.create_task(finish()).add_done_callback(functools.partial(_complete, reply))
 
     # Tokens
 
@@ -232,6 +224,15 @@ class Cluster:
         if not task or (task.done() and (is_old or task.exception() or task.result() == stale)):
             task = self._token = self.spawn(self._fetch_token(self._source))
         return await asyncio.shield(task)
+
+    async def _token_by(self, deadline: float, stale: str | None) -> str:
+        if isinstance(self._source, str):
+            return self._source
+        try:
+            async with asyncio.timeout_at(deadline):
+                return await self.token(stale)
+        except TimeoutError:
+            raise AttemptError("the token function timed out") from None
 
     async def _fetch_token(self, source: Callable[[], str]) -> str:
         # Runs off the loop, because the source may block while leases need renewing.
@@ -252,27 +253,77 @@ class Cluster:
     def node(self) -> Node:
         return self.nodes.current
 
+    @property
+    def accepts_bulks(self) -> bool:
+        return self._is_batching and self.nodes.current.refuses_bulks_until <= time.monotonic()
+
     async def send(self, request: Request, retry: RetryState | None = None) -> Answer:
         """Sends an idempotent request, and retries until a node responds."""
+        # A bulk has one timeout for all its calls.
+        is_usual = not retry or (retry.timeout == self.timeout and not retry.causes)
+        if is_usual and self._may_share(request):
+            return await self.send_soon(request, retry)
         retry = retry or RetryState(self)
         while not (answer := await self.send_once(request, retry)):
             pass
         return answer
+
+    def send_soon(
+        self, request: Request, retry: RetryState | None = None
+    ) -> asyncio.Future[Answer]:
+        """Like `send` in a task, but usually without one."""
+        future: asyncio.Future[Answer] = self.loop.create_future()
+        reply = Reply(future)
+        future.add_done_callback(lambda _: reply.cancel())
+        self._submit(reply, request, retry)
+        return future
+
+    async def resume(self, request: Request, retry: RetryState, outcome: Outcome) -> Answer:
+        """Like `send`, for a request whose first attempt had this outcome."""
+        if isinstance(outcome, Answer):
+            return outcome
+        if outcome:
+            retry.record(outcome.node, outcome.error, request.is_mutation)
+        return await self.send(request, retry)
+
+    def _may_share(self, request: Request) -> bool:
+        return request.is_shareable and not request.waits_until and self.accepts_bulks
+
+    def _submit(self, reply: Reply, request: Request, retry: RetryState | None = None) -> None:
+        deadline = retry.deadline if retry else time.monotonic() + self.timeout
+        call = Call(request, reply, deadline, retry)
+        if self.is_closed:
+            reply.fail(closed_error())
+        elif self._may_share(request):
+            (self._changes if request.is_mutation else self._reads).add(self, call)
+        else:
+            continue_alone(self, call, None)
+
+    async def acquire_permit(self, deadline: float) -> bool:
+        """Waits until another request may be in flight. False if that takes too long."""
+        if not self._permits.locked():
+            return time.monotonic() < deadline and await self._permits.acquire()
+        try:
+            async with asyncio.timeout(deadline - time.monotonic()):
+                return await self._permits.acquire()
+        except TimeoutError:
+            return False
+
+    def release_permit(self) -> None:
+        self._permits.release()
 
     async def send_once(self, request: Request, retry: RetryState) -> Answer | None:
         """Retries only while no node can have applied it. None means the response was lost."""
         # A long poll would hold a permit for minutes, and might block the request it waits for.
         if request.wait:
             return await self._send_with_failover(request, retry)
-        try:
-            async with asyncio.timeout(retry.remaining):
-                await self._permits.acquire()
-        except TimeoutError:
-            raise retry.error("timed out behind earlier calls of this client") from None
+        if not await self.acquire_permit(retry.deadline):
+            is_queued = self._permits.locked() or not retry.causes
+            raise retry.error("timed out behind earlier calls of this client" if is_queued else "")
         try:
             return await self._send_with_failover(request, retry)
         finally:
-            self._permits.release()
+            self.release_permit()
 
     async def _send_with_failover(self, request: Request, retry: RetryState) -> Answer | None:
         while True:
@@ -296,13 +347,7 @@ class Cluster:
                 retry.deadline += min(
                     wait, max(0.0, node.last_response_at - started_at, alive_until - started_at)
                 )
-            # The node sends these refusals before it checks whether an earlier attempt was applied.
-            if (
-                retry.in_doubt_since
-                and request.is_mutation
-                and answer.status in (401, 403, 429, 507)
-            ):
-                raise retry.error(str(answer.error()))
+            retry.check_refusal(request, answer)
             return answer
 
     async def send_to(
@@ -310,21 +355,23 @@ class Cluster:
     ) -> Answer:
         """Makes one attempt at one node. Raises `AttemptError` if a retry may help."""
         deadline = self.loop.time() + seconds
-        # An unresponsive name server must not use up the time for the other nodes.
-        await self.ensure_resolved(node, min(seconds, max(1.0, probe_interval)))
+        if not node.ip:
+            # An unresponsive name server must not use up the time for the other nodes.
+            await self.ensure_resolved(node, min(seconds, max(1.0, probe_interval)))
         stale = None
         while True:
-            try:
-                async with asyncio.timeout_at(deadline):
-                    token = await self.token(stale)
-            except TimeoutError:
-                raise AttemptError("the token function timed out") from None
+            token = await self._token_by(deadline, stale)
             limit = asyncio.timeout_at(deadline)
-            watch = self.loop.create_task(self._watch(node, limit, probe_interval))
+            watches: list[asyncio.Task[None]] = []
+            timer = self.loop.call_later(
+                probe_interval, self._start_watch, watches, node, limit, probe_interval
+            )
             try:
                 answer = await node.exchange(request, token, limit)
             finally:
-                watch.cancel()
+                timer.cancel()
+                for watch in watches:
+                    watch.cancel()
             self.has_answered |= bool(node.last_response_at)
             has_waited = (
                 bool(request.waits_until) and time.monotonic() - answer.sent_at > _ACCEPTED_AFTER
@@ -332,7 +379,7 @@ class Cluster:
             # The refreshed token may itself have expired during a long poll.
             is_final = stale is not None and not has_waited
             if answer.status != 401 or is_final or not self.can_refresh_token:
-                return _raise_if_retryable(answer, request, has_waited)
+                return raise_if_retryable(answer, request, has_waited)
             stale = token
 
     async def ensure_resolved(self, node: Node, seconds: float) -> None:
@@ -345,9 +392,13 @@ class Cluster:
         except OSError as error:
             raise attempt_error(error) from error
 
+    def _start_watch(
+        self, tasks: list[asyncio.Task[None]], node: Node, limit: asyncio.Timeout, interval: float
+    ) -> None:
+        tasks.append(self.loop.create_task(self._watch(node, limit, interval)))
+
     async def _watch(self, node: Node, limit: asyncio.Timeout, probe_interval: float) -> None:
         """Expires `limit` when the node has failed two consecutive health probes."""
-        await asyncio.sleep(probe_interval)
         failures = 0
         while failures < 2:
             if not node.probe or node.probe.done():
@@ -370,31 +421,16 @@ class Cluster:
             return False
 
 
+def _complete(reply: Reply, task: asyncio.Task[Any]) -> None:
+    if task.cancelled():
+        # Unless the client was closed, nobody is waiting any more.
+        reply.fail(interrupted_error())
+    elif (error := task.exception()) is not None:
+        reply.fail(error)
+    else:
+        reply.succeed(task.result())
+
+
 def _close_idle(idle: IdleConnections, loop: asyncio.AbstractEventLoop, process: int) -> None:
     if process == os.getpid():
         loop.call_soon_threadsafe(idle.close_all)
-
-
-def _raise_if_retryable(answer: Answer, request: Request, has_waited: bool) -> Answer:
-    status, header = answer.status, answer.headers.get("retry-after", "")
-    retry_after = int(header) if header.isdecimal() else 0
-    if not answer.is_from_node(request):
-        is_text = answer.media_type == "text/plain"
-        text = answer.body[:80].decode(errors="replace") if is_text else ""
-        raise AttemptError(
-            f"{status}, not from a Parley node: {' '.join(text.split())}".strip(": "),
-            # A proxy sends 3xx and 4xx before forwarding. Other statuses may come afterwards.
-            in_doubt=has_waited or not 300 <= status < 500,
-            status=status,
-            retry_after=retry_after,
-            ends_wait=has_waited,
-        )
-    is_rate_limited = status == 429 and answer.problem.get("title") in ("RATE_LIMITED", None)
-    if status not in (408, 500, 502, 503, 504) and not is_rate_limited:
-        return answer
-    raise AttemptError(
-        f"{status} {answer.problem.get('detail', '')}".rstrip(". "),
-        in_doubt=status in (500, 502, 504),
-        status=status,
-        retry_after=retry_after,
-    )

@@ -19,6 +19,8 @@ class ParleyError(Exception):
         self.node = node
         #: The node's full response. For a batch, `answer["operation"]` is the index that failed.
         self.answer = answer or {}
+        #: After `send_many`, for each item: its ID, its error, or None if it was not sent.
+        self.results: list[str | ParleyError | None] = []
 
     def __str__(self) -> str:
         source = " from ".join(str(part) for part in (self.status, self.node) if part)
@@ -51,6 +53,18 @@ class Full(ParleyError):
 
 class PermanentError(Exception):
     """Raise this in a handler if a retry cannot help. The job becomes a dead letter at once."""
+
+
+def closed_error() -> ParleyError:
+    return ParleyError("The client is closed.")
+
+
+def interrupted_error() -> ParleyError:
+    return OutcomeUnknown("The client was closed before a response came.")
+
+
+def outdated_error(feature: str, node: str | None) -> ParleyError:
+    return ParleyError(f"This node is too old for {feature}: update the cluster.", 501, node)
 
 
 BY_STATUS: dict[int, type[ParleyError]] = {

@@ -35,6 +35,7 @@ class LeaseGuard:
 
     def disarm(self) -> None:
         self._is_active = False
+        self._lease.on_lost = None
 
     @contextlib.contextmanager
     def shielded(self) -> Iterator[None]:

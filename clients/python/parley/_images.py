@@ -13,9 +13,10 @@ from pathlib import Path
 from typing import IO, Any, Protocol
 
 from ._arguments import check_has_run, log
-from ._cluster import Cluster, RetryState
+from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError
 from ._requests import build_request
+from ._retries import RetryState
 
 
 class Readable(Protocol):

@@ -50,11 +50,13 @@ class Lease:
     The node starts counting later, so the lease always expires here first.
     """
 
-    def __init__(self, cluster: Cluster, subject: str, renewal: Request, seconds: float) -> None:
+    def __init__(
+        self, cluster: Cluster, subject: str, renewal: Callable[[], Request], seconds: float
+    ) -> None:
         self.cluster = cluster
         self.lost = Lost()
         #: Called on the background loop when the lease is lost.
-        self.on_lost: Callable[[], object] = lambda: None
+        self.on_lost: Callable[[], object] | None = None
         #: The holder has ended it, so it can no longer be lost.
         self.is_ended = False
         #: A request that ends it is in flight, so a refused renewal does not prove a loss.
@@ -75,17 +77,28 @@ class Lease:
 
     async def start(self, sent_at: float) -> bool:
         """Starts renewing. Returns False if the lease has already expired."""
-        # After a long wait, the send time says little about when the lease began.
-        if time.monotonic() - sent_at > self._seconds / 3:
-            answer = await self._renew(self._seconds)
-            if not answer or answer.status != 200:
-                return False
-            sent_at = answer.sent_at
         if self.is_ended:
             return False
-        self.lost.at = sent_at + self._seconds
-        self._renewal_task = self.cluster.spawn(self._keep_renewing())
+        if not self.begin(sent_at):
+            answer = await self._renew(self._seconds)
+            if not answer or answer.status != 200 or self.is_ended:
+                return False
+            self.lost.at = answer.sent_at + self._seconds
+        self.keep_renewing()
         return True
+
+    def begin(self, sent_at: float) -> bool:
+        """Starts counting, without renewing yet. Returns False if it needs `start` instead."""
+        # After a long wait, the send time says little about when the lease began.
+        if time.monotonic() - sent_at > self._seconds / 3:
+            return False
+        self.lost.at = sent_at + self._seconds
+        return True
+
+    def keep_renewing(self) -> None:
+        """Does nothing unless the lease has begun, and is neither ended nor being renewed."""
+        if not self._renewal_task and not self.is_ended and self.lost.at < math.inf:
+            self._renewal_task = self.cluster.spawn(self._keep_renewing())
 
     def limit(self, seconds: float) -> None:
         """Loses the lease after `seconds`, however often it is renewed."""
@@ -112,7 +125,8 @@ class Lease:
             self._cause = cause or self._cause
             self.lost.set()
             self.end()
-            self.on_lost()
+            if on_lost := self.on_lost:
+                on_lost()
 
     async def commit(self, lease_check: Operation, operations: Iterable[Operation]) -> list[Any]:
         """Applies a batch that starts with `lease_check`, which succeeds only for the holder."""
@@ -173,7 +187,7 @@ class Lease:
         await asyncio.sleep(delay)
         while True:
             try:
-                answer = await self.cluster.send_to(node, self._renewal, self._seconds / 3, 5)
+                answer = await self.cluster.send_to(node, self._renewal(), self._seconds / 3, 5)
                 if answer.status == 200 or answer.is_error(404, 409):
                     self.cluster.nodes.current = node
                     return answer

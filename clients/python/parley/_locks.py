@@ -12,10 +12,11 @@ from concurrent.futures import Future
 from typing import Any
 
 from ._arguments import Duration, log, seconds
-from ._cluster import Cluster, RetryState
+from ._cluster import Cluster
 from ._errors import AttemptError, LeaseLost, ParleyError
 from ._leases import Lease
 from ._requests import MAX_WAIT, Operation, build_request, operation
+from ._retries import RetryState
 from ._threads import Result
 
 
@@ -96,7 +97,7 @@ class Hold:
     async def _start_lease(self, fence: int, sent_at: float) -> bool:
         self.fence = fence
         renewal = build_request("lock.renew", self.name, token=fence, ttl=self._ttl)
-        self.lease = Lease(self.cluster, f"the lock {self.name!r}", renewal, self._ttl)
+        self.lease = Lease(self.cluster, f"the lock {self.name!r}", lambda: renewal, self._ttl)
         return await self.lease.start(sent_at)
 
     async def abandon(self) -> None:

@@ -9,11 +9,11 @@ import functools
 import os
 import select
 import selectors
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
-from ._threads import Result, run_detached, start_thread, unpatched
+from ._threads import run_detached, start_thread, unpatched
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -88,30 +88,6 @@ def background_loop() -> asyncio.AbstractEventLoop:
         else:
             new.loop.close()
     return _running[process].loop
-
-
-def submit(coroutine: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop) -> Result[T]:
-    """Like `asyncio.run_coroutine_threadsafe`, with a future that greenlets can wait for."""
-    result = Result[T]()
-
-    def finish(task: asyncio.Task[T]) -> None:
-        if task.cancelled():
-            result.cancel()
-        elif result.set_running_or_notify_cancel():
-            if error := task.exception():
-                result.set_exception(error)
-            else:
-                result.set_result(task.result())
-
-    def begin() -> None:
-        task = loop.create_task(coroutine)
-        task.add_done_callback(finish)
-        result.add_done_callback(
-            lambda done: done.cancelled() and loop.call_soon_threadsafe(task.cancel)
-        )
-
-    loop.call_soon_threadsafe(begin)
-    return result
 
 
 def _disown_inherited() -> None:

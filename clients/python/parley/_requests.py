@@ -1,29 +1,45 @@
 """Builds requests from the route table, and decodes responses."""
 
+import functools
 import json
 import re
 import time
 from dataclasses import dataclass, field
 from datetime import timedelta
 from decimal import Decimal
-from typing import Any
-from urllib.parse import quote, urlencode
+from typing import Any, NamedTuple
+from urllib.parse import quote
 
-from ._arguments import JSONDefault, json_body, seconds
+from ._arguments import BYTES, JSONDefault, json_body, seconds
 from ._errors import BY_STATUS, ParleyError
 from ._routes import ROUTES
 
 Parameter = str | int | float | bool | timedelta | None
 #: The longest wait of one request, in seconds, because proxies close silent connections.
 MAX_WAIT = 240.0
-#: By path, a field in every successful response of a node. A proxy's {"status": "ok"} lacks it.
+JSON, PROBLEM = "application/json", "application/problem+json"
+#: By route, a field in every successful response of a node. A proxy's {"status": "ok"} lacks it.
 _SIGNATURES = [
-    (re.compile("/lock/[^?]"), "lock_name"),
-    (re.compile("/queue/[^?]"), "queue"),
-    (re.compile("/(cache|registers)/[^?]"), "key"),
-    (re.compile("/batch"), "answers"),
-    (re.compile("/images"), "next"),
+    ("[A-Z]+ /lock/", "lock_name"),
+    ("[A-Z]+ /queue/", "queue"),
+    ("[A-Z]+ /(cache|registers)/", "key"),
+    ("POST /batch", "answers"),
+    ("[A-Z]+ /images", "next"),
+    ("POST .*/signals", "status"),
+    ("GET /rooms$", "rooms"),
+    ("[A-Z]+ /rooms", "room_id"),
 ]
+#: The operations that may share a bulk. Those that take a lock or a job go alone, so that canceling
+#: them closes their connection, upon which the node revokes the grant.
+_SHAREABLE = re.compile(
+    r"(cache|register)\.(get|set|delete|increment)|lock\.(get|release)"
+    r"|queue\.(send|ack|nack|stats|job|cancel|retry)"
+    r"|room\.(publish|edit|deleteMessage|markRead|addUser|removeUser)"
+)
+#: A larger body would delay the other calls of its bulk.
+MAX_SHARED_BYTES = 64 << 10
+_is_unreserved = re.compile(r"[A-Za-z0-9_.~-]*").fullmatch
+_encoder = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 #: The routes whose successful responses need not be JSON, apart from those of images.
 _ANY_TYPE = ("/metrics", "/openapi.yaml", "/backup", "/clients/")
 
@@ -38,13 +54,21 @@ class Operation:
     body: Any
 
 
-@dataclass
+@dataclass(slots=True)
 class Request:
     method: str
     path: str
     query: dict[str, str] = field(default_factory=dict)
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes = b""
+    content_type: str = ""
+    #: A field that a node's successful response has, if any.
+    signature: str = ""
+    #: It may be sent in a bulk.
+    is_shareable: bool = False
+    #: Its caller has stopped waiting, so it is left out of a bulk that has not been sent yet.
+    is_canceled: bool = False
+    operation_count: int = 1
     #: If true, a lost response leaves the outcome unknown.
     is_mutation: bool = False
     #: The node may hold the request until this time.
@@ -59,33 +83,39 @@ class Request:
 
     @property
     def target(self) -> str:
-        query = self.query | ({"wait": f"{self.wait:.3f}"} if self.waits_until else {})
-        return f"{self.path}?{urlencode(query, quote_via=quote)}" if query else self.path
+        query = [f"{name}={_quote(value)}" for name, value in self.query.items()]
+        if self.waits_until:
+            query.append(f"wait={self.wait:.3f}")
+        return f"{self.path}?{'&'.join(query)}" if query else self.path
+
+    def content(self) -> bytes:
+        """The body. It is called just before the request is written."""
+        return self.body
 
 
-@dataclass
+@dataclass(slots=True)
 class Answer:
     node: str
     status: int
     #: Names are lowercase.
     headers: dict[str, str]
+    media_type: str
+    #: Empty for an operation of a bulk, which comes decoded.
     body: bytes
     #: Leases are measured from this time.
     sent_at: float
     _cached: dict[str, Any] | Exception | None = None
 
     @property
-    def media_type(self) -> str:
-        return self.headers.get("content-type", "").partition(";")[0].strip().lower()
-
-    @property
     def is_json(self) -> bool:
-        return bool(self.body) and self.media_type.endswith("json")
+        return (bool(self.body) or isinstance(self._cached, dict)) and self.media_type.endswith(
+            "json"
+        )
 
     @property
     def problem(self) -> dict[str, Any]:
         """The problem details (RFC 9457) of an error; empty for other responses."""
-        is_problem = self.media_type == "application/problem+json"
+        is_problem = self.media_type == PROBLEM
         return self._decoded if is_problem and isinstance(self._decoded, dict) else {}
 
     def is_from_node(self, request: Request) -> bool:
@@ -95,7 +125,7 @@ class Answer:
         if is_head and request.path.startswith("/images") and not is_tus:
             return False
         if self.status >= 400:
-            if self.media_type == "application/problem+json":
+            if self.media_type == PROBLEM:
                 return is_head or isinstance(self.problem.get("title"), str)
             return self.status == 416 and is_tus
         if self.status >= 300:
@@ -104,13 +134,11 @@ class Answer:
             return True
         if request.path.startswith("/images") and (is_tus or self.status == 206):
             return True
-        if self.media_type != "application/json":
+        if self.media_type != JSON:
             return False
         if is_head or not isinstance(self._decoded, dict):
             return is_head or request.accepts_invalid_json
-        return all(
-            name in self._decoded for paths, name in _SIGNATURES if paths.match(request.path)
-        )
+        return not request.signature or request.signature in self._decoded
 
     def is_error(self, *statuses: int) -> bool:
         """True if this is a node's error response with one of these statuses."""
@@ -132,9 +160,9 @@ class Answer:
     def json(self) -> dict[str, Any]:
         """Returns the JSON object of a successful response, or raises."""
         self.check()
-        if isinstance(self._decoded, dict):
-            return self._decoded
-        raise ParleyError(f"The response is invalid: {self._decoded}", self.status, self.node)
+        if isinstance(decoded := self._decoded, dict):
+            return decoded
+        raise ParleyError(f"The response is invalid: {decoded}", self.status, self.node)
 
     def header(self, name: str) -> str:
         """Returns a header that a successful response must have, or raises."""
@@ -152,10 +180,17 @@ class Answer:
 
 def _decode(body: bytes) -> dict[str, Any] | Exception:
     try:
-        value = json.loads(body, parse_int=_integer)
+        value = decode(body)
     except (ValueError, RecursionError) as error:
         return error.with_traceback(None)
     return value if isinstance(value, dict) else ValueError("it is not a JSON object")
+
+
+def decode(text: str | bytes) -> Any:
+    try:
+        return json.loads(text)
+    except ValueError:
+        return json.loads(text, parse_int=_integer)
 
 
 def _integer(digits: str) -> int | Decimal:
@@ -167,61 +202,107 @@ def _integer(digits: str) -> int | Decimal:
 
 
 def encode(value: object) -> bytes:
-    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+    return _encoder.encode(value).encode()
+
+
+def _quote(text: str) -> str:
+    return text if _is_unreserved(text) else quote(text, safe="")
+
+
+class _Template(NamedTuple):
+    """What `build_request` needs to know about a route."""
+
+    method: str
+    #: Literal parts, alternating with the names of parameters.
+    path: list[str]
+    query: list[str]
+    #: By the name of the parameter.
+    headers: dict[str, str]
+    signature: str
+    is_mutation: bool
+    is_shareable: bool
+
+
+@functools.cache
+def _template(operation_id: str) -> _Template:
+    if not (route := ROUTES.get(operation_id)):
+        raise ValueError(f"There is no operation {operation_id!r}, only {', '.join(ROUTES)}.")
+    line = f"{route.method} {route.path}"
+    return _Template(
+        route.method,
+        re.split(r"\{(\w+)\}", route.path),
+        route.query,
+        {header.lower().replace("-", "_"): header for header in route.headers},
+        next((name for routes, name in _SIGNATURES if re.match(routes, line)), ""),
+        route.method not in ("GET", "HEAD") or operation_id == "queue.take",
+        bool(_SHAREABLE.fullmatch(operation_id)),
+    )
 
 
 def build_request(
     operation_id: str, name: str | None = None, body: object = None, /, **parameters: Parameter
 ) -> Request:
-    """Puts the name and `id` into the path, and other parameters into the query or the header."""
-    if not (route := ROUTES.get(operation_id)):
-        raise ValueError(f"There is no operation {operation_id!r}, only {', '.join(ROUTES)}.")
-    is_read = route.method in ("GET", "HEAD") and operation_id != "queue.take"
-    path = _path(operation_id, route.path, name)
-    if "{id}" in path:
-        id = parameters.pop("id", None)
-        # A proxy would resolve "..", and so address the whole queue.
-        if id in (None, "", ".", ".."):
-            raise ValueError(f"{operation_id} needs an id, not {id!r}.")
-        path = path.replace("{id}", quote(str(id), safe=""))
-    request = Request(route.method, path, is_mutation=not is_read)
-    headers = {header.lower().replace("-", "_"): header for header in route.headers}
+    """Puts the name into the path, and each parameter into the path, the query or the header."""
+    route = _template(operation_id)
+    request = Request(route.method, _path(operation_id, route.path, name, parameters), {}, {})
+    request.signature, request.is_mutation = route.signature, route.is_mutation
     for key, value in parameters.items():
-        if value is None:
-            continue
-        text = str(value).lower() if isinstance(value, bool) else str(seconds(value))
-        if key in ("dedup", "idempotency_key") and not text:
-            raise ValueError(f"{key} must not be empty. Leave it out, or pass None.")
-        if key == "version" and "if_match" in headers:
-            request.headers |= {"If-Match": f'"{text}"'} if value else {"If-None-Match": "*"}
-        elif key in route.query:
-            request.query[key] = text
-        elif key in headers and text.isprintable():
-            request.headers[headers[key]] = text.strip()
-        elif key in headers:
-            raise ValueError(f"{key} must not have control characters.")
-        else:
-            known = ", ".join([*route.query, *headers]) or "none"
-            raise TypeError(f"{operation_id} has no parameter {key!r}; it has {known}.")
-    if isinstance(body, bytes | bytearray | memoryview):
+        if value is not None:
+            _add_parameter(request, operation_id, route, key, value)
+    if isinstance(body, BYTES):
+        # These bytes need not be JSON, so they cannot be part of a bulk.
         request.body = bytes(body)
-        is_image = operation_id.startswith("image.")
-        request.headers |= {"Content-Type": "application/offset+octet-stream"} if is_image else {}
-    elif body is not None:
-        request.body = encode(body)
-        request.headers["Content-Type"] = "application/json"
+        if operation_id.startswith("image."):
+            request.content_type = "application/offset+octet-stream"
+        return request
+    if body is not None:
+        request.body, request.content_type = encode(body), JSON
+    # In a bulk, a stale read would need a leader.
+    if route.is_shareable and "consistency" not in request.query:
+        request.is_shareable = len(request.body) <= MAX_SHARED_BYTES
     return request
 
 
-def _path(operation_id: str, template: str, name: str | None) -> str:
-    if "{" not in template:
+def _add_parameter(
+    request: Request, operation_id: str, route: _Template, key: str, value: Parameter
+) -> None:
+    text = str(value).lower() if isinstance(value, bool) else str(seconds(value))
+    if not text and key in ("dedup", "idempotency_key"):
+        raise ValueError(f"{key} must not be empty. Leave it out, or pass None.")
+    if key == "version" and "if_match" in route.headers:
+        request.headers |= {"If-Match": f'"{text}"'} if value else {"If-None-Match": "*"}
+        if not text.isprintable():
+            raise ValueError(f"version must be a number, not {text!r}.")
+    elif key in route.query:
+        request.query[key] = text
+    elif key in route.headers and text.isprintable():
+        request.headers[route.headers[key]] = text.strip()
+    elif key in route.headers:
+        raise ValueError(f"{key} must not have control characters.")
+    else:
+        known = ", ".join([*route.query, *route.headers]) or "none"
+        raise TypeError(f"{operation_id} has no parameter {key!r}; it has {known}.")
+
+
+def _path(
+    operation_id: str, parts: list[str], name: str | None, parameters: dict[str, Parameter]
+) -> str:
+    """Fills in the name, and removes the other path parameters from `parameters`."""
+    if len(parts) == 1:
         if name is not None:
             raise ValueError(f"{operation_id} takes no name.")
-        return template
+        return parts[0]
     if not isinstance(name, str) or not name:
         raise ValueError(f"{operation_id} needs a name as a non-empty string, not {name!r}.")
-    segment = quote(name, safe="/" if operation_id == "node.file" else "")
-    return re.sub(r"\{\w+\}", segment, template, count=1)
+    path = parts[0] + (quote(name) if operation_id == "node.file" else _quote(name)) + parts[2]
+    for index in range(3, len(parts), 2):
+        key, value = parts[index], parameters.pop(parts[index], None)
+        # A proxy would resolve "..", and so address the whole queue or room.
+        if value in (None, "", ".", ".."):
+            article = "an" if key == "id" else "a"
+            raise ValueError(f"{operation_id} needs {article} {key}, not {value!r}.")
+        path += _quote(str(value)) + parts[index + 1]
+    return path
 
 
 def operation(
@@ -241,7 +322,6 @@ def operation_with(
 ) -> Operation:
     """`operation` for a client that has a JSON hook."""
     request = build_request(operation_id, name, json_body(body, default), **parameters)
-    request.headers.pop("Content-Type", None)
     return Operation(
         request.method, request.target, request.headers, json.loads(request.body or "null")
     )

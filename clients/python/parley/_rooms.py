@@ -1,78 +1,49 @@
-"""Keeps a user in a chat room across node failures."""
+"""Keeps a user in a chat room, or listening for signals, across node failures."""
 
-import asyncio
-import contextlib
-import copy
-from collections import deque
-from dataclasses import dataclass
-from datetime import datetime
-
-from ._arguments import log, warn_once
+from ._arguments import warn_once
 from ._calls import new_key
-from ._chat import Chat, Data, open_chat
-from ._cluster import Cluster, RetryState
-from ._errors import AttemptError, ParleyError, Unavailable
+from ._cluster import Cluster
+from ._errors import AttemptError, ParleyError, outdated_error
+from ._messages import (
+    Event,
+    RoomInfo,
+    check_data,
+    parse_message,
+    parse_room,
+    parse_signal,
+    present,
+)
+from ._retries import RetryState
+from ._subscriptions import Subscription, shared_socket
+from ._websocket import ChatConnection, Data, NotMember
 
-#: The limit on buffered messages. Further ones are dropped, and refetched once the reader has
-#: caught up. Reading cannot pause, because the connection also carries responses and pings.
+#: The limit on buffered events. Further ones are dropped, and messages and their changes are
+#: fetched again once the reader has caught up. Reading from the connection cannot pause, because it
+#: also carries other rooms, responses and pings.
 _MAX_UNREAD = 1_000
 
 
-@dataclass(frozen=True)
-class Message:
-    """A chat message. To resume after it, pass its `sequence` as `since`, and its `epoch`."""
-
-    username: str
-    content: str
-    sequence: int
-    timestamp: datetime
-    id: str
-    #: Messages just before this one are missing: the room no longer has them.
-    gap: bool
-    epoch: int
-
-
-@dataclass(frozen=True)
-class RoomInfo:
-    """An entry in the list of rooms."""
-
-    id: str
-    name: str
-    description: str | None
-    creator: str | None
-    member_count: int
-
-
 async def list_rooms(cluster: Cluster) -> list[RoomInfo]:
-    retry = RetryState(cluster)
-    while True:
-        await retry.wait_for_attempt()
-        node = cluster.node
-        try:
-            async with open_chat(cluster, node, retry) as chat:
-                return await _discover(chat, retry)
-        except AttemptError as failure:
-            retry.record(node, failure)
-            cluster.nodes.fail_over(node)
+    async with shared_socket(cluster, key=object()) as socket:
+        return await socket.attempt(RetryState(cluster), _discover)
 
 
-async def _discover(chat: Chat, retry: RetryState, name: str | None = None) -> list[RoomInfo]:
-    """Fetches all pages. Older nodes ignore `name`, and send one page with all rooms."""
-    fields = ("room_id", "room_name", "description", "creator_id", "member_count")
-    query: Data = {} if name is None else {"name": name}
+async def _discover(chat: ChatConnection, retry: RetryState, **filters: object) -> list[RoomInfo]:
+    """Fetches all pages. Older nodes ignore the filters, and send one page with all rooms."""
+    query = present(**filters)
     rooms: list[RoomInfo] = []
     while True:
         answer = await chat.request("discover_rooms", query, retry.remaining)
         if answer.get("outdated"):
             raise AttemptError("it has no leader", status=503)
-        rooms += [RoomInfo(*(room[field] for field in fields)) for room in answer["rooms"]]
+        rooms += map(parse_room, answer["rooms"])
         if answer.get("next") is None:
             return rooms
         query["after"] = answer["next"]
 
 
-class Membership:
-    """One user in one room. `members`, `pop` and `leave` are thread-safe."""
+class Membership(Subscription):
+    """One user who has joined or watches one room. `id` and `members` are thread-safe."""
 
     def __init__(
         self,
@@ -82,222 +53,217 @@ class Membership:
         since: int | None,
         epoch: int | None,
         history: int | None,
+        watch: bool,
     ) -> None:
         if since is not None and history is not None:
             warn_once("history is ignored if since is given, so that no message is skipped.")
             history = None
         if since is None and epoch:
             warn_once("epoch has no effect without since.")
-        self.cluster = cluster
+        super().__init__(cluster, f"room {name!r}")
+        #: Empty until the room has been found.
+        self.id = ""
+        self.user = user
         self.members: list[str] = []
         self._name = name
-        self._user = user
-        self._id = ""
+        self._is_watching = watch
         #: Where the next join starts. After the first join, that is after the last buffered
-        #: message.
+        #: message, and after the last buffered change.
         self._position: Data = {"since": since, "epoch": epoch, "limit": history}
-        self._unread: deque[Message] = deque()
-        self._has_joined = False
+        #: The members according to the buffered events; None before the first join.
+        self._announced: set[str] | None = None
+        #: The node knows `data` and signals. An older one would ignore `data`.
+        self._is_current = False
         self._has_gap = False
         self._is_dropping = False
-        self._must_join = False
-        self._is_closed = False
-        self._chat: Chat | None = None
-        self._failure: Exception | None = None
-        self._last_failure = ""
-        self._task: asyncio.Task[None] | None = None
-        self._changed = asyncio.Event()
 
     # The caller's side
 
-    def pop(self) -> Message | None:
-        with contextlib.suppress(IndexError):
-            return None if self._is_closed or self.cluster.is_inherited else self._unread.popleft()
-        return None
+    async def room_id(self) -> str:
+        await self.join()
+        return self.id
 
-    def leave(self) -> None:
-        self._is_closed = True
-        self.cluster.call_soon(self._stop)
-
-    async def join(self) -> None:
-        """Returns once the room has been joined."""
-        while not self._has_joined:
-            await self._wait_for_change()
-
-    async def wait_for_message(self) -> bool:
-        """False if the room is closed. The caller pops the message, so cancelling loses none."""
-        while not self._is_closed:
-            if self._unread:
-                return True
-            if self._is_dropping:
-                self._request_rejoin()
-            await self._wait_for_change()
-        return False
-
-    async def send(self, text: str) -> int:
-        retry = RetryState(self.cluster)
-        message = {"username": self._user, "content": text, "client_message_id": new_key()}
+    async def send(self, text: str, data: object) -> int:
         # A node would close the connection on a very long message, without giving a reason.
         if not isinstance(text, str) or len(text) > 100_000:
             raise ParleyError("A message must be a string of 1 to 5,000 characters.", 400)
+        if self._is_watching:
+            raise ParleyError("A watcher cannot send: join the room, or use chat.publish.", 403)
+        if data is not None:
+            check_data(data)
+        message = present(username=self.user, content=text, data=data, client_message_id=new_key())
+        retry = RetryState(self.cluster)
         while True:
             await retry.wait_for_attempt()
             chat = await self._joined_chat(retry)
             try:
+                if data is not None and not self._is_current:
+                    raise outdated_error("messages with data", str(chat.node))
                 answer = await chat.request(
-                    "send_message", message | {"room_id": self._id}, retry.remaining
+                    "send_message", message | {"room_id": self.id}, retry.remaining
                 )
                 return int(answer["sequence_number"])
+            except NotMember as failure:
+                retry.record(chat.node, failure)
+                if self._chat is chat:
+                    self._chat = None
+                    self._request_rejoin()
             except AttemptError as failure:
                 retry.record(chat.node, failure, is_mutation=True)
-                if failure.status != 429:
-                    chat.end(str(failure))
+                assert self._socket
+                await self._socket.recover(chat, failure)
             except ParleyError as error:
                 if retry.in_doubt_since and error.status != 400:
                     raise retry.error(str(error)) from None
                 raise
 
-    async def _joined_chat(self, retry: RetryState) -> Chat:
-        try:
-            async with asyncio.timeout(retry.remaining):
-                while self._is_closed or not self._chat or self._chat.ended.done():
-                    await self._wait_for_change()
-                return self._chat
-        except TimeoutError:
-            raise retry.error(self._last_failure) from None
-        except ParleyError as error:
-            if retry.in_doubt_since:
-                raise retry.error(str(error)) from None
-            raise
+    async def signal(self, name: str, data: object) -> None:
+        if not isinstance(name, str) or not 1 <= len(name.encode()) <= 64:
+            raise ParleyError("The name of a signal must be a string of 1 to 64 bytes.", 400)
+        check_data(data)
+        retry = RetryState(self.cluster)
+        chat = await self._joined_chat(retry)
+        if not self._is_current:
+            raise outdated_error("signals", str(chat.node))
+        fields = present(room_id=self.id, username=self.user, name=name, data=data)
+        await chat.notify("signal", fields, retry.remaining)
 
-    async def _wait_for_change(self) -> None:
-        if self._is_closed:
-            raise ParleyError(f"The room {self._name!r} is closed.")
-        if self._failure:
-            raise copy.copy(self._failure)
-        self._task = self._task or self.cluster.spawn(self._stay_joined())
-        await self._changed.wait()
-
-    def _notify(self) -> None:
-        self._changed.set()
-        self._changed = asyncio.Event()
-
-    def _stop(self) -> None:
-        if self._task:
-            self._task.cancel()
-        self._notify()
-
-    def _request_rejoin(self) -> None:
-        if not self._must_join:
-            self._must_join = True
-            self._notify()
+    def _on_drained(self) -> None:
+        if self._is_dropping:
+            self._request_rejoin()
 
     # The connection
 
-    async def _stay_joined(self) -> None:
-        try:
-            while True:
-                try:
-                    await self._run_connection()
-                except Unavailable as error:
-                    if not self._has_joined:
-                        raise
-                    log.warning("The room %r is reconnecting: %s", self._name, error)
-                    await asyncio.sleep(1)
-        except Exception as error:
-            self._failure = error
-            self._notify()
-
-    async def _run_connection(self) -> None:
-        """Joins through any node, and returns when that connection has ended."""
-        retry = RetryState(self.cluster)
-        while True:
-            await retry.wait_for_attempt()
-            node = self.cluster.node
-            try:
-                async with open_chat(self.cluster, node, retry, self._on_event) as chat:
-                    self._id = self._id or await self._find(chat, retry)
-                    await self._join(chat, retry.remaining)
-                    await self._listen(chat)
-            except AttemptError as failure:
-                self._last_failure = f"{node.label}: {failure}"
-                retry.record(node, failure)
-                self.cluster.nodes.fail_over(node)
-                if self._chat:
-                    self._chat = None
-                    # Avoid a busy loop if a node disconnects us after each join.
-                    return await asyncio.sleep(0.1)
-
-    async def _find(self, chat: Chat, retry: RetryState) -> str:
-        # Look it up first, because a token may allow reading a room but not creating it.
-        for room in await _discover(chat, retry, self._name):
-            if room.name == self._name:
-                return room.id
-        fields = {"room_name": self._name, "creator_id": self._user}
-        if room_id := (await chat.request("create_room", fields, retry.remaining)).get("room_id"):
-            return str(room_id)
-        raise AttemptError("the name is taken by a room that is not listed yet")
-
-    async def _join(self, chat: Chat, seconds: float) -> None:
-        # Drop messages that are still in flight: they are sent again after the join.
+    async def _subscribe(self, chat: ChatConnection, retry: RetryState) -> None:
+        self.id = self.id or await self._find(chat, retry)
+        self._attach(chat, self.id)
+        # Drop events that are still in flight: they are sent again after the join.
         self._is_dropping = self._must_join = True
-        position = {key: value for key, value in self._position.items() if value is not None}
-        fields = {"room_id": self._id, "username": self._user, **position}
-        await chat.request("join_room", fields, seconds)
+        fields = present(room_id=self.id, username=self.user, **self._position)
+        if self._is_watching:
+            await chat.request("watch_room", fields, retry.remaining)
+        else:
+            await chat.request("join_room", fields | {"updates": True}, retry.remaining)
 
-    async def _listen(self, chat: Chat) -> None:
-        self._chat = chat
-        chat.ended.add_done_callback(lambda _: self._notify())
-        self._notify()
-        while not chat.ended.done():
-            if self._must_join:
-                await self._join(chat, self.cluster.timeout)
-            else:
-                await self._changed.wait()
-        raise AttemptError(chat.ended.result())
+    def _farewell(self) -> tuple[str, Data]:
+        if self._is_watching:
+            return "unwatch_room", {"room_id": self.id}
+        return "leave_room", {"room_id": self.id, "username": self.user}
+
+    async def _find(self, chat: ChatConnection, retry: RetryState) -> str:
+        # Twice, because somebody else may create the room at the same time.
+        for _ in range(2):
+            # Look it up first, because a token may allow reading a room but not creating it.
+            for room in await _discover(chat, retry, name=self._name, username=self.user):
+                if room.name == self._name:
+                    return room.id
+            if self._is_watching:
+                detail = f"There is no room {self._name!r} that {self.user!r} may read."
+                raise ParleyError(detail, 404, str(chat.node))
+            fields = {"room_name": self._name, "creator_id": self.user}
+            if room_id := (await chat.request("create_room", fields, retry.remaining)).get(
+                "room_id"
+            ):
+                return str(room_id)
+        detail = f"The room {self._name!r} is private, and {self.user!r} is not one of its users."
+        raise ParleyError(detail, 403, str(chat.node))
 
     def _on_event(self, kind: str, data: Data) -> None:
+        is_ours = data.get("username") == self.user and not self._is_watching
         match kind:
-            case "new_message" if not self._is_dropping:
-                self._on_message(data)
-            case "join_room_success":
+            case "new_message":
+                self._on_new_message(data)
+            case "message_edited" | "message_deleted":
+                self._on_change(data)
+            case "signal":
+                self._buffer(parse_signal(data))
+            case "join_room_success" | "watch_room_success":
                 self._on_joined(data)
             case "member_joined":
-                self.members = sorted({*self.members, data["username"]})
-            case "member_left" if data["username"] == self._user:
-                self._request_rejoin()
-            case "member_left":
-                self.members = [user for user in self.members if user != data["username"]]
-            case "room_deleted":
-                # The join fails, which reports the deletion to the caller.
+                self._on_members({*self.members, data["username"]})
+            case "member_left" if not is_ours:
+                self._on_members({*self.members} - {data["username"]})
+            case "member_left" | "watch_ended" if data.get("reason") == "Removed":
+                detail = f"{self.user!r} has been removed from the room {self._name!r}."
+                self._failure = ParleyError(detail, 403)
+                self._notify()
+            # After a deletion, the join fails, which reports it to the caller.
+            case "member_left" | "watch_ended" | "room_deleted":
                 self._request_rejoin()
 
     def _on_joined(self, data: Data) -> None:
-        self.members = sorted(data["members"])
-        self._position = {"since": data["history_from"] - 1, "epoch": data.get("epoch", 0)}
+        epoch = data.get("epoch", 0)
+        # An older node sends no revision. Keep ours, to catch up at the next one.
+        ours = self._position.get("revision") if epoch == self._position["epoch"] else None
+        revision = data.get("revision", ours)
+        self._position = {"since": data["history_from"] - 1, "epoch": epoch, "revision": revision}
+        self._is_current = "revision" in data
         self._has_gap |= not data["history_complete"]
-        self._has_joined = True
         self._is_dropping = self._must_join = False
-        self._notify()
+        self._on_members({*data["members"]})
 
-    def _on_message(self, data: Data) -> None:
+    def _on_members(self, members: set[str]) -> None:
+        """Also announces who has come or gone while events were dropped or the node was down."""
+        self.members = sorted(members)
+        if self._announced is None:
+            self._announced = None if self._is_dropping else members
+        elif self._has_room():
+            # All at once, or a room with more changes than `_MAX_UNREAD` would need many joins.
+            self._unread += [Event("left", user) for user in sorted(self._announced - members)]
+            self._unread += [Event("joined", user) for user in sorted(members - self._announced)]
+            self._announced = members
+            self._notify()
+
+    def _on_new_message(self, data: Data) -> None:
+        if self._is_dropping:
+            return
         sequence, epoch = data["sequence_number"], data.get("epoch", 0)
         last = self._position["since"] if epoch == self._position["epoch"] else 0
         if sequence <= last:
             return
-        if len(self._unread) >= _MAX_UNREAD:
-            self._is_dropping = True
-            return
-        message = Message(
-            username=data["username"],
-            content=data["content"],
-            sequence=sequence,
-            timestamp=datetime.fromisoformat(data["timestamp"]),
-            id=data["message_id"],
-            gap=self._has_gap or sequence > last + 1,
-            epoch=epoch,
-        )
-        self._unread.append(message)
-        self._position = {"since": sequence, "epoch": epoch}
-        self._has_gap = False
-        self._notify()
+        message = parse_message(data, gap=self._has_gap or sequence > last + 1)
+        if self._buffer(Event("message", message.username, message)):
+            self._position |= {"since": sequence, "epoch": epoch}
+            self._has_gap = False
+
+    def _on_change(self, data: Data) -> None:
+        message = parse_message(data)
+        event = Event("deleted" if message.deleted else "edited", message.username, message)
+        if message.revision > (self._position.get("revision") or 0) and self._buffer(event):
+            self._position["revision"] = message.revision
+
+    def _buffer(self, event: Event) -> bool:
+        if has_room := self._has_room():
+            self._unread.append(event)
+            self._notify()
+        return has_room
+
+    def _has_room(self) -> bool:
+        self._is_dropping |= len(self._unread) >= _MAX_UNREAD
+        return not self._is_dropping
+
+
+class Listening(Subscription):
+    """The signals to one user. They are dropped while the buffer is full."""
+
+    def __init__(self, cluster: Cluster, user: str) -> None:
+        super().__init__(cluster, f"signal stream of {user!r}")
+        self._user = user
+
+    async def _subscribe(self, chat: ChatConnection, retry: RetryState) -> None:
+        # The node's refusal would not name this user, and so match no request.
+        if not isinstance(self._user, str) or not 1 <= len(self._user.encode()) <= 255:
+            raise ParleyError("The name of a user must be a string of 1 to 255 bytes.", 400)
+        self._attach(chat, ("user", self._user))
+        await chat.request("listen", {"username": self._user}, retry.remaining)
+
+    def _farewell(self) -> tuple[str, Data]:
+        return "unlisten", {"username": self._user}
+
+    def _on_event(self, kind: str, data: Data) -> None:
+        if kind == "signal" and len(self._unread) < _MAX_UNREAD:
+            self._unread.append(parse_signal(data))
+            self._notify()
+
+    def _on_drained(self) -> None:
+        """Dropped signals cannot be fetched again."""

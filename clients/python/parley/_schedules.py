@@ -1,6 +1,5 @@
 """Schedules: the cluster sends one job for each due time."""
 
-import asyncio
 from collections.abc import AsyncIterator, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
@@ -129,19 +128,18 @@ class AsyncSchedules:
         times = {"keep": keep, "time_limit": time_limit, "backoff": backoff}
         body = {"data": self._core.value(data), **timing, **options, **times}
         cluster = self._core.cluster
-        return await asyncio.wrap_future(cluster.start(_set, cluster, queue, id, body))
+        return await cluster.run_async(_set, cluster, queue, id, body)
 
     async def get(self, queue: str, id: str) -> Schedule | None:
         """Returns the schedule, or None if there is none."""
         cluster = self._core.cluster
-        return await asyncio.wrap_future(cluster.start(_get, cluster, queue, id))
+        return await cluster.run_async(_get, cluster, queue, id)
 
     async def list(self, queue: str) -> AsyncIterator[Schedule]:
         """Iterates over the schedules of a queue."""
         cluster, after = self._core.cluster, None
         while True:
-            page = cluster.start(_page, cluster, queue, after)
-            schedules, after = await asyncio.wrap_future(page)
+            schedules, after = await cluster.run_async(_page, cluster, queue, after)
             for schedule in schedules:
                 yield schedule
             if after is None:
@@ -150,7 +148,7 @@ class AsyncSchedules:
     async def delete(self, queue: str, id: str) -> None:
         """Deletes the schedule if it exists. The jobs that it has sent stay."""
         cluster = self._core.cluster
-        await asyncio.wrap_future(cluster.start(_delete, cluster, queue, id))
+        await cluster.run_async(_delete, cluster, queue, id)
 
 
 def _schedule(answer: dict[str, Any]) -> Schedule:

@@ -1,9 +1,12 @@
 """The cache and registers: versioned values."""
 
+import asyncio
 import json
+from collections.abc import Iterable
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from ._arguments import Duration
+from ._bulks import MAX_OPERATIONS
 from ._calls import call
 from ._cluster import Cluster
 from ._errors import Unavailable
@@ -49,22 +52,44 @@ class LoadQueue(Generic[T]):
 
 
 async def entry(cluster: Cluster, key: str) -> Entry | None:
-    answer = await cluster.send(build_request("cache.get", key))
+    return parse_entry(await cluster.send(build_request("cache.get", key)))
+
+
+def parse_entry(answer: Answer) -> Entry | None:
     if answer.is_error(404):
         return None
     found = answer.json()
     return Entry(found["data"], found["version"])
 
 
-async def set_value(
-    cluster: Cluster, key: str, value: object, ttl: Duration | None, version: int | None
-) -> int:
-    request = build_request("cache.set", key, {"data": value}, ttl=ttl, version=version)
-    return int((await _write(cluster, request, version)).json()["version"])
+def read_requests(keys: Iterable[str]) -> dict[str, Request]:
+    if isinstance(keys, str):
+        raise TypeError("keys must be a list of strings, not one string.")
+    return {key: build_request("cache.get", key) for key in keys}
+
+
+async def get_many(cluster: Cluster, requests: dict[str, Request]) -> dict[str, Any]:
+    keys, values = list(requests), {}
+    # One bulk at a time, so that the timeout does not limit the number of keys.
+    for start in range(0, len(keys), MAX_OPERATIONS):
+        bulk = keys[start : start + MAX_OPERATIONS]
+        reads = [cluster.send_soon(requests[key]) for key in bulk]
+        for key, answer in zip(
+            bulk, await asyncio.gather(*reads, return_exceptions=True), strict=True
+        ):
+            if isinstance(answer, BaseException):
+                raise answer
+            if found := parse_entry(answer):
+                values[key] = found.data
+    return values
+
+
+def set_request(key: str, value: object, ttl: Duration | None, version: int | None) -> Request:
+    return build_request("cache.set", key, {"data": value}, ttl=ttl, version=version)
 
 
 async def delete_value(cluster: Cluster, key: str, version: int | None) -> None:
-    answer = await _write(cluster, build_request("cache.delete", key, version=version), version)
+    answer = await write(cluster, build_request("cache.delete", key, version=version), version)
     if not answer.is_error(404):
         answer.check()
 
@@ -76,9 +101,7 @@ async def increment(cluster: Cluster, key: str, by: int, ttl: Duration | None) -
 async def set_if_absent(cluster: Cluster, key: str, value: object, ttl: Duration | None) -> Any:
     """Stores a loaded value unless the key has been set meanwhile. Returns the stored value."""
     # No idempotency key is needed: a retry finds a value, and it does not matter whose.
-    answer = await cluster.send(
-        build_request("cache.set", key, {"data": value}, ttl=ttl, version=0)
-    )
+    answer = await cluster.send(set_request(key, value, ttl, 0))
     if not answer.is_error(412):
         answer.check()
     elif other := await entry(cluster, key):
@@ -97,10 +120,10 @@ async def register(cluster: Cluster, key: str) -> Register | None:
 
 async def set_register(cluster: Cluster, key: str, text: str, version: int | None) -> int:
     request = build_request("register.set", key, {"value": text}, version=version)
-    return int((await _write(cluster, request, version)).json()["version"])
+    return int((await write(cluster, request, version)).json()["version"])
 
 
-async def _write(cluster: Cluster, request: Request, version: int | None) -> Answer:
+async def write(cluster: Cluster, request: Request, version: int | None) -> Answer:
     if version is None:
         return await cluster.send(request)
     # Without a key, the retry of a conditional write would conflict with its first attempt.

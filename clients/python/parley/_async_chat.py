@@ -1,0 +1,257 @@
+"""Chat for the asyncio client. It has the same methods as that of the blocking client."""
+
+from collections.abc import AsyncIterator, Generator, Iterable
+from typing import Any, Self
+
+from . import _chat_calls as calls
+from ._client import BaseRoom, BaseSignals, Core
+from ._messages import Change, Event, History, Message, ReadPosition, RoomInfo
+from ._rooms import Listening, Membership
+from ._subscriptions import Subscription
+
+
+class AsyncChat:
+    """Chat without joining. Rooms are addressed by ID, and `user` is the user who acts."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+
+    async def create_room(
+        self,
+        name: str,
+        creator: str | None = None,
+        *,
+        description: str | None = None,
+        private: bool = False,
+        users: Iterable[str] | None = None,
+    ) -> RoomInfo:
+        """Raises `Conflict` if the name is taken. Only `users` may use a private room."""
+        cluster, names = self._core.cluster, calls.user_list(users)
+        return await cluster.run_async(
+            calls.create_room, cluster, name, creator, description, private, names
+        )
+
+    async def find_room(self, name: str, user: str | None = None) -> RoomInfo | None:
+        """Returns the room with this name, or None if there is none that `user` may read."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.find_room, cluster, name, user)
+
+    async def rooms(self, user: str | None = None) -> list[RoomInfo]:
+        """Lists the rooms of this cluster that `user` may read, with their unread counts."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.rooms, cluster, user)
+
+    async def get_room(self, id: str, user: str | None = None) -> RoomInfo:
+        """Returns a room, with the unread count of `user`."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.get_room, cluster, id, user)
+
+    async def delete_room(self, id: str, user: str | None = None) -> None:
+        """Deletes a room with its messages, as its creator or as a moderator."""
+        cluster = self._core.cluster
+        await cluster.run_async(calls.delete_room, cluster, id, user)
+
+    async def publish(self, room: str, user: str, text: str, data: object = None) -> int:
+        """Sends a message without joining, and returns its sequence number."""
+        cluster = self._core.cluster
+        return await cluster.run_async(
+            calls.publish, cluster, room, user, text, self._core.value(data)
+        )
+
+    async def history(
+        self,
+        room: str,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+        limit: int | None = None,
+        user: str | None = None,
+    ) -> History:
+        """Returns the oldest messages after `after`, or else the newest before `before`."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.history, cluster, room, before, after, limit, user)
+
+    async def edit(
+        self,
+        room: str,
+        sequence: int,
+        text: str | None = None,
+        data: object = ...,
+        *,
+        user: str | None = None,
+    ) -> Change:
+        """Changes the text or the data of a message. `data=None` removes its data."""
+        cluster, data = self._core.cluster, data if data is ... else self._core.value(data)
+        return await cluster.run_async(calls.edit, cluster, room, sequence, text, data, user)
+
+    async def delete(self, room: str, sequence: int, *, user: str | None = None) -> Change:
+        """Removes the text and the data of a message. It keeps its sequence number."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.delete, cluster, room, sequence, user)
+
+    async def members(self, room: str, user: str | None = None) -> list[str]:
+        """Lists who is in the room now."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.members, cluster, room, user)
+
+    async def mark_read(self, room: str, user: str, sequence: int) -> ReadPosition:
+        """Records that `user` has read up to this message. The position never moves back."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.mark_read, cluster, room, user, sequence)
+
+    async def users(self, room: str) -> list[str]:
+        """Lists who may use a private room."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.users, cluster, room)
+
+    async def add_user(self, room: str, user: str) -> None:
+        """Lets a user into a private room."""
+        cluster = self._core.cluster
+        await cluster.run_async(calls.change_user, cluster, "room.addUser", room, user)
+
+    async def remove_user(self, room: str, user: str) -> None:
+        """Removes a user from a private room, which ends their deliveries at once."""
+        cluster = self._core.cluster
+        await cluster.run_async(calls.change_user, cluster, "room.removeUser", room, user)
+
+    async def signal(self, room: str, user: str, name: str, data: object = None) -> None:
+        """Sends a signal from `user` to a room. It is delivered at most once, and not stored."""
+        cluster, data = self._core.cluster, self._core.value(data)
+        await cluster.run_async(calls.signal, cluster, "room.signal", room, user, name, data)
+
+    async def signal_user(self, to: str, user: str, name: str, data: object = None) -> None:
+        """Sends a signal from `user` to all connections of the user `to`."""
+        cluster, data = self._core.cluster, self._core.value(data)
+        await cluster.run_async(calls.signal, cluster, "user.signal", to, user, name, data)
+
+    def signals(self, user: str) -> "AsyncSignals":
+        """Returns the stream of the signals to this user."""
+        return AsyncSignals(Listening(self._core.cluster, user))
+
+
+class AsyncRoom(BaseRoom):
+    """A chat room. It is joined or watched by `await`, by `async with`, or on first use."""
+
+    def __init__(self, membership: Membership, core: Core) -> None:
+        super().__init__(membership, core)
+        self._chat = AsyncChat(core)
+
+    async def send(self, text: str, data: object = None) -> int:
+        """Sends a message, with up to 4 KiB of JSON, and returns its sequence number."""
+        membership = self._membership
+        return await membership.cluster.run_async(membership.send, text, self._core.value(data))
+
+    async def edit(self, sequence: int, text: str | None = None, data: object = ...) -> Change:
+        """Changes the text or the data of a message. `data=None` removes its data."""
+        return await self._chat.edit(
+            await self._joined_id(), sequence, text, data, user=self._membership.user
+        )
+
+    async def delete(self, sequence: int) -> Change:
+        """Removes the text and the data of a message. It keeps its sequence number."""
+        return await self._chat.delete(
+            await self._joined_id(), sequence, user=self._membership.user
+        )
+
+    async def history(
+        self, *, before: int | None = None, after: int | None = None, limit: int | None = None
+    ) -> History:
+        """Returns the oldest messages after `after`, or else the newest before `before`."""
+        id, user = await self._joined_id(), self._membership.user
+        return await self._chat.history(id, before=before, after=after, limit=limit, user=user)
+
+    async def mark_read(self, sequence: int) -> ReadPosition:
+        """Records that you have read up to this message. The position never moves back."""
+        return await self._chat.mark_read(await self._joined_id(), self._membership.user, sequence)
+
+    async def signal(self, name: str, data: object = None) -> None:
+        """Tells the others of something transient, such as typing. A refusal is only logged."""
+        membership = self._membership
+        await membership.cluster.run_async(membership.signal, name, self._core.value(data))
+
+    def events(self) -> AsyncIterator[Event]:
+        """Yields messages, their changes, signals and members. Use it or iterate, not both."""
+        return _Events(self, self._membership)
+
+    async def close(self) -> None:
+        """Leaves the room, which ends any iteration over its messages."""
+        self._membership.leave()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Message:
+        while True:
+            event = await _next_event(self._membership)
+            if event.kind == "message" and event.message:
+                return event.message
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        await _join(self._membership)
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def _joined_id(self) -> str:
+        return self.id or await self._membership.cluster.run_async(self._membership.room_id)
+
+
+class _Events(AsyncIterator[Event]):
+    """Not a generator, because a timeout around `anext` would end that."""
+
+    def __init__(self, room: AsyncRoom, membership: Membership) -> None:
+        #: A room that is garbage-collected is left.
+        self._room = room
+        self._membership = membership
+
+    async def __anext__(self) -> Event:
+        return await _next_event(self._membership)
+
+
+class AsyncSignals(BaseSignals):
+    """The signals to one user. Anybody may send one, so check its `username`.
+
+    It starts to listen on `await`, on `async with`, or on first use.
+    """
+
+    async def close(self) -> None:
+        """Stops listening, which ends any iteration."""
+        self._listening.leave()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Event:
+        return await _next_event(self._listening)
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        await _join(self._listening)
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+async def _join(subscription: Subscription) -> None:
+    try:
+        await subscription.cluster.run_async(subscription.join)
+    except BaseException:
+        subscription.leave()
+        raise
+
+
+async def _next_event(subscription: Subscription) -> Event:
+    """Raises `StopAsyncIteration` once the subscription or the client is closed."""
+    while not (event := subscription.pop()):
+        with subscription.cluster.unless_closed():
+            if await subscription.cluster.run_async(subscription.wait_for_event):
+                continue
+        raise StopAsyncIteration
+    return event

@@ -1,0 +1,231 @@
+"""Chat for the blocking client."""
+
+from collections.abc import Iterable, Iterator
+from typing import Self
+
+from . import _chat_calls as calls
+from ._client import BaseRoom, BaseSignals, Core
+from ._messages import Change, Event, History, Message, ReadPosition, RoomInfo
+from ._rooms import Listening, Membership
+from ._subscriptions import Subscription
+
+
+class Chat:
+    """Chat without joining. Rooms are addressed by ID, and `user` is the user who acts."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+
+    def create_room(
+        self,
+        name: str,
+        creator: str | None = None,
+        *,
+        description: str | None = None,
+        private: bool = False,
+        users: Iterable[str] | None = None,
+    ) -> RoomInfo:
+        """Raises `Conflict` if the name is taken. Only `users` may use a private room."""
+        cluster, names = self._core.cluster, calls.user_list(users)
+        return cluster.run(calls.create_room, cluster, name, creator, description, private, names)
+
+    def find_room(self, name: str, user: str | None = None) -> RoomInfo | None:
+        """Returns the room with this name, or None if there is none that `user` may read."""
+        cluster = self._core.cluster
+        return cluster.run(calls.find_room, cluster, name, user)
+
+    def rooms(self, user: str | None = None) -> list[RoomInfo]:
+        """Lists the rooms of this cluster that `user` may read, with their unread counts."""
+        cluster = self._core.cluster
+        return cluster.run(calls.rooms, cluster, user)
+
+    def get_room(self, id: str, user: str | None = None) -> RoomInfo:
+        """Returns a room, with the unread count of `user`."""
+        cluster = self._core.cluster
+        return cluster.run(calls.get_room, cluster, id, user)
+
+    def delete_room(self, id: str, user: str | None = None) -> None:
+        """Deletes a room with its messages, as its creator or as a moderator."""
+        cluster = self._core.cluster
+        cluster.run(calls.delete_room, cluster, id, user)
+
+    def publish(self, room: str, user: str, text: str, data: object = None) -> int:
+        """Sends a message without joining, and returns its sequence number."""
+        cluster = self._core.cluster
+        return cluster.run(calls.publish, cluster, room, user, text, self._core.value(data))
+
+    def history(
+        self,
+        room: str,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+        limit: int | None = None,
+        user: str | None = None,
+    ) -> History:
+        """Returns the oldest messages after `after`, or else the newest before `before`."""
+        cluster = self._core.cluster
+        return cluster.run(calls.history, cluster, room, before, after, limit, user)
+
+    def edit(
+        self,
+        room: str,
+        sequence: int,
+        text: str | None = None,
+        data: object = ...,
+        *,
+        user: str | None = None,
+    ) -> Change:
+        """Changes the text or the data of a message. `data=None` removes its data."""
+        cluster, data = self._core.cluster, data if data is ... else self._core.value(data)
+        return cluster.run(calls.edit, cluster, room, sequence, text, data, user)
+
+    def delete(self, room: str, sequence: int, *, user: str | None = None) -> Change:
+        """Removes the text and the data of a message. It keeps its sequence number."""
+        cluster = self._core.cluster
+        return cluster.run(calls.delete, cluster, room, sequence, user)
+
+    def members(self, room: str, user: str | None = None) -> list[str]:
+        """Lists who is in the room now."""
+        cluster = self._core.cluster
+        return cluster.run(calls.members, cluster, room, user)
+
+    def mark_read(self, room: str, user: str, sequence: int) -> ReadPosition:
+        """Records that `user` has read up to this message. The position never moves back."""
+        cluster = self._core.cluster
+        return cluster.run(calls.mark_read, cluster, room, user, sequence)
+
+    def users(self, room: str) -> list[str]:
+        """Lists who may use a private room."""
+        cluster = self._core.cluster
+        return cluster.run(calls.users, cluster, room)
+
+    def add_user(self, room: str, user: str) -> None:
+        """Lets a user into a private room."""
+        cluster = self._core.cluster
+        cluster.run(calls.change_user, cluster, "room.addUser", room, user)
+
+    def remove_user(self, room: str, user: str) -> None:
+        """Removes a user from a private room, which ends their deliveries at once."""
+        cluster = self._core.cluster
+        cluster.run(calls.change_user, cluster, "room.removeUser", room, user)
+
+    def signal(self, room: str, user: str, name: str, data: object = None) -> None:
+        """Sends a signal from `user` to a room. It is delivered at most once, and not stored."""
+        cluster, data = self._core.cluster, self._core.value(data)
+        cluster.run(calls.signal, cluster, "room.signal", room, user, name, data)
+
+    def signal_user(self, to: str, user: str, name: str, data: object = None) -> None:
+        """Sends a signal from `user` to all connections of the user `to`."""
+        cluster, data = self._core.cluster, self._core.value(data)
+        cluster.run(calls.signal, cluster, "user.signal", to, user, name, data)
+
+    def signals(self, user: str) -> "Signals":
+        """Starts to listen for the signals to this user."""
+        return Signals(Listening(self._core.cluster, user))
+
+
+class Room(BaseRoom):
+    """A chat room that you have joined or watch. Iterate over it to receive messages."""
+
+    def __init__(self, membership: Membership, core: Core) -> None:
+        super().__init__(membership, core)
+        self._chat = Chat(core)
+        _join(membership)
+
+    def send(self, text: str, data: object = None) -> int:
+        """Sends a message, with up to 4 KiB of JSON, and returns its sequence number."""
+        membership = self._membership
+        return membership.cluster.run(membership.send, text, self._core.value(data))
+
+    def edit(self, sequence: int, text: str | None = None, data: object = ...) -> Change:
+        """Changes the text or the data of a message. `data=None` removes its data."""
+        return self._chat.edit(self.id, sequence, text, data, user=self._membership.user)
+
+    def delete(self, sequence: int) -> Change:
+        """Removes the text and the data of a message. It keeps its sequence number."""
+        return self._chat.delete(self.id, sequence, user=self._membership.user)
+
+    def history(
+        self, *, before: int | None = None, after: int | None = None, limit: int | None = None
+    ) -> History:
+        """Returns the oldest messages after `after`, or else the newest before `before`."""
+        id, user = self.id, self._membership.user
+        return self._chat.history(id, before=before, after=after, limit=limit, user=user)
+
+    def mark_read(self, sequence: int) -> ReadPosition:
+        """Records that you have read up to this message. The position never moves back."""
+        return self._chat.mark_read(self.id, self._membership.user, sequence)
+
+    def signal(self, name: str, data: object = None) -> None:
+        """Tells the others of something transient, such as typing. A refusal is only logged."""
+        membership = self._membership
+        membership.cluster.run(membership.signal, name, self._core.value(data))
+
+    def events(self) -> Iterator[Event]:
+        """Yields messages, their changes, signals and members. Use it or iterate, not both."""
+        while event := _next_event(self._membership):
+            yield event
+
+    def close(self) -> None:
+        """Leaves the room, which ends any iteration over its messages."""
+        self._membership.leave()
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Message:
+        while event := _next_event(self._membership):
+            if event.kind == "message" and event.message:
+                return event.message
+        raise StopIteration
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class Signals(BaseSignals):
+    """The signals to one user. Anybody may send one, so check its `username`."""
+
+    def __init__(self, listening: Listening) -> None:
+        super().__init__(listening)
+        _join(listening)
+
+    def close(self) -> None:
+        """Stops listening, which ends any iteration."""
+        self._listening.leave()
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Event:
+        if event := _next_event(self._listening):
+            return event
+        raise StopIteration
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _join(subscription: Subscription) -> None:
+    try:
+        subscription.cluster.run(subscription.join)
+    except BaseException:
+        subscription.leave()
+        raise
+
+
+def _next_event(subscription: Subscription) -> Event | None:
+    """None once the subscription or the client is closed."""
+    while not (event := subscription.pop()):
+        with subscription.cluster.unless_closed():
+            if subscription.cluster.run(subscription.wait_for_event):
+                continue
+        return None
+    return event

@@ -1,0 +1,139 @@
+"""Sends independent requests in one `POST /bulk`, and gives each its own outcome."""
+
+import time
+from collections import deque
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
+
+from ._errors import AttemptError, ParleyError
+from ._http import Node
+from ._requests import JSON, PROBLEM, Answer, Request, encode
+from ._retries import last_moment, probe_interval, raise_if_retryable
+
+if TYPE_CHECKING:
+    from ._cluster import Cluster
+
+MAX_OPERATIONS = 256
+#: Half of what a node accepts, which leaves room for the JSON around the operations.
+_MAX_BYTES = 512 << 10
+#: How long a node that lacks the route gets only single requests. It may be updated meanwhile.
+_UNSUPPORTED_SECONDS = 60
+
+
+class Failure(NamedTuple):
+    node: Node
+    error: AttemptError
+
+
+#: The result of one attempt. None means that nothing was done, and the request must go alone.
+Outcome = Answer | Failure | None
+
+
+class _HasRequest(Protocol):
+    @property
+    def request(self) -> Request: ...
+
+
+T = TypeVar("T", bound=_HasRequest)
+
+
+def take_bulk(waiting: deque[T], limit: int = MAX_OPERATIONS) -> list[T]:
+    """Removes as many items from the front as fit into one bulk, and at least one."""
+    taken: list[T] = []
+    size = 0
+    while waiting and len(taken) < limit:
+        request = waiting[0].request
+        size += len(request.body) + len(request.path)
+        if taken and size > _MAX_BYTES:
+            break
+        taken.append(waiting.popleft())
+    return taken
+
+
+class _Bulk(Request):
+    def __init__(self, requests: Sequence[Request]) -> None:
+        super().__init__("POST", "/bulk", content_type=JSON, signature="responses")
+        self.requests = requests
+        self.operation_count = len(requests)
+        #: The indexes of the requests in the body.
+        self.sent: list[int] = []
+
+    def content(self) -> bytes:
+        # A call may have been canceled while the bulk waited for a token or a connection.
+        requests = self.requests
+        self.sent = [index for index, request in enumerate(requests) if not request.is_canceled]
+        return b'{"operations":[%b]}' % b",".join([_operation(requests[i]) for i in self.sent])
+
+
+def _operation(request: Request) -> bytes:
+    # The target is percent-encoded, so it needs no escapes in JSON.
+    text = f'{{"method":"{request.method}","path":"{request.target}"'.encode()
+    if request.headers:
+        text += b',"headers":' + encode(request.headers)
+    return b'%b,"body":%b}' % (text, request.body) if request.body else text + b"}"
+
+
+async def attempt_together(
+    cluster: "Cluster", requests: Sequence[Request], deadline: float
+) -> list[Outcome]:
+    """Makes one attempt at the current node. A lone request is sent as it is."""
+    unsent: list[Outcome] = [None] * len(requests)
+    if not await cluster.acquire_permit(deadline - last_moment(cluster.timeout)):
+        return unsent
+    node, bulk = cluster.node, _Bulk(requests) if len(requests) > 1 else None
+    try:
+        if bulk and not cluster.accepts_bulks:
+            return unsent
+        seconds = min(deadline - time.monotonic(), cluster.timeout * 2 / 3)
+        interval = probe_interval(cluster.timeout)
+        answer = await cluster.send_to(node, bulk or requests[0], seconds, interval)
+        if bulk and answer.status == 200:
+            return _outcomes(cluster, node, bulk, answer)
+        return unsent if bulk and _is_refusal(node, answer.status) else [answer] * len(requests)
+    except AttemptError as error:
+        if bulk and _is_refusal(node, error.status):
+            return unsent
+        return [_failure(cluster, node, error)] * len(requests)
+    except ParleyError:
+        # The token file is unreadable. Each call gets its own error when it tries again.
+        return unsent
+    finally:
+        cluster.release_permit()
+
+
+def _is_refusal(node: Node, status: int | None) -> bool:
+    """True if the node or a proxy has refused the bulk, but may accept its requests one by one."""
+    if status in (403, 404, 405, 501):
+        node.refuses_bulks_until = time.monotonic() + _UNSUPPORTED_SECONDS
+        return True
+    return status is not None and 400 <= status < 500 and status not in (401, 429)
+
+
+def _failure(cluster: "Cluster", node: Node, error: AttemptError) -> Failure:
+    if error.status != 429:
+        cluster.nodes.fail_over(node)
+    return Failure(node, error)
+
+
+def _outcomes(cluster: "Cluster", node: Node, bulk: _Bulk, answer: Answer) -> list[Outcome]:
+    outcomes: list[Outcome] = [None] * len(bulk.requests)
+    try:
+        for index, response in zip(bulk.sent, answer.json()["responses"], strict=True):
+            request, own = bulk.requests[index], _answer(response, answer)
+            if own.status < 400:
+                outcomes[index] = own
+            # A read gets 503 if the response has grown too large, which is no reason to fail over.
+            elif own.status != 401 and (own.status != 503 or request.is_mutation):
+                try:
+                    outcomes[index] = raise_if_retryable(own, request)
+                except AttemptError as error:
+                    outcomes[index] = _failure(cluster, node, error)
+    except (KeyError, TypeError, ValueError):
+        raise AttemptError("the response to a bulk is invalid", in_doubt=True) from None
+    return outcomes
+
+
+def _answer(response: dict[str, Any], whole: Answer) -> Answer:
+    status, headers = response["status"], response.get("headers") or {}
+    media_type = JSON if status < 400 else PROBLEM
+    return Answer(whole.node, status, headers, media_type, b"", whole.sent_at, response["body"])

@@ -1,0 +1,123 @@
+"""Passes calls and their results between the caller's threads and the background loop.
+
+Waking another thread costs more than the rest of a call, so what gathers shares one wakeup.
+"""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import contextvars
+import threading
+from collections import deque
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+AnyFuture = asyncio.Future[Any] | concurrent.futures.Future[Any]
+
+
+class Mailbox:
+    """Runs functions on the loop `target`, in the order in which other threads have posted them.
+
+    With `source`, only that loop may post, and it wakes the target after its current iteration.
+    """
+
+    def __init__(
+        self, target: asyncio.AbstractEventLoop, source: asyncio.AbstractEventLoop | None = None
+    ) -> None:
+        self._target = target
+        self._source = source
+        self._items: deque[tuple[Callable[..., object], tuple[object, ...]]] = deque()
+        # A wakeup is pending while these are equal. A flag would have to be set before the wakeup,
+        # and a KeyboardInterrupt between the two would block the mailbox forever.
+        self._drains = 0
+        self._woken_for = -1
+        # Otherwise all functions would run with the context variables of the first caller.
+        self._context = contextvars.Context()
+
+    def post(self, function: Callable[..., object], *arguments: object) -> None:
+        self._items.append((function, arguments))
+        if self._woken_for != (drains := self._drains):
+            if self._source:
+                self._source.call_soon(self._wake)
+            else:
+                self._wake()
+            self._woken_for = drains
+
+    def drain(self) -> None:
+        """Runs what has been posted. Called on the target loop."""
+        self._drains += 1
+        items = self._items
+        try:
+            for _ in range(len(items)):
+                function, arguments = items.popleft()
+                function(*arguments)
+        except BaseException:
+            self._wake()
+            raise
+
+    def _wake(self) -> None:
+        # The caller's loop may be closed by now.
+        with contextlib.suppress(RuntimeError):
+            self._target.call_soon_threadsafe(self.drain, context=self._context)
+
+
+class Bridge(NamedTuple):
+    """The mailboxes between a caller's event loop and the background loop."""
+
+    loop: asyncio.AbstractEventLoop
+    background: asyncio.AbstractEventLoop
+    calls: Mailbox
+    results: Mailbox
+
+
+_thread = threading.local()
+
+
+def bridge_to(background: asyncio.AbstractEventLoop) -> Bridge:
+    """Returns the bridge of the running loop."""
+    loop = asyncio.get_running_loop()
+    bridge: Bridge | None = getattr(_thread, "bridge", None)
+    if bridge is None or bridge.loop is not loop or bridge.background is not background:
+        calls, results = Mailbox(background, loop), Mailbox(loop, background)
+        bridge = _thread.bridge = Bridge(loop, background, calls, results)
+    return bridge
+
+
+class Reply:
+    """Completes a caller's future. Used on the background loop.
+
+    `mailbox` leads to the future's event loop, if that is another one.
+    """
+
+    __slots__ = ("_mailbox", "future", "on_cancel")
+
+    def __init__(self, future: AnyFuture, mailbox: Mailbox | None = None) -> None:
+        self.future = future
+        #: Stops the work if the caller stops waiting.
+        self.on_cancel: Callable[[], object] | None = None
+        self._mailbox = mailbox
+
+    def succeed(self, value: object) -> None:
+        self._complete(self.future.set_result, value)
+
+    def fail(self, error: BaseException) -> None:
+        self._complete(self.future.set_exception, error)
+
+    def cancel(self) -> None:
+        on_cancel, self.on_cancel = self.on_cancel, None
+        if on_cancel:
+            on_cancel()
+
+    def _complete(self, setter: Callable[[Any], None], value: object) -> None:
+        self.on_cancel = None
+        if self._mailbox:
+            self._mailbox.post(_set_unless_canceled, setter, value)
+        else:
+            _set_unless_canceled(setter, value)
+
+
+def _set_unless_canceled(setter: Callable[[Any], None], value: object) -> None:
+    try:
+        setter(value)
+    except (asyncio.InvalidStateError, concurrent.futures.InvalidStateError):
+        return

@@ -1,0 +1,117 @@
+"""Lets concurrent calls share a request.
+
+Only a call's first attempt is shared, and it needs no task or timer of its own. After a failure,
+the call continues alone, with the usual retries.
+"""
+
+import asyncio
+from collections import deque
+from typing import TYPE_CHECKING, NamedTuple
+
+from ._bulks import Outcome, attempt_together, take_bulk
+from ._errors import closed_error, interrupted_error
+from ._handoff import Reply
+from ._requests import Answer, Request
+from ._retries import RetryState
+
+if TYPE_CHECKING:
+    from ._cluster import Cluster
+
+#: While this many requests are in flight, further calls gather.
+_USUAL_IN_FLIGHT = 2
+#: They wait at most this many seconds for a slow request, unless `_MAX_IN_FLIGHT` are slow.
+_MAX_DELAY = 0.02
+_MAX_IN_FLIGHT = 16
+
+
+class Call(NamedTuple):
+    request: Request
+    reply: Reply
+    deadline: float
+    #: None if the caller does not need to see the failures.
+    retry: RetryState | None
+
+
+class Lane:
+    """The reads or the changes of one client. Used on the background loop.
+
+    It refers to its cluster only while it has calls, so that a dropped client is freed at once.
+    """
+
+    def __init__(self) -> None:
+        self._waiting: deque[Call] = deque()
+        self._in_flight = 0
+        #: A task will take the waiting calls in the next iteration of the loop.
+        self._is_starting = False
+        self._timer: asyncio.TimerHandle | None = None
+
+    def add(self, cluster: "Cluster", call: Call) -> None:
+        self._waiting.append(call)
+        if not self._is_starting:
+            self._advance(cluster, _USUAL_IN_FLIGHT)
+
+    def close(self) -> None:
+        while self._waiting:
+            self._waiting.popleft().reply.fail(closed_error())
+
+    def _advance(self, cluster: "Cluster", limit: int) -> None:
+        if self._is_starting or not self._waiting:
+            return
+        if self._in_flight < limit:
+            if self._timer:
+                self._timer.cancel()
+                self._timer = None
+            self._is_starting = True
+            self._in_flight += 1
+            cluster.spawn(self._send_next(cluster))
+        elif not self._timer:
+            self._timer = cluster.loop.call_later(_MAX_DELAY, self._on_overdue, cluster)
+
+    def _on_overdue(self, cluster: "Cluster") -> None:
+        self._timer = None
+        self._advance(cluster, _MAX_IN_FLIGHT)
+
+    async def _send_next(self, cluster: "Cluster") -> None:
+        self._is_starting = False
+        calls = [call for call in take_bulk(self._waiting) if not call.reply.future.cancelled()]
+        self._advance(cluster, _USUAL_IN_FLIGHT)
+        try:
+            if calls:
+                await _send(cluster, calls)
+        except BaseException as error:
+            for call in calls:
+                call.reply.fail(error if isinstance(error, Exception) else interrupted_error())
+            raise
+        finally:
+            self._in_flight -= 1
+            self._advance(cluster, _USUAL_IN_FLIGHT)
+
+
+async def _send(cluster: "Cluster", calls: list[Call]) -> None:
+    task = asyncio.current_task()
+    requests = [call.request for call in calls]
+
+    def on_cancel() -> None:
+        for call in calls:
+            call.request.is_canceled = call.reply.future.cancelled()
+        if task and all(request.is_canceled for request in requests):
+            task.cancel()
+
+    for call in calls:
+        call.reply.on_cancel = on_cancel
+    deadline = min([call.deadline for call in calls])
+    outcomes = await attempt_together(cluster, requests, deadline)
+    for call, outcome in zip(calls, outcomes, strict=True):
+        if isinstance(outcome, Answer):
+            call.reply.succeed(outcome)
+        else:
+            continue_alone(cluster, call, outcome)
+
+
+def continue_alone(cluster: "Cluster", call: Call, outcome: Outcome) -> None:
+    call.reply.on_cancel = None
+    if not call.reply.future.cancelled():
+        call.request.is_shareable = False
+        retry = call.retry or RetryState(cluster)
+        retry.deadline = call.deadline
+        cluster.relay(cluster.resume(call.request, retry, outcome), call.reply)

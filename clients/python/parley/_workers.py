@@ -1,0 +1,342 @@
+"""Fetches jobs for a worker's handlers, and settles the jobs that they have finished.
+
+A worker has `concurrency` handlers, which are threads or tasks of the caller. Each one calls `take`
+with the job that it has finished, and gets the next one. From then until it has a job, a handler is
+accounted for in exactly one way:
+
+    its last job waits to be settled  -->  an exchange: one bulk that settles jobs and receives more
+    it is free                        -->  the next exchange, or the one receive that waits
+
+So a job is only received for a handler that has nothing else to do.
+"""
+
+import asyncio
+import contextlib
+import signal
+import time
+from collections import deque
+from collections.abc import Coroutine, Mapping
+from typing import Any, NamedTuple
+
+from ._arguments import Duration, log, seconds
+from ._bulks import Outcome, attempt_together, take_bulk
+from ._cluster import Cluster
+from ._deliveries import Delivery, Settlement
+from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Unavailable
+from ._handoff import Mailbox, Reply
+from ._outcomes import error_fields
+from ._requests import MAX_WAIT, Answer, Request, build_request
+
+#: How long a stopping worker tries to requeue its unfinished jobs.
+_FINAL_NACK_SECONDS = 3
+#: The most jobs that a node delivers at once.
+_MAX_RECEIVED = 100
+#: While this many exchanges are in flight, finished jobs gather until the next tick.
+_USUAL_EXCHANGES = 2
+_MAX_TICK_SECONDS = 0.1
+
+
+class Finished(NamedTuple):
+    """A job whose handler has returned, or has raised `error`."""
+
+    delivery: Delivery
+    error: BaseException | None
+    outcome: Mapping[str, object]
+
+
+class Worker:
+    """`mailbox` is the one through which async handlers call `take`."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        queue: str,
+        concurrency: int,
+        lease: Duration,
+        grace: Duration,
+        mailbox: Mailbox | None = None,
+    ) -> None:
+        lease, grace = seconds(lease), seconds(grace)
+        if concurrency < 1 or not grace >= 0:
+            raise ValueError("concurrency must be at least 1, and grace must not be negative.")
+        self._cluster = cluster
+        self._queue = queue
+        self._lease = lease
+        self._grace = grace
+        self._mailbox = mailbox
+        self._stopping = asyncio.Event()
+        #: Set while no job is held, or once the grace period is cut short.
+        self._may_end = asyncio.Event()
+        self._may_end.set()
+        self._held: set[Delivery] = set()
+        #: The handlers that wait for a job.
+        self._idle: deque[Reply] = deque()
+        #: How many of them no settlement or receive accounts for.
+        self._free = 0
+        self._settlements: deque[Settlement] = deque()
+        self._exchanges = 0
+        self._poll: asyncio.Task[None] | None = None
+        #: The tasks that settle jobs.
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._is_dispatch_due = False
+        self._tick: asyncio.TimerHandle | None = None
+        self._abort_deadline: float | None = None
+        self._failure: Exception | None = None
+        self._interrupts = 0
+
+    # Stopping
+
+    def stop(self) -> None:
+        """Stops receiving jobs. Safe on any thread and in signal handlers."""
+        self._cluster.call_soon(self._stop)
+
+    def on_signal(self, number: int) -> None:
+        """Stops the worker. A second SIGINT ends the grace period."""
+        self._interrupts += number == signal.SIGINT
+        self.stop()
+        if self._interrupts > 1:
+            self._cluster.call_soon(self._may_end.set)
+
+    async def supervise(self) -> None:
+        """Returns once the worker has stopped and its jobs are finished or requeued."""
+        await self._stopping.wait()
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(self._grace):
+                await self._may_end.wait()
+        await self.abort()
+        if self._failure:
+            raise self._failure
+
+    async def abort(self) -> None:
+        """Stops immediately and requeues the unfinished jobs."""
+        self._collect()
+        self._stop()
+        for delivery in [each for each in self._held if not each.is_settling]:
+            self._drop(delivery)
+            if not delivery.is_committed:
+                delivery.lease.lose("the worker has stopped")
+                self._spawn(delivery.refund().complete())
+        self._cluster.closers.discard(self._on_close)
+        self._abort_deadline = self._abort_deadline or time.monotonic() + _FINAL_NACK_SECONDS
+        # An exchange that is in flight may still bring jobs, which are then refunded.
+        while self._tasks and (remaining := self._abort_deadline - time.monotonic()) > 0:
+            await asyncio.wait(self._tasks, timeout=remaining)
+
+    def _stop(self) -> None:
+        self._stopping.set()
+        if self._poll:
+            self._poll.cancel()
+        self._dispatch()
+
+    def _fail(self, error: Exception) -> None:
+        self._failure = self._failure or error
+        self._stop()
+
+    def _on_close(self) -> None:
+        self._cluster.closers.discard(self._on_close)
+        while self._held:
+            self._held.pop().lease.lose("the client was closed")
+        while self._idle:
+            self._idle.popleft().succeed(None)
+
+    # Handlers
+
+    def take(self, reply: Reply, finished: Finished | None) -> None:
+        """Replies with the next job, or with None when the worker stops."""
+        self._idle.append(reply)
+        settlement = self._settlement(*finished) if finished else None
+        if not settlement:
+            self._free += 1
+        elif settlement.request.is_shareable:
+            self._settlements.append(settlement)
+        else:
+            self._spawn(self._settle(settlement, None, 1))
+        self._dispatch_soon()
+
+    def _settlement(
+        self, delivery: Delivery, error: BaseException | None, outcome: Mapping[str, object]
+    ) -> Settlement | None:
+        if delivery not in self._held:
+            return None
+        # A handler that was told to stop may return with half of its work done.
+        if error is None and delivery.lease.lost and not delivery.is_committed:
+            error = delivery.lease.error()
+            outcome = error_fields(error)
+        if isinstance(error, LeaseLost):
+            log.warning("The handler of %s stopped: %s", delivery.subject, error)
+        elif error is not None:
+            # An exception with `__len__` may be false, and `logging` would then ignore it.
+            details = (type(error), error, error.__traceback__)
+            log.error("The handler of %s failed.", delivery.subject, exc_info=details)
+        if delivery.is_committed:
+            self._drop(delivery)
+            return None
+        return delivery.acknowledgement(outcome) if error is None else delivery.failure(outcome)
+
+    def _collect(self) -> None:
+        """A handler that blocks its event loop must not hold back the jobs of the others."""
+        if self._mailbox:
+            self._mailbox.drain()
+
+    def _on_tick(self) -> None:
+        """Runs while jobs are held. Most end before their first tick, and need no renewal task."""
+        self._tick = None
+        self._collect()
+        self._dispatch(is_overdue=True)
+        for delivery in self._held:
+            delivery.lease.keep_renewing()
+        self._keep_ticking()
+
+    def _keep_ticking(self) -> None:
+        if self._held and not self._tick:
+            interval = min(_MAX_TICK_SECONDS, self._lease / 20)
+            self._tick = self._cluster.loop.call_later(interval, self._on_tick)
+
+    # Requests
+
+    def _dispatch_soon(self) -> None:
+        if not self._is_dispatch_due:
+            self._is_dispatch_due = True
+            self._cluster.loop.call_soon(self._dispatch)
+
+    def _dispatch(self, is_overdue: bool = False) -> None:
+        self._is_dispatch_due = False
+        if self._cluster.is_closed:
+            return self._on_close()
+        if self._stopping.is_set() or not self._cluster.accepts_bulks:
+            while self._settlements:
+                self._spawn(self._settle(self._settlements.popleft(), None, 1))
+        if self._stopping.is_set():
+            while self._idle:
+                self._idle.popleft().succeed(None)
+            return
+        self._cluster.closers.add(self._on_close)
+        while self._settlements and (is_overdue or self._exchanges < _USUAL_EXCHANGES):
+            settlements = take_bulk(self._settlements, _MAX_RECEIVED)
+            count = len(settlements) + self._reserve(_MAX_RECEIVED - len(settlements))
+            self._exchanges += 1
+            self._spawn(self._exchange(settlements, count))
+        # While a receive waits, the queue is empty. When it returns, all free handlers get a turn.
+        if self._free and not self._poll:
+            self._poll = self._cluster.spawn(self._wait_for_jobs(self._reserve(_MAX_RECEIVED)))
+
+    def _reserve(self, limit: int) -> int:
+        count = min(self._free, limit)
+        self._free -= count
+        return count
+
+    def _release(self, count: int) -> None:
+        self._free += count
+        self._dispatch_soon()
+
+    async def _exchange(self, settlements: list[Settlement], count: int) -> None:
+        """Settles jobs, and then receives up to `count`, in one request."""
+        requests = [*(each.request for each in settlements), self._receive_request(count)]
+        deadline = time.monotonic() + self._cluster.timeout
+        *outcomes, received = await attempt_together(self._cluster, requests, deadline)
+        self._exchanges -= 1
+        if isinstance(received, Answer):
+            count -= self._accept(received)
+        for settlement, outcome in zip(settlements, outcomes, strict=True):
+            if isinstance(outcome, Answer) and outcome.status == 200:
+                settlement.delivery.lease.end()
+                self._drop(settlement.delivery)
+            else:
+                settlement.request.is_shareable = False
+                self._spawn(self._settle(settlement, outcome, min(count, 1)))
+                count -= min(count, 1)
+        self._release(count)
+
+    async def _settle(self, settlement: Settlement, outcome: Outcome, handlers: int) -> None:
+        await settlement.complete(outcome)
+        self._drop(settlement.delivery)
+        self._release(handlers)
+
+    async def _wait_for_jobs(self, count: int) -> None:
+        try:
+            request = self._receive_request(count)
+            # The first request does not wait: behind a proxy, a long poll may never show a node's
+            # response.
+            if self._cluster.has_answered:
+                request.waits_until = time.monotonic() + MAX_WAIT
+            answer = await self._cluster.send(request)
+            count -= (accepted := self._accept(answer))
+            # Avoid a busy loop while jobs cannot be decoded.
+            if answer.status == 200 and not accepted:
+                await asyncio.sleep(0.1)
+        except Exception as error:
+            if isinstance(error, Unavailable | OutcomeUnknown) and self._cluster.has_answered:
+                log.warning("The worker of %r is retrying: %s", self._queue, error)
+                await asyncio.sleep(1)
+            else:
+                self._fail(error)
+        self._poll = None
+        self._release(count)
+
+    def _receive_request(self, count: int) -> Request:
+        limit = count if count > 1 else None
+        request = build_request("queue.receive", self._queue, visibility=self._lease, max=limit)
+        request.accepts_invalid_json = True
+        # If the response is lost, the jobs return to the queue when their leases expire.
+        request.is_mutation = False
+        return request
+
+    # Jobs
+
+    def _accept(self, answer: Answer) -> int:
+        """Starts the jobs in the response to a receive, and returns their number."""
+        if answer.is_error(404):
+            return 0
+        if answer.status != 200:
+            self._fail(answer.error())
+            return 0
+        deliveries = self._decode(answer)
+        for delivery in deliveries:
+            self._held.add(delivery)
+            self._may_end.clear()
+            if not self._stopping.is_set() and delivery.lease.begin(answer.sent_at):
+                self._idle.popleft().succeed(delivery)
+            else:
+                self._spawn(self._start_late(delivery, answer.sent_at))
+        self._keep_ticking()
+        return len(deliveries)
+
+    def _decode(self, answer: Answer) -> list[Delivery]:
+        """A job that is left out is redelivered later, and eventually becomes a dead letter."""
+        deliveries: list[Delivery] = []
+        jobs: list[dict[str, Any]] = []
+        try:
+            jobs = answer.json().get("messages") or [answer.json()]
+        except ParleyError as error:
+            log.error("A job of the queue %r cannot be decoded: %r", self._queue, error)
+        for job in jobs:
+            try:
+                deliveries.append(Delivery(self._cluster, self._queue, job, self._lease))
+            except (KeyError, TypeError, ValueError) as error:
+                log.error("A job of the queue %r cannot be decoded: %r", self._queue, error)
+        return deliveries
+
+    async def _start_late(self, delivery: Delivery, sent_at: float) -> None:
+        """For a job that arrived after a long wait, or after the worker was stopped."""
+        is_held = not self._stopping.is_set() and await delivery.lease.start(sent_at)
+        if is_held and not self._stopping.is_set():
+            self._idle.popleft().succeed(delivery)
+        elif delivery in self._held:
+            settlement = delivery.refund() if self._stopping.is_set() else delivery.requeue()
+            await self._settle(settlement, None, 1)
+
+    def _drop(self, delivery: Delivery) -> None:
+        self._held.discard(delivery)
+        if not self._held:
+            self._may_end.set()
+
+    def _spawn(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        task = self._cluster.spawn(coroutine)
+        self._tasks.add(task)
+        task.add_done_callback(self._forget)
+
+    def _forget(self, task: asyncio.Task[None]) -> None:
+        self._tasks.discard(task)
+        # Its handlers are no longer accounted for, so the worker cannot continue.
+        if not task.cancelled() and isinstance(error := task.exception(), Exception):
+            self._fail(error)
