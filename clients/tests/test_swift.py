@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from cluster import NODES, PROGRAMS, Cluster, Proxy
-from gateway import Gateway
+from gateway import Gateway, page
 from ports import free_ports
 
 
@@ -71,6 +71,7 @@ def run_scenario(
         *["values", "calls", "names", "addresses", "locks", "jobs", "chat", "longHistory"],
         *["lostResponses", "lostChat", "cancelling", "busyProcess", "lostLeases"],
         *["endDuringRenewal", "termination", "closing", "lostJobLease", "sharedOutage", "streams"],
+        *["messageChanges", "privateRooms", "sharedSocket", "bulks"],
     ],
 )
 def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:
@@ -87,6 +88,14 @@ def test_an_undecodable_job_does_not_hold_up_others(program: Path, cluster: Clus
     with Gateway(cluster.url(1)) as gateway:
         gateway.rewrite = lambda data: data.replace(b'{"bad":1}', b"not JSON!")
         run_scenario(program, "undecodableJobs", cluster, gateway=lambda: gateway.url)
+
+
+def test_calls_are_sent_singly_to_an_older_node(program: Path, cluster: Cluster) -> None:
+    refusal = page(404, '{"title": "No such resource"}', "application/problem+json")
+    with Gateway(cluster.url(1)) as gateway:
+        gateway.intercept = lambda request: refusal if request.path == "/bulk" else None
+        run_scenario(program, "withoutBulks", cluster, gateway=lambda: gateway.url)
+    assert any(request.path == "/bulk" for request in gateway.requests)
 
 
 def test_holders_workers_and_listeners_leave_a_paused_node(

@@ -11,6 +11,8 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "endDuringRenewal": endDuringRenewal, "tokens": tokens, "encrypted": encrypted,
     "foreignResponses": foreignResponses, "lostJobLease": lostJobLease, "noLeader": noLeader,
     "sharedOutage": sharedOutage, "streams": streams, "undecodableJobs": undecodableJobs,
+    "messageChanges": messageChanges, "privateRooms": privateRooms, "sharedSocket": sharedSocket,
+    "bulks": bulks, "withoutBulks": withoutBulks,
 ]
 if CommandLine.arguments[1] == "driver" {
     try await drive(options: CommandLine.arguments[2])

@@ -30,6 +30,21 @@ extension Parley {
             return answer.status == 404 ? nil : try answer.decode(Entry<Value>.self)
         }
 
+        /// Returns the values of the keys that exist. They are not read at one point in time.
+        public func getMany<Value: Decodable>(
+            _ keys: some Sequence<String>, as type: Value.Type = JSON.self
+        ) async throws -> [String: Value] {
+            let keys = Array(keys)
+            let requests = try keys.map { try Request("cache.get", $0) }
+            let results = await cluster.perform(all: requests) { try $0.checked(allowing: 404) }
+            var values: [String: Value] = [:]
+            for (key, result) in zip(keys, results) {
+                guard let answer = try result?.get(), answer.status != 404 else { continue }
+                values[key] = try answer.decode(Entry<Value>.self).data
+            }
+            return values
+        }
+
         /// Writes a value, and returns its new version.
         ///
         /// - Parameters:

@@ -36,6 +36,8 @@ public enum JSON: Sendable, Hashable {
         try JSONDecoder().decode(type, from: Self.encode(self))
     }
 
+    init(_ text: String?) { self = text.map(JSON.string) ?? .null }
+
     /// Joins values that are already encoded, so numbers keep their digits. Names are not escaped.
     static func object(ofEncoded fields: [String: Data]) -> Data {
         let sorted = fields.sorted { $0.key < $1.key }

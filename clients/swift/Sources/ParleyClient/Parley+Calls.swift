@@ -29,7 +29,8 @@ extension Parley {
     /// - Parameters:
     ///   - name: the lock, queue, key or ID in the path.
     ///   - body: `Data` is sent unchanged, anything else as JSON.
-    ///   - parameters: the routes of one job or schedule take its ID as `id`.
+    ///   - parameters: the routes of one job or schedule take its ID as `id`, and those of rooms
+    ///     take `sequence_number` or `user`.
     @discardableResult
     public func call(
         _ id: String, _ name: String? = nil, body: (any Encodable)? = nil,
@@ -37,6 +38,8 @@ extension Parley {
     ) async throws -> Answer {
         var request = try Request(id, name, parameters)
         if let body { try request.setBody(body) }
+        // The caller gets the response's header fields, which a bulk omits.
+        request.mayShare = false
         if id == "lock.get", parameters["index"] != nil, parameters["wait"] == nil {
             request.wait = 60  // the node's default
         }
@@ -69,8 +72,12 @@ extension Parley {
 extension Request {
     init(batch operations: [Parley.Operation]) throws {
         try self.init("batch")
+        try setBody(operations: operations)
+        addKey()
+    }
+
+    mutating func setBody(operations: [Parley.Operation]) throws {
         let list = operations.map(\.text).joined(separator: Data(",".utf8))
         try setBody(Data(#"{"operations":["#.utf8) + Data(list) + Data("]}".utf8))
-        addKey()
     }
 }

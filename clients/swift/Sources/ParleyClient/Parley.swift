@@ -7,7 +7,8 @@ import Foundation
 /// try await parley.lock("report") { try await write(report, fence: $0.fence) }
 /// ```
 ///
-/// All durations are in seconds. Cancelling a task closes the socket of its request.
+/// All durations are in seconds. Concurrent calls share requests, but each has its own result and
+/// can be cancelled on its own.
 public struct Parley: Sendable {
     /// The version of this library.
     public static let version = Route.version
@@ -25,50 +26,53 @@ public struct Parley: Sendable {
     ///   - timeout: the time limit for a request, including retries. A `wait` is added to it.
     ///   - ca: the path of a PEM file with the certificates to trust for https. The default is
     ///     `PARLEY_CA`, or those of the system.
+    ///   - batching: false sends each call in a request of its own.
     ///   - log: receives failures that no call can throw, such as a job's. It must not block. The
     ///     default writes to standard error.
     public init(
         _ nodes: String? = nil, token: String? = nil, timeout: Double = 30,
-        ca: String? = nil, log: (@Sendable (String) -> Void)? = nil
+        ca: String? = nil, batching: Bool = true, log: (@Sendable (String) -> Void)? = nil
     ) {
         let source =
             token.map { TokenSource.text($0, origin: "The option token") }
             ?? TokenSource(variable: Self.variable("PARLEY_ACCESS") ?? "")
-        self.init(nodes, source, timeout, ca, log)
+        self.init(nodes, source, timeout, ca, batching, log)
     }
 
     /// Takes a function for tokens that expire. It is called before every attempt, so it should
     /// cache its token. After a 401 it is called once more.
     public init(
         _ nodes: String? = nil, token: @escaping @Sendable () async throws -> String,
-        timeout: Double = 30, ca: String? = nil, log: (@Sendable (String) -> Void)? = nil
+        timeout: Double = 30, ca: String? = nil, batching: Bool = true,
+        log: (@Sendable (String) -> Void)? = nil
     ) {
-        self.init(nodes, .function(token), timeout, ca, log)
+        self.init(nodes, .function(token), timeout, ca, batching, log)
     }
 
     public init(
         _ nodes: [String], token: String? = nil, timeout: Double = 30, ca: String? = nil,
-        log: (@Sendable (String) -> Void)? = nil
+        batching: Bool = true, log: (@Sendable (String) -> Void)? = nil
     ) {
         let nodes = nodes.joined(separator: ",")
-        self.init(nodes, token: token, timeout: timeout, ca: ca, log: log)
+        self.init(nodes, token: token, timeout: timeout, ca: ca, batching: batching, log: log)
     }
 
     public init(
         _ nodes: [String], token: @escaping @Sendable () async throws -> String,
-        timeout: Double = 30, ca: String? = nil, log: (@Sendable (String) -> Void)? = nil
+        timeout: Double = 30, ca: String? = nil, batching: Bool = true,
+        log: (@Sendable (String) -> Void)? = nil
     ) {
-        self.init(nodes.joined(separator: ","), .function(token), timeout, ca, log)
+        self.init(nodes.joined(separator: ","), .function(token), timeout, ca, batching, log)
     }
 
     private init(
         _ nodes: String?, _ token: TokenSource, _ timeout: Double, _ ca: String?,
-        _ log: (@Sendable (String) -> Void)?
+        _ batching: Bool, _ log: (@Sendable (String) -> Void)?
     ) {
         let local = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003"
         cluster = Cluster(
             nodes: nodes ?? Self.variable("PARLEY_HTTP_NODES") ?? local, token: token,
-            timeout: timeout, caFile: ca ?? Self.variable("PARLEY_CA"),
+            timeout: timeout, caFile: ca ?? Self.variable("PARLEY_CA"), isBatching: batching,
             log: log ?? {
                 try? FileHandle.standardError.write(contentsOf: Data("parley: \($0)\n".utf8))
             })

@@ -30,6 +30,8 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
     public internal(set) var detail: String
     /// The URL of the node that was tried last.
     public let node: String?
+    /// After `sendMany`: the ID or the error of each item, or nil for one that was not sent.
+    public internal(set) var results: [Result<String, any Error>?] = []
 
     init(_ detail: String, kind: Kind = .other, status: Int? = nil, node: String? = nil) {
         (self.kind, self.status, self.detail, self.node) = (kind, status, detail, node)

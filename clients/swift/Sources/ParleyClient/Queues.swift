@@ -74,14 +74,35 @@ extension Parley {
             throw ParleyError("dedup is empty. Give it a value, or pass nil.")
         }
         let parameters: [String: Any?] = [
-            "delay": delay, "priority": priority, "attempts": attempts,
-            "dedup": dedup ?? uniqueName(), "group": group, "keep": keep, "time_limit": timeLimit,
-            "backoff": backoff,
+            "delay": delay, "priority": priority, "attempts": attempts, "group": group,
+            "keep": keep, "time_limit": timeLimit, "backoff": backoff,
         ]
-        var request = try Request("queue.send", queue, parameters)
-        try request.setBody(data)
-        let answer = try await cluster.perform(request).checked()
-        return try answer.required(answer.json["id"].string)
+        let request = try Request(sending: data, to: queue, dedup: dedup, parameters)
+        return try await cluster.perform(request).jobID
+    }
+
+    /// Enqueues messages in order, each exactly once, and returns their IDs. The options are those
+    /// of `send`.
+    ///
+    /// This is not atomic. After a failure, `ParleyError.results` shows which items were sent.
+    @discardableResult
+    public func sendMany(
+        _ queue: String, _ items: some Sequence<some Encodable>, delay: Double? = nil,
+        priority: Int? = nil, attempts: Int? = nil, group: String? = nil, keep: Double? = nil,
+        timeLimit: Double? = nil, backoff: Double? = nil
+    ) async throws -> [String] {
+        let parameters: [String: Any?] = [
+            "delay": delay, "priority": priority, "attempts": attempts, "group": group,
+            "keep": keep, "time_limit": timeLimit, "backoff": backoff,
+        ]
+        let requests = try items.map { try Request(sending: $0, to: queue, parameters) }
+        let results = await cluster.perform(all: requests) { try $0.jobID }
+        do {
+            return try results.compactMap { try $0?.get() }
+        } catch var error as ParleyError {
+            error.results = results
+            throw error
+        }
     }
 
     /// Runs `handler` for each message of a queue, until the task is cancelled or the process
@@ -145,5 +166,24 @@ extension Parley {
         try await work(
             queue, as: JSON.self, concurrency: concurrency, lease: lease, grace: grace,
             stopsOnSIGTERM: stopsOnSIGTERM, handler: handler)
+    }
+}
+
+extension Request {
+    fileprivate init(
+        sending data: some Encodable, to queue: String, dedup: String? = nil,
+        _ parameters: [String: Any?]
+    ) throws {
+        try self.init(
+            "queue.send", queue, parameters.merging(["dedup": dedup ?? uniqueName()]) { $1 })
+        try setBody(data)
+        // Raw bytes may not be one JSON value.
+        mayShare = !(data is Data)
+    }
+}
+
+extension Parley.Answer {
+    fileprivate var jobID: String {
+        get throws { try checked().required(json["id"].string) }
     }
 }

@@ -12,6 +12,8 @@ final class Worker<Value: Decodable & Sendable> {
     private let changed = AsyncCondition()
     private var jobs: [Int: Task<Void, any Error>] = [:]
     private var jobCount = 0
+    /// How many of `jobs` have no handler any more, and only wait for the node's response.
+    private var settlingCount = 0
     /// A second Ctrl-C has ended the grace period.
     private var isGraceOver = false
     /// Until then, each request receives one message, so that a message that makes a whole response
@@ -69,21 +71,24 @@ final class Worker<Value: Decodable & Sendable> {
         var backoff = Backoff()
         // The first request does not wait and may fail: a wrong address must not look like no work.
         var hasConnected = false
+        var wasEmpty = false
         while true {
-            try await changed.wait { jobs.count < concurrency }
+            try await changed.wait { freeCount > 0 }
+            try Task.checkCancellation()
+            // A request that does not wait shares a bulk with the acknowledgements.
+            let waits = hasConnected && (wasEmpty || settlingCount == 0)
             let parameters: [String: Any?] = [
-                "max": now() < receivesOneUntil ? 1 : min(100, concurrency - jobs.count),
+                "max": now() < receivesOneUntil ? 1 : min(100, freeCount),
                 "visibility": leaseDuration,
-                "wait": hasConnected ? Request.maxWait : 0,
+                "wait": waits ? Request.maxWait : 0,
             ]
             // Safe to retry: messages whose response was lost return to the queue.
             let request = try Request("queue.receive", queue, parameters)
             do {
-                let answer = try await cluster.perform(request)
+                let answer = try await waits ? cluster.perform(request) : performToEnd(request)
                 hasConnected = true
-                guard answer.status != 404 || answer.problem.title != "Nothing to take" else {
-                    continue
-                }
+                wasEmpty = answer.status == 404 && answer.problem.title == "Nothing to take"
+                if wasEmpty { continue }
                 let before = jobCount
                 start(deliveriesOf: try answer.checked())
                 if jobCount > before {
@@ -96,6 +101,25 @@ final class Worker<Value: Decodable & Sendable> {
                 guard hasConnected, !isRefused, !Task.isCancelled else { throw error }
                 cluster.log("The worker of \(queue) cannot receive jobs, and is retrying. \(error)")
                 try await cluster.sleep(until: now() + backoff.next())
+            }
+        }
+    }
+
+    /// Unanswered acknowledgements do not occupy handlers, but their number is bounded too.
+    private var freeCount: Int {
+        concurrency - jobs.count + min(settlingCount, concurrency)
+    }
+
+    /// Leaving a shared request would not return its jobs to the queue, so a worker that stops
+    /// waits briefly for them, and requeues them itself.
+    private func performToEnd(_ request: Request) async throws -> Parley.Answer {
+        let task = spawn { [cluster] in try await cluster.perform(request) }
+        return try await withTaskCancellationHandler {
+            try await task.value
+        } onCancel: { [cluster] in
+            spawn {
+                try await cluster.sleep(until: now() + 2)
+                task.cancel()
             }
         }
     }
@@ -171,11 +195,15 @@ final class Worker<Value: Decodable & Sendable> {
         guard !lease.isEnded, !cluster.isClosed else { return lease.end() }
         lease.end()
         // Even if the lease has expired by our clock, the cluster may still accept this.
-        let answer = try await spawn { [settlement, cluster] in
+        let settling = spawn { [settlement, cluster] in
             let answer = try await lease.send(settlement.full, within: cluster.timeout)
             guard [400, 413].contains(answer.status) else { return answer }
             return try await lease.send(settlement.plain, within: cluster.timeout)
-        }.value
+        }
+        settlingCount += 1
+        defer { settlingCount -= 1 }
+        changed.notify()
+        let answer = try await settling.value
         if answer.status == 409, isAcknowledgement, !answer.isRetryInDoubt { throw lease.lossError }
         try answer.checked(allowing: 409)
     }

@@ -18,6 +18,13 @@ struct ChatEvent: Decodable {
         var sequenceNumber: Int?
         var epoch: Int?
         var timestamp: String?
+        var data: JSON?
+        var revision: Int?
+        var editedAt: String?
+        var deleted: Bool?
+        var name: String?
+        var toUser: String?
+        var reason: String?
         var expiresIn: Double?
         var errorCode: String?
         var error: String?
@@ -27,10 +34,15 @@ struct ChatEvent: Decodable {
     let type: String
     let data: Fields
 
-    init(_ text: Data) throws {
+    /// It converts the names of fields, but not the keys inside `JSON` values.
+    static var decoder: JSONDecoder {
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .convertFromSnakeCase
-        guard let event = try? decoder.decode(Self.self, from: text) else {
+        return decoder
+    }
+
+    init(_ text: Data) throws {
+        guard let event = try? Self.decoder.decode(Self.self, from: text) else {
             throw ConnectionError("a WebSocket message is not from Parley")
         }
         self = event

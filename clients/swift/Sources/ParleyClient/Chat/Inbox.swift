@@ -1,31 +1,36 @@
 import Foundation
 
-/// Buffers a room's unread messages, and tracks where the next join starts.
+/// Buffers a room's unread events, and tracks where the next join starts.
 ///
-/// When full, it drops all further messages. They stay in the room's history, so a join with
-/// `since` refetches them once the program has caught up.
+/// When full, it drops all further events. Messages and their changes stay in the room's history, so
+/// a join with `since` and `revision` refetches them once the program has caught up.
 struct Inbox {
     private static let capacity = 1_000
 
-    private var messages: ArraySlice<Parley.Message> = []
+    private var events: ArraySlice<Parley.RoomEvent> = []
     /// The sequence number and epoch of the last buffered message.
     private var since: Int?
     private var epoch: Int?
+    /// The revision of the last buffered edit or deletion.
+    private var revision: Int?
     /// Only for the first join.
     private var history: Int?
     private var hasGap = false
     private(set) var isSkipping = false
 
-    init(since: Int?, epoch: Int?, history: Int?) {
+    init(since: Int? = nil, epoch: Int? = nil, history: Int? = nil) {
         (self.since, self.epoch, self.history) = (since, epoch, history)
     }
 
-    var isEmpty: Bool { messages.isEmpty }
-    var isFull: Bool { messages.count >= Self.capacity }
+    var isEmpty: Bool { events.isEmpty }
+    var isFull: Bool { events.count >= Self.capacity }
 
     /// The fields of `join_room` that say where to start.
     var position: [String: JSON] {
-        let fields = ["since": since, "epoch": since == nil ? nil : epoch, "limit": history]
+        let fields = [
+            "since": since, "epoch": since == nil ? nil : epoch, "limit": history,
+            "revision": revision,
+        ]
         return fields.compactMapValues { $0.map(JSON.int) }
     }
 
@@ -34,6 +39,7 @@ struct Inbox {
         if let since, first - 1 != since || newEpoch != epoch ?? newEpoch { hasGap = true }
         if answer.historyComplete == false { hasGap = true }
         (since, epoch, history, isSkipping) = (first - 1, newEpoch, nil, false)
+        revision = answer.revision ?? revision
     }
 
     mutating func onMessage(_ fields: ChatEvent.Fields) {
@@ -42,14 +48,24 @@ struct Inbox {
         if newEpoch == epoch, sequence <= since { return }
         if isFull { isSkipping = true }
         if isSkipping { return }
-        messages.append(
-            Parley.Message(
-                id: fields.messageId ?? "", username: fields.username ?? "",
-                content: fields.content ?? "", sequence: sequence, epoch: newEpoch,
-                timestamp: Date(rfc3339: fields.timestamp) ?? .distantPast,
-                gap: hasGap || sequence - 1 != since || newEpoch != epoch))
+        let gap = hasGap || sequence - 1 != since || newEpoch != epoch
+        events.append(.message(Parley.Message(fields, gap: gap)))
         (self.since, epoch, hasGap) = (sequence, newEpoch, false)
     }
 
-    mutating func take() -> Parley.Message? { messages.popFirst() }
+    mutating func onChange(_ fields: ChatEvent.Fields) {
+        let message = Parley.Message(fields)
+        guard let revision, message.revision > revision else { return }
+        if isFull { isSkipping = true }
+        if isSkipping { return }
+        events.append(message.deleted ? .deleted(message) : .edited(message))
+        self.revision = message.revision
+    }
+
+    /// Adds an event that cannot be refetched, if there is room.
+    mutating func offer(_ event: Parley.RoomEvent) {
+        if !isFull { events.append(event) }
+    }
+
+    mutating func take() -> Parley.RoomEvent? { events.popFirst() }
 }

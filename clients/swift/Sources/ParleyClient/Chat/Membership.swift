@@ -1,16 +1,37 @@
+import Foundation
+
 /// Keeps a user in a room: one task joins, reads, and rejoins at another node after a failure.
 @Loop
 final class Membership {
-    private let cluster: Cluster
+    enum Role {
+        case member
+        /// Receives what a member does, without appearing in the room.
+        case watcher
+        /// Receives the user's signals, without a room.
+        case listener
+
+        var requests: (begin: String, end: String) {
+            switch self {
+            case .member: ("join_room", "leave_room")
+            case .watcher: ("watch_room", "unwatch_room")
+            case .listener: ("listen", "unlisten")
+            }
+        }
+    }
+
+    nonisolated let cluster: Cluster
+    nonisolated let user: String
+    private let role: Role
     private let name: String
-    private let user: String
     private var inbox: Inbox
     private var roomID: String?
     private var members: [String] = []
     private let changed = AsyncCondition()
     private var task: Task<Void, any Error>?
-    /// The link that has joined the room.
-    private var link: ChatLink?
+    /// The channel that has joined the room.
+    private var link: ChatChannel?
+    /// False if its node is too old for `data` and signals.
+    private var hasUpdates = false
     private var hasJoined = false
     private var isRejoining = false
     /// Messages are sent one at a time, so that retries cannot reorder them.
@@ -20,21 +41,21 @@ final class Membership {
     /// Why the membership has ended.
     private var failure: (any Error)?
 
-    nonisolated init(_ cluster: Cluster, name: String, user: String, inbox: Inbox) {
-        (self.cluster, self.name, self.user) = (cluster, name, user)
+    nonisolated init(_ cluster: Cluster, _ role: Role, name: String, user: String, inbox: Inbox) {
+        (self.cluster, self.role, self.name, self.user) = (cluster, role, name, user)
         self.inbox = inbox
     }
 
     // MARK: - The program's side
 
-    func next() async throws -> Parley.Message? {
+    func next() async throws -> Parley.RoomEvent? {
         try Task.checkCancellation()
         // A wrong address must not look like a quiet room.
         if !hasJoined, !isClosed { _ = try await currentMembers() }
         while !isClosed {
-            if let message = inbox.take() {
+            if let event = inbox.take() {
                 changed.notify()
-                return message
+                return event
             }
             if let failure { throw failure }
             if inbox.isSkipping { try rejoin() }
@@ -48,7 +69,19 @@ final class Membership {
         return members
     }
 
-    func send(_ text: String) async throws -> Int {
+    func id() async throws -> String {
+        if roomID == nil { _ = try await currentMembers() }
+        return roomID ?? ""
+    }
+
+    func signal(_ name: String, data: JSON?) async throws {
+        let link = try await joinedLink(RetryState(cluster, until: now() + cluster.timeout))
+        try requireUpdates(for: "signals", data: data)
+        try link.post("signal", fields(["name": .string(name), "data": data ?? .null]))
+    }
+
+    func send(_ text: String, data: JSON?) async throws -> Int {
+        guard role == .member else { throw ParleyError("A watcher cannot send messages.") }
         // The node would close the connection without giving a reason.
         guard text.utf8.count <= 100_000 else {
             throw ParleyError("A message must not exceed 5,000 characters.")
@@ -60,7 +93,11 @@ final class Membership {
         var mayRenewToken = cluster.token.isRenewable
         while true {
             let link = try await joinedLink(retry)
-            let answer = try await submit(text, id: id, over: link, until: retry.deadline)
+            if data != nil {
+                guard hasUpdates || !retry.isInDoubt else { throw retry.failure }
+                try requireUpdates(for: "data", data: data)
+            }
+            let answer = try await submit(text, data, id: id, over: link, until: retry.deadline)
             if let sequence = answer?.data.sequenceNumber { return sequence }
             var error = answer?.error(from: link.node)
             if let answer, answer.isThrottled {
@@ -68,11 +105,13 @@ final class Membership {
             } else if error?.status == 401, mayRenewToken {
                 // The next join fetches a fresh token.
                 mayRenewToken = false
-                link.close()
+                link.closeLink()
                 changed.notify()
-            } else if error?.isTemporary != false || answer?.data.errorCode == "NOT_MEMBER" {
+            } else if answer?.data.errorCode == "NOT_MEMBER" {
+                try rejoin()
+            } else if error?.isTemporary != false {
                 if error == nil || error?.kind == .outcomeUnknown { retry.markInDoubt() }
-                if link.isOpen { link.close(because: error?.detail ?? "timed out") }
+                if link.isOpen { link.closeLink(because: error?.detail ?? "timed out") }
                 changed.notify()
             } else {
                 if retry.isInDoubt { error?.kind = .outcomeUnknown }
@@ -89,7 +128,15 @@ final class Membership {
         end(ParleyError("The room \(name) is closed."))
     }
 
-    private func joinedLink(_ retry: RetryState) async throws -> ChatLink {
+    private func requireUpdates(for feature: String, data: JSON?) throws {
+        guard hasUpdates else { throw ParleyError("The node is too old for \(feature).") }
+        // The node would close the connection that all rooms share.
+        guard try JSON.encode(data).count <= 4096 else {
+            throw ParleyError("data must not exceed 4 KiB.")
+        }
+    }
+
+    private func joinedLink(_ retry: RetryState) async throws -> ChatChannel {
         if task == nil, failure == nil { task = spawn { await self.run() } }
         try await changed.wait(until: retry.deadline) { link?.isOpen == true || failure != nil }
         if let failure, !retry.isInDoubt { throw failure }
@@ -99,13 +146,15 @@ final class Membership {
 
     /// Returns nil if no response arrived.
     private func submit(
-        _ text: String, id: String, over link: ChatLink, until deadline: Double
+        _ text: String, _ data: JSON?, id: String, over link: ChatChannel, until deadline: Double
     ) async throws -> ChatEvent? {
         try Task.checkCancellation()
         pending = (id, nil)
         defer { pending = nil }
         changed.notify()
-        try link.post("send_message", fields(["content": "\(text)", "client_message_id": "\(id)"]))
+        try link.post(
+            "send_message",
+            fields(["content": "\(text)", "client_message_id": "\(id)", "data": data ?? .null]))
         try await changed.wait(until: min(deadline, now() + ChatLink.requestTimeout)) {
             pending?.answer != nil || !link.isOpen
         }
@@ -116,14 +165,15 @@ final class Membership {
 
     private func run() async {
         var backoff = Backoff()
+        let bytes = Data(name.utf8)
+        let topic: ChatChannel.Topic = role == .listener ? .user(bytes) : .room(name: bytes)
         while failure == nil {
             let start = now()
             do {
-                let (link, answer) = try await ChatLink.open(cluster) {
+                let (link, answer) = try await ChatChannel.open(cluster, topic: topic) {
                     try await join(over: $0, until: $1)
                 }
                 self.link = link
-                link.closeWhenNotReady()
                 onJoined(answer)
                 while true { try await listen(to: link) }
             } catch {
@@ -135,73 +185,108 @@ final class Membership {
     }
 
     private func onFailure(_ error: any Error) {
-        let cause = ChatLink.temporaryCause(of: error)
+        let cause = ChatChannel.temporaryCause(of: error)
         let wasJoined = link != nil
-        link?.close(because: failure == nil ? cause : nil)
+        let status = (error as? ParleyError)?.status
+        if failure == nil, cause != nil && status != 429 || status == 401 {
+            link?.closeLink(because: cause)
+        }
+        link?.release()
         link = nil
         changed.notify()
         guard failure == nil else { return }
         guard !cluster.isClosed else { return close() }
         // The next join fetches a fresh token, and ends the membership if that is refused too.
-        if wasJoined, (error as? ParleyError)?.status == 401, cluster.token.isRenewable { return }
+        if wasJoined, status == 401, cluster.token.isRenewable { return }
         // An error from a token function that has worked before may be temporary.
         guard cause != nil || hasJoined && !(error is ParleyError) else { return end(error) }
         if hasJoined, !wasJoined { cluster.log("The room \(name) is reconnecting. \(error)") }
     }
 
-    private func join(over link: ChatLink, until deadline: Double) async throws -> ChatEvent {
-        // Look it up first: a token may allow joining but not creating.
-        if roomID == nil {
-            let rooms = try await link.rooms(named: name, until: deadline)
-            // Older nodes list all rooms.
-            roomID = rooms.first { $0.name.utf8.elementsEqual(name.utf8) }?.id
+    private func join(over link: ChatChannel, until deadline: Double) async throws -> ChatEvent {
+        if roomID == nil, role != .listener { roomID = try await findRoom(link, until: deadline) }
+        let (begin, end) = role.requests
+        link.roomID = roomID
+        link.farewell = (end, role == .watcher ? ["room_id": JSON(roomID)] : fields([:]))
+        do {
+            return try await link.request(
+                begin, joinFields, for: "\(begin)_success", until: deadline)
+        } catch let error as ParleyError where error.kind != .outcomeUnknown {
+            link.farewell = nil
+            throw error
         }
-        if roomID == nil {
-            let fields: [String: JSON] = ["room_name": "\(name)", "creator_id": "\(user)"]
-            roomID = try await link.request(
-                "create_room", fields, for: "room_created", until: deadline
-            )
-            .data.roomId
-        }
-        return try await link.request(
-            "join_room", fields(inbox.position), for: "join_room_success", until: deadline)
     }
 
-    /// Refetches the messages that the inbox has dropped.
+    private var joinFields: [String: JSON] {
+        var fields = fields(inbox.position)
+        if role == .member { fields["updates"] = true }
+        return fields
+    }
+
+    /// Looks the room up before creating it: a token may allow joining but not creating.
+    private func findRoom(_ link: ChatChannel, until deadline: Double) async throws -> String {
+        let rooms = try await link.rooms(named: name, user: user, until: deadline)
+        // Older nodes list all rooms.
+        if let room = rooms.first(where: { $0.name.utf8.elementsEqual(name.utf8) }) {
+            return room.id
+        }
+        let url = link.node.address.url
+        guard role == .member else {
+            throw ParleyError("There is no room \(name).", status: 404, node: url)
+        }
+        let fields: [String: JSON] = ["room_name": "\(name)", "creator_id": "\(user)"]
+        let answer = try await link.request(
+            "create_room", fields, for: "room_created", until: deadline)
+        guard let id = answer.data.roomId else {
+            throw ParleyError("The room \(name) is private.", status: 403, node: url)
+        }
+        return id
+    }
+
+    /// Joins again on the same connection, which refetches what the inbox has dropped.
     private func rejoin() throws {
         guard let link, !isRejoining else { return }
         isRejoining = true
-        try link.post("join_room", fields(inbox.position))
+        try link.post(role.requests.begin, joinFields)
     }
 
     private func onJoined(_ answer: ChatEvent) {
-        (hasJoined, isRejoining) = (true, false)
+        (hasJoined, isRejoining, hasUpdates) = (true, false, answer.data.revision != nil)
         members = answer.data.members ?? []
-        inbox.onJoined(answer.data)
+        if role != .listener { inbox.onJoined(answer.data) }
         changed.notify()
     }
 
-    private func listen(to link: ChatLink) async throws {
+    private func listen(to link: ChatChannel) async throws {
         // A program reading a long history soon frees space, so waiting is cheaper than dropping.
         try await changed.wait(until: now() + 1) {
-            !inbox.isFull || inbox.isSkipping || pending != nil
+            !inbox.isFull || inbox.isSkipping || pending != nil || !link.isAlone
+                || role == .listener
         }
         let event = try await link.next()
         let member = event.data.username ?? ""
+        let url = link.node.address.url
+        let isOwn = role == .member && member.utf8.elementsEqual(user.utf8)
         switch event.type {
         case "new_message": inbox.onMessage(event.data)
-        case "join_room_success": onJoined(event)
-        case "join_room_error": throw event.error(from: link.node)
-        case "member_joined": if !members.contains(member) { members.append(member) }
-        case "member_left" where member == user:
-            throw ConnectionError("the user was removed from the room")
-        case "member_left": members.removeAll { $0 == member }
+        case "message_edited", "message_deleted": inbox.onChange(event.data)
+        case "signal": inbox.offer(.signal(Parley.Signal(event.data)))
+        case "signal_error": cluster.log("A signal was not sent. \(event.error(from: link.node))")
+        case "join_room_success", "watch_room_success": onJoined(event)
+        case "join_room_error", "watch_room_error": throw event.error(from: link.node)
+        case "member_joined":
+            if !members.contains(member) { members.append(member) }
+            if !isOwn { inbox.offer(.joined(username: member)) }
+        case "watch_ended",
+            "member_left" where isOwn && event.data.reason == "Removed":
+            throw ParleyError("\(user) was removed from the room \(name).", status: 403, node: url)
+        case "member_left" where isOwn: try rejoin()
+        case "member_left":
+            members.removeAll { $0 == member }
+            inbox.offer(.left(username: member))
         case "room_deleted":
-            throw ParleyError(
-                "The room \(name) was deleted.", status: 404, node: link.node.address.url)
-        // A plain error does not identify its request, and nothing else would retry the join.
-        case "error" where isRejoining: throw event.error(from: link.node)
-        case "message_sent", "message_error", "error":
+            throw ParleyError("The room \(name) was deleted.", status: 404, node: url)
+        case "message_sent", "message_error":
             if let id = pending?.id, event.data.clientMessageId ?? id == id {
                 pending = (id, event)
             }
@@ -213,11 +298,11 @@ final class Membership {
     private func end(_ error: any Error) {
         failure = failure ?? error
         task?.cancel()
-        link?.close()
+        link?.release()
         changed.notify()
     }
 
     private func fields(_ others: [String: JSON]) -> [String: JSON] {
-        others.merging(["room_id": "\(roomID ?? "")", "username": "\(user)"]) { $1 }
+        others.merging(["room_id": JSON(roomID), "username": "\(user)"]) { $1 }
     }
 }

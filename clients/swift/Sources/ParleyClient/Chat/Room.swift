@@ -1,54 +1,39 @@
-import Foundation
-
 extension Parley {
-    /// A chat message.
-    public struct Message: Sendable, Equatable {
-        /// A UUID.
-        public let id: String
-        public let username: String
-        public let content: String
-        /// Starts at 1 in each room. Pass it to `room` as `since` to resume after this message.
-        public let sequence: Int
-        /// Pass it to `room` together with `since`. It is 0 unless the cluster was restored.
-        public let epoch: Int
-        /// When the cluster accepted the message.
-        public let timestamp: Date
-        /// True if messages before this one are missing, or if a restore has started a new epoch.
-        public let gap: Bool
-    }
-
-    /// An entry in the list of rooms.
-    public struct RoomSummary: Decodable, Sendable, Equatable {
-        enum CodingKeys: String, CodingKey {
-            case id = "roomId"
-            case name = "roomName"
-            case creator = "creatorId"
-            case description, memberCount
-        }
-
-        /// A UUID.
-        public let id: String
-        public let name: String
-        public let description: String?
-        public let creator: String?
-        public let memberCount: Int
-    }
-
     /// A user's membership in a chat room. Iterate over it, in one task at a time, for messages.
     ///
     /// It joins on first use, and rejoins whenever the connection is lost. After the first join,
-    /// iteration survives cluster outages. It ends after `close`, and throws if the room is deleted
-    /// or the token is refused. The user leaves when the last reference is released.
+    /// iteration survives cluster outages. It ends after `close`, and throws if the room is deleted,
+    /// the user is removed from it, or the token is refused. The user leaves when the last
+    /// reference is released.
     public final class Room: AsyncSequence, Sendable {
         /// Yields the room's messages. A later iterator resumes where this one stopped.
         public struct AsyncIterator: AsyncIteratorProtocol {
-            let room: Room
+            let events: Events.AsyncIterator
 
             /// Returns nil after `close`.
             public func next() async throws -> Message? {
-                defer { withExtendedLifetime(room) {} }
-                return try await room.membership.next()
+                while let event = try await events.next() {
+                    if case .message(let message) = event { return message }
+                }
+                return nil
             }
+        }
+
+        /// Everything that happens in a room.
+        public struct Events: AsyncSequence, Sendable {
+            public struct AsyncIterator: AsyncIteratorProtocol {
+                let room: Room
+
+                /// Returns nil after `close`.
+                public func next() async throws -> RoomEvent? {
+                    defer { withExtendedLifetime(room) {} }
+                    return try await room.membership.next()
+                }
+            }
+
+            let room: Room
+
+            public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(room: room) }
         }
 
         private let membership: Membership
@@ -57,7 +42,23 @@ extension Parley {
 
         deinit { spawn { [membership] in membership.close() } }
 
-        public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(room: self) }
+        public func makeAsyncIterator() -> AsyncIterator {
+            AsyncIterator(events: events.makeAsyncIterator())
+        }
+
+        /// Iterate over this instead of the room to get edits, deletions, signals and presence too.
+        /// Edits and deletions that were missed during an outage follow after it.
+        public var events: Events { Events(room: self) }
+
+        /// The room's ID, for `Parley.chat`.
+        public var id: String {
+            get async throws {
+                defer { withExtendedLifetime(self) {} }
+                return try await membership.id()
+            }
+        }
+
+        private var chat: Chat { Chat(cluster: membership.cluster) }
 
         /// Returns once the user has joined. With `history: 0`, only later messages are delivered.
         public func join() async throws { _ = try await members }
@@ -73,9 +74,42 @@ extension Parley {
         /// Sends a message exactly once, even if responses are lost, and returns its sequence
         /// number.
         @discardableResult
-        public func send(_ text: String) async throws -> Int {
+        public func send(_ text: String, data: JSON? = nil) async throws -> Int {
             defer { withExtendedLifetime(self) {} }
-            return try await membership.send(text)
+            return try await membership.send(text, data: data)
+        }
+
+        /// What is nil stays as it is. `data: .null` removes the data.
+        @discardableResult
+        public func edit(
+            _ sequence: Int, text: String? = nil, data: JSON? = nil
+        ) async throws -> MessageChange {
+            try await chat.edit(id, sequence, text: text, data: data, user: membership.user)
+        }
+
+        @discardableResult
+        public func delete(_ sequence: Int) async throws -> MessageChange {
+            try await chat.delete(id, sequence, user: membership.user)
+        }
+
+        /// With `after`, the oldest messages after it. Otherwise the newest ones, before `before`.
+        public func history(
+            before: Int? = nil, after: Int? = nil, limit: Int? = nil
+        ) async throws -> HistoryPage {
+            try await chat.history(
+                id, before: before, after: after, limit: limit, user: membership.user)
+        }
+
+        /// Advances the user's read position, and returns the number of unread messages.
+        @discardableResult
+        public func markRead(_ sequence: Int) async throws -> Int {
+            try await chat.markRead(id, user: membership.user, sequence)
+        }
+
+        /// Sends a transient event to the others in the room. A refusal is only logged.
+        public func signal(_ name: String, data: JSON? = nil) async throws {
+            defer { withExtendedLifetime(self) {} }
+            try await membership.signal(name, data: data)
         }
 
         /// Leaves the room immediately, and ends the iteration.
@@ -89,8 +123,10 @@ extension Parley {
     ///   - epoch: the epoch of that message.
     ///   - history: how many earlier messages come first; by default, all that the room has. It is
     ///     ignored if `since` is given, so that no message is skipped.
+    ///   - watch: receive everything without appearing in the room, which must exist.
     public func room(
-        _ name: String, user: String, since: Int? = nil, epoch: Int? = nil, history: Int? = nil
+        _ name: String, user: String, since: Int? = nil, epoch: Int? = nil, history: Int? = nil,
+        watch: Bool = false
     ) -> Room {
         if since != nil, history != nil {
             cluster.log("The room \(name) ignores history, because since is given.")
@@ -99,32 +135,14 @@ extension Parley {
             cluster.log("The room \(name) ignores epoch, which has no effect without since.")
         }
         let inbox = Inbox(since: since, epoch: epoch, history: since == nil ? history : nil)
-        return Room(Membership(cluster, name: name, user: user, inbox: inbox))
+        return Room(
+            Membership(cluster, watch ? .watcher : .member, name: name, user: user, inbox: inbox))
     }
 
     /// Lists the rooms of this cluster and of federated clusters.
     public func rooms() async throws -> [RoomSummary] {
-        let (link, rooms) = try await ChatLink.open(cluster) { try await $0.rooms(until: $1) }
-        await link.close()
-        return rooms
-    }
-}
-
-extension ChatLink {
-    func rooms(
-        named name: String? = nil, until deadline: Double
-    ) async throws -> [Parley.RoomSummary] {
-        var rooms: [Parley.RoomSummary] = []
-        var cursor = JSON.null
-        repeat {
-            let fields = ["name": name.map(JSON.string) ?? .null, "after": cursor]
-            let page = try await request(
-                "discover_rooms", fields, for: "global_rooms_list", until: deadline
-            ).data
-            guard page.outdated != true else { throw ConnectionError("the node has no leader") }
-            rooms += page.rooms ?? []
-            cursor = page.next ?? .null
-        } while cursor != .null
+        let (link, rooms) = try await ChatChannel.open(cluster) { try await $0.rooms(until: $1) }
+        await link.release()
         return rooms
     }
 }

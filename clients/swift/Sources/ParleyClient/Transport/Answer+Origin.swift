@@ -30,7 +30,8 @@ extension Parley.Answer {
     /// it.
     private static let signatures = [
         ("/lock/", "lock_name"), ("/queue/", "queue"), ("/cache/", "key"), ("/registers/", "key"),
-        ("/batch", "answers"), ("/images", "next"),
+        ("/batch", "answers"), ("/bulk", "responses"), ("/rooms/{room}/messages", "room_id"),
+        ("/images", "next"),
     ]
 
     private func hasSignature(of path: String) -> Bool {

@@ -8,6 +8,7 @@ final class Cluster {
 
     nonisolated let timeout: Double
     nonisolated let token: TokenSource
+    nonisolated let isBatching: Bool
     nonisolated let log: @Sendable (String) -> Void
     private let nodes: Result<NodeList, any Error>
     private let semaphore = AsyncSemaphore(permits: maxConcurrentRequests)
@@ -18,16 +19,20 @@ final class Cluster {
     private var loggedOnce: Set<String> = []
     /// The keys that `cache.load` is loading. `String` would treat two encodings of é as equal.
     var loading: [Data: LoadQueue] = [:]
+    /// The open WebSockets. There is more than one only if a room is open twice.
+    var links: [ChatLink] = []
+    /// Held while a room looks for a WebSocket, or opens one.
+    let connecting = AsyncSemaphore(permits: 1)
 
     nonisolated init(
-        nodes: String, token: TokenSource, timeout: Double, caFile: String?,
+        nodes: String, token: TokenSource, timeout: Double, caFile: String?, isBatching: Bool,
         log: @escaping @Sendable (String) -> Void
     ) {
         self.nodes = Result {
             guard timeout > 0 else { throw ParleyError("The timeout must be greater than 0.") }
             return NodeList(try Address.list(nodes), caFile: caFile)
         }
-        (self.token, self.timeout, self.log) = (token, timeout, log)
+        (self.token, self.timeout, self.isBatching, self.log) = (token, timeout, isBatching, log)
     }
 
     func close() {
@@ -53,6 +58,7 @@ final class Cluster {
     func perform(_ request: Request) async throws -> Parley.Answer {
         var retry = RetryState(self, until: now() + (request.timeout ?? timeout))
         retry.maxBackoff = min(request.keepsLease ? request.attemptTimeout / 2 : .infinity, timeout)
+        if request.isInDoubt { retry.markInDoubt() }
         let waitDeadline = now() + request.wait
         let needsPermit = !request.keepsLease && request.wait == 0
         if needsPermit, try await !semaphore.acquire(until: retry.deadline) { throw retry.failure }
@@ -64,21 +70,21 @@ final class Cluster {
         var mayRenewToken = token.isRenewable
         while true {
             let node = try await retry.node(within: min(5, request.attemptTimeout))
-            let bytes = try await bytes(of: request, for: node, waitDeadline: waitDeadline, retry)
+            let token = try await self.token(for: retry)
             let (sentAt, wait) = (now(), max(0, waitDeadline - now()))
             var retryAfter = 0.0
             var mayBeDone = false
             var isRateLimited = false
             do {
-                var answer = try await node.send(
-                    bytes, to: (request.route.method, request.route.path), until: retry.deadline,
-                    attemptTimeout: request.attemptTimeout, wait: wait)
+                var answer = try await attempt(
+                    request, at: node, token: token, wait: wait, until: retry.deadline)
                 (answer.sentAt, answer.isRetryInDoubt) = (sentAt, retry.isInDoubt)
+                if request.operationCount > 1, node.refusesBulk(answer) { return answer }
                 retry.deadline += min(wait, now() - sentAt)
                 // A long poll may outlast its token, or a proxy's timeout.
                 let hasWaited = wait > 0 && now() - sentAt > 1
                 if hasWaited {
-                    mayRenewToken = token.isRenewable
+                    mayRenewToken = self.token.isRenewable
                     retry.resetBackoff()
                 }
                 mayBeDone = answer.mayBeDone || answer.isForeign && hasWaited
@@ -107,19 +113,27 @@ final class Cluster {
         }
     }
 
-    private func bytes(
-        of request: Request, for node: Node, waitDeadline: Double, _ retry: RetryState
-    ) async throws -> [UInt8] {
-        var headers = request.headers
+    private func attempt(
+        _ request: Request, at node: Node, token: String, wait: Double, until deadline: Double
+    ) async throws -> Parley.Answer {
+        func alone() async throws -> Parley.Answer {
+            try await node.send(
+                request.bytes(for: node.address, token: token, waiting: wait),
+                to: (request.route.method, request.route.path), until: deadline,
+                attemptTimeout: request.attemptTimeout, wait: wait,
+                operationCount: request.operationCount)
+        }
+        guard isBatching, request.isShareable, node.acceptsBulks else { return try await alone() }
+        return try await (request.isRead ? node.reads : node.changes)
+            .send(request, token: token, until: deadline, alone: alone)
+    }
+
+    private func token(for retry: RetryState) async throws -> String {
         do {
-            let token = try await token(until: retry.deadline)
-            if !token.isEmpty { headers["Authorization"] = "Bearer " + token }
+            return try await token(until: retry.deadline)
         } catch let error where retry.isInDoubt && !(error is CancellationError) {
             throw ParleyError("No token for a retry: \(error)", kind: .outcomeUnknown)
         }
-        return try Connection.request(
-            request.route.method, request.target(waiting: max(0, waitDeadline - now())),
-            to: node.address, headers: headers, body: request.body)
     }
 
     /// Returns an empty string if there is no token.

@@ -36,6 +36,7 @@ final class Connection {
     private(set) var cause: String?
     /// Received bytes. Readers remove what they have consumed.
     var input: ArraySlice<UInt8> = []
+    var bulkLoad = Bulk.Load()
 
     func open(
         _ address: Address, ip: String?, caFile: String?, until deadline: Double

@@ -26,6 +26,10 @@ final class Node {
     private var probe: Task<Void, any Error>?
     /// Nil if the last attempt succeeded.
     var lastFailure: String?
+    /// Reads have their own bulks, so that they never wait for a disk.
+    private(set) lazy var reads = Batcher(self)
+    private(set) lazy var changes = Batcher(self)
+    private var bulkRefusedAt = -Double.infinity
 
     nonisolated init(_ address: Address, ip: String?, caFile: String?) {
         (self.address, self.ip, self.caFile) = (address, ip, caFile)
@@ -35,6 +39,15 @@ final class Node {
     var label: String { address.url + (ip.map { " at \($0)" } ?? "") }
 
     var isBusy: Bool { !busy.isEmpty }
+
+    /// False for a minute after the node, or a proxy, has shown that it does not serve `/bulk`.
+    var acceptsBulks: Bool { now() - bulkRefusedAt >= 60 }
+
+    /// True if the operations of the bulk that got this response must be sent singly.
+    func refusesBulk(_ answer: Parley.Answer) -> Bool {
+        if [403, 404, 405, 501].contains(answer.status) { bulkRefusedAt = now() }
+        return Bulk.isRefused(answer)
+    }
 
     /// Opens a new connection. Pass it to `discard` when done.
     func connect(until deadline: Double) async throws -> Connection {
@@ -76,15 +89,18 @@ final class Node {
     ///     `deadline`.
     func send(
         _ request: [UInt8], to route: (method: String, path: String), until deadline: Double,
-        attemptTimeout: Double = .infinity, wait: Double = 0, isWatched: Bool = true
+        attemptTimeout: Double = .infinity, wait: Double = 0, isWatched: Bool = true,
+        operationCount: Int = 1
     ) async throws -> Parley.Answer {
         let connection: Connection
         let start = now()
         do {
-            connection = try await idleOrNewConnection(until: min(deadline, start + attemptTimeout))
+            connection = try await idleOrNewConnection(
+                for: operationCount, until: min(deadline, start + attemptTimeout))
         } catch let failure as ConnectionError {
             throw NoResponseError(cause: failure.cause, wasSent: false, aliveUntil: start)
         }
+        if operationCount > 1 { connection.bulkLoad.add(operationCount) }
         let watch = isWatched ? spawn { try await self.watch(connection) } : nil
         defer { watch?.cancel() }
         do {
@@ -111,9 +127,15 @@ final class Node {
         }
     }
 
-    private func idleOrNewConnection(until deadline: Double) async throws -> Connection {
+    private func idleOrNewConnection(
+        for operationCount: Int, until deadline: Double
+    ) async throws -> Connection {
         try Task.checkCancellation()
-        while let (connection, since) = idle.popLast() {
+        // A node limits the rate of operations per connection. Bulks spread over as many
+        // connections as the separate requests would have used.
+        let mayOpen = operationCount > 1 && idle.count < Cluster.maxConcurrentRequests
+        while let index = idle.lastIndex(where: { !mayOpen || $0.connection.bulkLoad.hasRoom }) {
+            let (connection, since) = idle.remove(at: index)
             // Nodes and firewalls drop idle connections, which would lose the request.
             guard now() - since < 20, connection.isUsable else { continue }
             busy[ObjectIdentifier(connection)] = connection

@@ -5,12 +5,23 @@ struct Request: Sendable {
     /// The longest wait of one request by `lock` or `work`. Proxies cut off longer ones.
     static let maxWait = 240.0
 
+    private static let shareable: Set = [
+        "cache.get", "cache.set", "cache.delete", "cache.increment", "register.get", "register.set",
+        "queue.send", "queue.receive", "queue.ack", "queue.job", "room.publish",
+    ]
+
     let route: Route
     private let path: String
     private var query: [String] = []
     var headers: [String: String] = [:]
     var body: Data?
-    let isRead: Bool
+    var isRead: Bool
+    /// It may be part of a bulk, unless it waits or is large.
+    var mayShare: Bool
+    /// More than 1 for a bulk.
+    var operationCount = 1
+    /// An earlier attempt, in a bulk, may have been applied.
+    var isInDoubt = false
     /// Whether it is sent again after a lost answer.
     var isRetryable = true
     /// It gets an `Idempotency-Key` when it is sent.
@@ -29,6 +40,7 @@ struct Request: Sendable {
         guard let route = Route.all[id] else { throw ParleyError("There is no operation \(id).") }
         self.route = route
         isRead = (route.method == "GET" || route.method == "HEAD") && id != "queue.take"
+        mayShare = Self.shareable.contains(id)
         var parameters = parameters
         if let placeholder = route.path.firstRange(of: #/\{\w+\}/#) {
             guard let name, !name.isEmpty else { throw ParleyError("\(id) needs a name.") }
@@ -36,13 +48,13 @@ struct Request: Sendable {
             let parts = id == "node.file" ? name.components(separatedBy: "/") : [name]
             let text = parts.map(Self.escaped).joined(separator: "/")
             var path = route.path.replacingCharacters(in: placeholder, with: text)
-            // The routes of a job or a schedule have its ID after the name of the queue.
-            if path.contains("{id}") {
+            // Some routes have a second parameter, such as a job's ID after the name of its queue.
+            for key in ["id", "sequence_number", "user"] where path.contains("{\(key)}") {
                 // A proxy would resolve "..", and so address the whole queue.
-                guard case let value?? = parameters.removeValue(forKey: "id"),
+                guard case let value?? = parameters.removeValue(forKey: key),
                     !["", ".", ".."].contains("\(value)")
-                else { throw ParleyError("\(id) needs an id.") }
-                path.replace("{id}", with: Self.escaped("\(value)"))
+                else { throw ParleyError("\(id) needs \(key == "id" ? "an" : "a") \(key).") }
+                path.replace("{\(key)}", with: Self.escaped("\(value)"))
             }
             self.path = path
         } else {
@@ -59,6 +71,16 @@ struct Request: Sendable {
     func target(waiting seconds: Double) -> String {
         let query = query + (wait > 0 ? ["wait=\(Self.text(seconds))"] : [])
         return query.isEmpty ? path : path + "?" + query.joined(separator: "&")
+    }
+
+    var isShareable: Bool { mayShare && wait == 0 && body?.count ?? 0 <= 16 << 10 }
+
+    @Loop
+    func bytes(for address: Address, token: String, waiting seconds: Double = 0) throws -> [UInt8] {
+        var headers = headers
+        if !token.isEmpty { headers["Authorization"] = "Bearer " + token }
+        return try Connection.request(
+            route.method, target(waiting: seconds), to: address, headers: headers, body: body)
     }
 
     /// `Data` is sent unchanged, anything else as JSON.

@@ -1,0 +1,223 @@
+import Foundation
+
+extension Parley {
+    /// Chat for backends, which needs no joined room.
+    public var chat: Chat { Chat(cluster: cluster) }
+
+    /// Manages rooms and their messages. Rooms are identified by their ID.
+    ///
+    /// `user` is the acting user. Without it, the request acts as the token's user, with a
+    /// moderator's permissions if the token has them.
+    public struct Chat: Sendable {
+        let cluster: Cluster
+
+        /// Throws `conflict` if the name is taken. Only a private room has `users`.
+        @discardableResult
+        public func createRoom(
+            _ name: String, creator: String? = nil, description: String? = nil,
+            isPrivate: Bool = false, users: [String] = []
+        ) async throws -> RoomSummary {
+            let fields: [String: JSON] = [
+                "room_name": .string(name), "creator_id": JSON(creator),
+                "description": JSON(description), "private": .bool(isPrivate),
+                "users": users.isEmpty ? .null : .array(users.map(JSON.string)),
+            ]
+            return try await change("room.create", nil, body: fields).decodeChat(RoomSummary.self)
+        }
+
+        /// Returns nil if there is no such room, or if the user may not read it.
+        public func findRoom(_ name: String, user: String? = nil) async throws -> RoomSummary? {
+            try await roomPage(["name": name, "username": user]).elements.first
+        }
+
+        /// The rooms of this cluster that the user may read, with their unread counts.
+        public func rooms(user: String? = nil) -> Listing<RoomSummary> {
+            Listing { try await roomPage(["username": user, "after": $0]) }
+        }
+
+        public func getRoom(_ id: String, user: String? = nil) async throws -> RoomSummary {
+            try await read("room.get", id, ["username": user]).decodeChat(RoomSummary.self)
+        }
+
+        public func deleteRoom(_ id: String, user: String? = nil) async throws {
+            try await change("room.delete", id, ["username": user])
+        }
+
+        /// Sends a message exactly once, and returns its sequence number.
+        @discardableResult
+        public func publish(
+            _ room: String, user: String, _ text: String, data: JSON? = nil
+        ) async throws -> Int {
+            let answer = try await change(
+                "room.publish", room,
+                body: ["username": .string(user), "content": .string(text), "data": data ?? .null])
+            return try answer.required(answer.json["sequence_number"].int)
+        }
+
+        /// With `after`, the oldest messages after it. Otherwise the newest ones, before `before`.
+        public func history(
+            _ room: String, before: Int? = nil, after: Int? = nil, limit: Int? = nil,
+            user: String? = nil
+        ) async throws -> HistoryPage {
+            struct Page: Decodable {
+                let messages: [ChatEvent.Fields]
+                let hasMore: Bool
+                let lastSequenceNumber: Int
+            }
+            let page = try await read(
+                "room.history", room,
+                ["before": before, "after": after, "limit": limit, "username": user]
+            ).decodeChat(Page.self)
+            return HistoryPage(
+                messages: page.messages.map { Message($0) }, hasMore: page.hasMore,
+                lastSequence: page.lastSequenceNumber)
+        }
+
+        /// What is nil stays as it is. `data: .null` removes the data.
+        @discardableResult
+        public func edit(
+            _ room: String, _ sequence: Int, text: String? = nil, data: JSON? = nil,
+            user: String? = nil
+        ) async throws -> MessageChange {
+            var request = try Request("room.edit", room, ["sequence_number": sequence])
+            let fields = [
+                "username": user.map(JSON.string), "content": text.map(JSON.string), "data": data,
+            ]
+            try request.setBody(fields.compactMapValues { $0 })
+            return try await cluster.performOnce(request).checked().decodeChat(MessageChange.self)
+        }
+
+        @discardableResult
+        public func delete(
+            _ room: String, _ sequence: Int, user: String? = nil
+        ) async throws -> MessageChange {
+            try await change(
+                "room.deleteMessage", room, ["sequence_number": sequence, "username": user]
+            ).decodeChat(MessageChange.self)
+        }
+
+        /// The names of the users who are in the room now.
+        public func members(_ room: String, user: String? = nil) -> Listing<String> {
+            Listing {
+                try await read("room.members", room, ["username": user, "after": $0])
+                    .page("members", \.string)
+            }
+        }
+
+        /// Advances the user's read position, and returns the number of unread messages.
+        @discardableResult
+        public func markRead(_ room: String, user: String, _ sequence: Int) async throws -> Int {
+            let answer = try await change(
+                "room.markRead", room,
+                body: ["username": .string(user), "sequence_number": .int(sequence)])
+            return try answer.required(answer.json["unread_count"].int)
+        }
+
+        /// The names on a private room's list.
+        public func users(_ room: String, user: String? = nil) -> Listing<String> {
+            Listing {
+                try await read("room.users", room, ["username": user, "after": $0])
+                    .page("users", \.string)
+            }
+        }
+
+        public func addUser(_ room: String, _ user: String) async throws {
+            try await change("room.addUser", room, ["user": user])
+        }
+
+        /// Also ends the delivery of the room's messages to this user.
+        public func removeUser(_ room: String, _ user: String) async throws {
+            try await change("room.removeUser", room, ["user": user])
+        }
+
+        /// Sends a signal to everybody in a room, at most once.
+        public func signal(
+            _ room: String, user: String, _ name: String, data: JSON? = nil
+        ) async throws {
+            try await signal("room.signal", room, user, name, data)
+        }
+
+        /// Sends a signal to all connections of one user, at most once.
+        public func signalUser(
+            _ recipient: String, user: String, _ name: String, data: JSON? = nil
+        ) async throws {
+            try await signal("user.signal", recipient, user, name, data)
+        }
+
+        /// The signals that are sent to this user.
+        public func signals(user: String) -> Signals {
+            Signals(Room(Membership(cluster, .listener, name: user, user: user, inbox: Inbox())))
+        }
+
+        private func signal(
+            _ id: String, _ target: String, _ user: String, _ name: String, _ data: JSON?
+        ) async throws {
+            var request = try Request(id, target)
+            let fields = ["username": .string(user), "name": .string(name), "data": data]
+            try request.setBody(fields.compactMapValues { $0 })
+            request.isRetryable = false
+            try await cluster.perform(request).checked()
+        }
+
+        private func roomPage(_ parameters: [String: Any?]) async throws
+            -> Listing<RoomSummary>.Page
+        {
+            struct Page: Decodable {
+                let rooms: [RoomSummary]
+                let next: String?
+            }
+            let page = try await read("room.list", nil, parameters).decodeChat(Page.self)
+            return (page.rooms, page.next)
+        }
+
+        private func read(
+            _ id: String, _ room: String?, _ parameters: [String: Any?]
+        ) async throws -> Answer {
+            try await cluster.perform(Request(id, room, parameters)).checked()
+        }
+
+        @discardableResult
+        private func change(
+            _ id: String, _ room: String?, _ parameters: [String: Any?] = [:],
+            body: [String: JSON]? = nil
+        ) async throws -> Answer {
+            var request = try Request(id, room, parameters)
+            if let body { try request.setBody(body.filter { $0.value != .null }) }
+            return try await cluster.performOnce(request).checked()
+        }
+    }
+
+    /// The signals for one user. It connects on first use, and reconnects as a `Room` does.
+    public struct Signals: AsyncSequence, Sendable {
+        public struct AsyncIterator: AsyncIteratorProtocol {
+            let events: Room.Events.AsyncIterator
+
+            /// Returns nil after `close`.
+            public func next() async throws -> Signal? {
+                while let event = try await events.next() {
+                    if case .signal(let signal) = event { return signal }
+                }
+                return nil
+            }
+        }
+
+        private let room: Room
+
+        init(_ room: Room) { self.room = room }
+
+        public func makeAsyncIterator() -> AsyncIterator {
+            AsyncIterator(events: room.events.makeAsyncIterator())
+        }
+
+        /// Returns once signals are being received.
+        public func listen() async throws { try await room.join() }
+
+        public func close() async { await room.close() }
+    }
+}
+
+extension Parley.Answer {
+    fileprivate func decodeChat<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        try required(try? ChatEvent.decoder.decode(type, from: bytes))
+    }
+}

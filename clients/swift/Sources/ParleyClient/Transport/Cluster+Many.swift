@@ -1,0 +1,54 @@
+extension Cluster {
+    /// Performs requests in order, in as few bulks as possible, and stops at the first failure.
+    ///
+    /// The requests must be safe to repeat, and be all reads or all changes. A result is nil if its
+    /// request was not applied because of an earlier failure.
+    func perform<Value: Sendable>(
+        all requests: [Request], _ read: @Sendable (Parley.Answer) throws -> Value
+    ) async -> [Result<Value, any Error>?] {
+        var results: [Result<Value, any Error>?] = []
+        var failure: (any Error)?
+        while results.count < requests.count, failure == nil {
+            let rest = requests[results.count...]
+            var chunk = Array(rest.prefix(max(1, isBatching ? Bulk.fittingCount(of: rest) : 1)))
+            let answers: [Parley.Answer?]
+            do {
+                answers = try await performBulk(&chunk)
+            } catch {
+                results += chunk.map { _ in .failure(error) }
+                break
+            }
+            for (request, known) in zip(chunk, answers) {
+                if known == nil, failure != nil {
+                    let error = ParleyError(
+                        "The request may have been applied.", kind: .outcomeUnknown)
+                    results.append(request.isInDoubt ? .failure(error) : nil)
+                    continue
+                }
+                do {
+                    let answer = if let known { known } else { try await perform(request) }
+                    results.append(.success(try read(answer)))
+                } catch {
+                    results.append(.failure(error))
+                    failure = error
+                }
+            }
+        }
+        return results + Array(repeating: nil, count: requests.count - results.count)
+    }
+
+    /// Returns nil for the requests that must be sent singly, and marks those that are in doubt.
+    private func performBulk(_ requests: inout [Request]) async throws -> [Parley.Answer?] {
+        let none = [Parley.Answer?](repeating: nil, count: requests.count)
+        guard requests.count > 1, try await currentNode(until: now() + 5).acceptsBulks else {
+            return none
+        }
+        let whole = try await perform(Bulk.request(requests))
+        let answers = Bulk.isRefused(whole) ? nil : Bulk.responses(in: whole, count: requests.count)
+        for index in requests.indices where !requests[index].isRead {
+            requests[index].isInDoubt =
+                whole.isRetryInDoubt || answers?[index].mayBeDone ?? !Bulk.isRefused(whole)
+        }
+        return answers?.map { $0.isTemporary ? nil : $0 } ?? none
+    }
+}

@@ -1,0 +1,53 @@
+// Calls that share a request.
+
+import ParleyClient
+
+/// Sends 40 jobs at once. The fourth is invalid.
+private func sendConcurrently(_ parley: Parley, to queue: String) async throws {
+    let sends = (0..<40).map { number in
+        Task { try await parley.send(queue, ["n": number], priority: number == 3 ? 99 : nil) }
+    }
+    await expectError(.other, "400") { try await sends[3].value }
+    var ids: Set<String> = []
+    for (number, send) in sends.enumerated() where number != 3 { ids.insert(try await send.value) }
+    expectEqual(ids.count, 39)
+    expectEqual(try await parley.stat(queue, "depth"), 39)
+}
+
+func bulks() async throws {
+    let parley = Parley(control("proxy").string!)
+    control("lose", "\"responses\"")
+    try await sendConcurrently(parley, to: "s-bulk")
+
+    control("lose", "\"responses\"")
+    let ids = try await parley.sendMany("s-many", (0..<300).map { ["n": $0] }, group: "all")
+    expectEqual(Set(ids).count, 300)
+    check(control("lost").int! >= 1)
+    let seen = Collector<Int?>()
+    let worker = Task {
+        try await parley.work("s-many", concurrency: 8) { seen.add($0.data["n"].int) }
+    }
+    try await until { try await parley.isEmpty("s-many") }
+    worker.cancel()
+    expectEqual(seen.all, Array(0..<300))
+
+    do {
+        try await parley.sendMany("s-partial", [["n": 1], "not an object", ["n": 3]] as [JSON])
+        check(false)
+    } catch let error as ParleyError {
+        expectEqual(error.results.map { (try? $0?.get()) != nil }, [true, false, true])
+    }
+    try await parley.cache.set("s-many-1", UInt64.max)
+    expectEqual(
+        try await parley.cache.getMany(["s-many-1", "s-many-2"], as: UInt64.self),
+        ["s-many-1": .max])
+}
+
+/// The gateway answers `/bulk` with 404, as an older node does.
+func withoutBulks() async throws {
+    let parley = Parley(control("gateway").string!)
+    try await sendConcurrently(parley, to: "s-single")
+    let other = Parley(control("gateway").string!)
+    expectEqual(try await other.sendMany("s-single", [["n": 1], ["n": 2]]).count, 2)
+    expectEqual(try await other.stat("s-single", "depth"), 41)
+}

@@ -1,0 +1,90 @@
+// Edits, deletions, signals and private rooms, over a shared WebSocket.
+
+import ParleyClient
+
+extension Parley.Room {
+    /// The next events, without those about presence.
+    fileprivate func describeNext(_ count: Int) async throws -> [String] {
+        var lines: [String] = []
+        for try await event in events {
+            switch event {
+            case .message(let message): lines.append("new \(message.content) \(message.data)")
+            case .edited(let message): lines.append("edited \(message.content)")
+            case .deleted(let message): lines.append("deleted \(message.sequence)")
+            case .signal(let signal): lines.append("\(signal.username) \(signal.name)")
+            case .joined, .left: continue
+            }
+            if lines.count == count { break }
+        }
+        return lines
+    }
+}
+
+func messageChanges() async throws {
+    let backend = Parley()
+    let parley = Parley(control("proxy").string!)
+    let room = parley.room("s-changes", user: "ann")
+    try await room.send("one", data: ["reply_to": 7])
+    let id = try await room.id
+    expectEqual(try await backend.chat.publish(id, user: "bot", "two"), 2)
+    expectEqual(try await room.describeNext(2), [#"new one {"reply_to":7}"#, "new two null"])
+    await expectError(.other, "403") { try await room.delete(2) }
+
+    // The connection breaks instead of delivering the edit.
+    control("lose", "message_edited")
+    try await backend.chat.edit(id, 1, text: "uno")
+    expectEqual(try await backend.chat.delete(id, 2).revision, 2)
+    expectEqual(try await room.describeNext(2), ["edited uno", "deleted 2"])
+    expectEqual(control("lost"), 1)
+
+    let page = try await room.history(limit: 1)
+    check(page.hasMore && page.messages.map(\.deleted) == [true])
+    expectEqual(try await room.markRead(1), 1)
+    expectEqual(try await backend.chat.findRoom("s-changes", user: "ann")?.readSequence, 1)
+
+    let watcher = backend.room("s-changes", user: "ben", history: 0, watch: true)
+    expectEqual(try await watcher.members, ["ann"])
+    try await room.signal("typing")
+    expectEqual(try await watcher.describeNext(1), ["ann typing"])
+    let signals = backend.chat.signals(user: "cy")
+    try await signals.listen()
+    try await parley.chat.signalUser("cy", user: "ann", "ring", data: [1])
+    expectEqual(try await signals.first { _ in true }?.data, [1])
+}
+
+func privateRooms() async throws {
+    let parley = Parley()
+    let id = try await parley.chat.createRoom(
+        "s-private", creator: "ann", isPrivate: true, users: ["ann"]
+    ).id
+    await expectError(.other, "403") { try await parley.room("s-private", user: "ben").join() }
+    try await parley.chat.addUser(id, "ben")
+    expectEqual(try await parley.chat.users(id).reduce([]) { $0 + [$1] }, ["ann", "ben"])
+    let room = parley.room("s-private", user: "ben")
+    try await room.send("hello")
+    try await parley.chat.removeUser(id, "ben")
+    await expectError(.other, "403") { try await room.take(2) }
+    try await parley.chat.deleteRoom(id)
+    expectEqual(try await parley.chat.findRoom("s-private"), nil)
+}
+
+func sharedSocket() async throws {
+    let parley = Parley(control("proxy").string!)
+    let rooms = (0..<10).map { parley.room("s-shared-\($0)", user: "ann") }
+    try await withThrowingDiscardingTaskGroup { group in
+        for (index, room) in rooms.enumerated() {
+            group.addTask { try await room.send("\(index)") }
+        }
+    }
+    // A second connection may check that the node is ready.
+    check(control("connections").int! <= 2)
+    let left = try await rooms[0].id
+    await rooms[0].close()
+    try await until { try await Parley().chat.getRoom(left).memberCount == 0 }
+    control("cut")
+    for (index, room) in rooms.enumerated().dropFirst() {
+        try await room.send("again")
+        expectEqual(try await room.take(2).map(\.content), ["\(index)", "again"])
+    }
+    check(control("connections").int! <= 2)
+}
