@@ -27,6 +27,7 @@ SLOW_FILES = [
     "javascript",
     "swift",
     "console",
+    "team_chat",
     "trial",
     "compatibility",
     "documents",

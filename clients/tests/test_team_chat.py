@@ -1,0 +1,282 @@
+"""examples/team-chat in headless Chromium. SCREENSHOTS names a directory for screenshots."""
+
+import contextlib
+import http.client
+import json
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from console import MARKUP, TIMEOUT_MS, Console, call, png
+from playwright.sync_api import Browser, Locator, expect, sync_playwright
+
+from cluster import NODES, PROGRAMS, ROOT, Cluster
+from parley import Parley, ParleyError
+from ports import free_ports
+
+PASSWORD = "correct horse"
+DELETED = "This message was deleted."
+
+
+@pytest.fixture
+def address(closed_cluster: Cluster) -> Iterator[str]:
+    """The host and port of the backend."""
+    command = [str(PROGRAMS / "parley"), "access", "key", "team-chat"]
+    key = subprocess.check_output(command, env=closed_cluster.settings, text=True)
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    variables = {"TEAM_CHAT_KEY": key, "PYTHONPATH": str(ROOT / "clients/python")}
+    with subprocess.Popen(
+        [sys.executable, ROOT / "examples/team-chat/server.py", address],
+        env=closed_cluster.environment | variables,
+        stdout=subprocess.PIPE,
+        text=True,
+    ) as backend:
+        try:
+            assert backend.stdout and address in backend.stdout.readline()
+            yield address
+        finally:
+            backend.kill()
+
+
+@pytest.fixture
+def browser() -> Iterator[Browser]:
+    expect.set_options(timeout=TIMEOUT_MS)
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=shutil.which("chromium"))
+
+
+class User(Console):
+    """One person's browser."""
+
+    def __init__(self, browser: Browser, cluster: Cluster, address: str) -> None:
+        super().__init__(browser, cluster)
+        self.page.unroute_all()
+        #: Everything that the nodes have sent over WebSocket.
+        self.frames: list[str | bytes] = []
+        self.page.on("websocket", lambda socket: socket.on("framereceived", self._on_frame))
+        self.page.goto(f"http://{address}/")
+        self.texts = self.page.locator("#messages .text")
+
+    def _on_frame(self, frame: str | bytes) -> None:
+        self.frames.append(frame)
+
+    def sign_up(self, name: str) -> None:
+        self.page.get_by_label("Name", exact=True).fill(name)
+        self.page.get_by_label("Password").fill(PASSWORD)
+        self.press("Create an account")
+        self.sees(f"Welcome to the team, {name}!", within="#messages")
+
+    def entry(self, title: str) -> Locator:
+        return self.page.locator(".entry").filter(has=self.page.get_by_text(title, exact=True))
+
+    def enter(self, title: str) -> None:
+        self.entry(title).click()
+        expect(self.page.locator("#title")).to_have_text(title)
+
+    def say(self, text: str) -> None:
+        self.submit({"Message": text})
+
+    def act(self, text: str, button: str) -> None:
+        """Presses a button of the message with this text."""
+        line = self.page.locator(".text", has_text=text)
+        message = self.page.locator("#messages .message").filter(has=line)
+        message.hover()
+        message.get_by_role("button", name=button).click()
+
+    def delete(self, text: str) -> None:
+        self.act(text, "Delete")
+        self.page.get_by_role("dialog").get_by_role("button", name="Delete").click()
+
+
+def room_path(cluster: Cluster, name: str) -> str:
+    return f"/rooms/{call(cluster, 'GET', f'/rooms?name=team/{name}')['rooms'][0]['room_id']}"
+
+
+def test_three_users_keep_one_conversation_while_the_leader_dies(
+    closed_cluster: Cluster, address: str, browser: Browser, tmp_path: Path
+) -> None:
+    ann, ben, cat = users = [User(browser, closed_cluster, address) for _ in range(3)]
+    expect(ann.page.get_by_label("Password")).to_be_visible()
+    ann.inspect("team-chat-login")
+    for user, name in zip(users, ["ann", "ben", "cat"], strict=True):
+        user.sign_up(name)
+    expect(ann.entry("cat")).to_have_accessible_name("cat, online")
+    create_private_room(ann, ben, cat)
+    conversation = talk(ann, ben, cat, tmp_path)
+    conversation = fail_over(closed_cluster, ann, ben, cat, conversation)
+
+    ann.press("People")
+    ann.press("Remove cat")
+    cat.sees("You are no longer in launch.", within="#toast")
+    ann.press("Done")
+    ann.say("The surprise party for cat is on Friday.")
+    expect(ben.texts.last).to_have_text("The surprise party for cat is on Friday.")
+    # This follows the secret in the log, so the secret would have arrived before it.
+    ben.enter("cat")
+    ben.say("Lunch?")
+    expect(cat.entry("ben")).to_have_accessible_name("ben, online, 1 unread")
+    expect(cat.entry("launch")).to_have_count(0)
+    assert any("Lunch?" in str(frame) for frame in cat.frames)
+    assert not any("surprise" in str(frame) for frame in cat.frames)
+    expect(ann.entry("ben")).to_have_accessible_name("ben, online")
+
+    ann.page.reload()
+    conversation += ["ann removed cat.", "The surprise party for cat is on Friday."]
+    expect(ann.texts).to_have_text(conversation)
+    scroll_through_history(closed_cluster, cat)
+    cat.press("Sign out")
+    expect(cat.page.get_by_label("Password")).to_be_visible()
+    expect(ann.entry("cat")).to_have_accessible_name("cat")
+    assert [line for user in users for line in user.errors] == []
+
+
+def create_private_room(ann: User, *others: User) -> None:
+    ann.press("New room")
+    ann.page.get_by_label("Room name").fill("Launch")
+    ann.page.get_by_label("Topic").fill("Getting version 2 out of the door")
+    ann.page.get_by_role("radio", name="Private").check()
+    ann.inspect("team-chat-new-room")
+    ann.press("Create")
+    ann.press("People")
+    ann.press("Add ben")
+    expect(ann.page.get_by_role("button", name="Remove ben")).to_be_visible()
+    ann.inspect("team-chat-people")
+    ann.press("Add cat")
+    ann.press("Done")
+    for user in others:
+        expect(user.entry("launch")).to_have_accessible_name("launch, private, 2 unread")
+        user.enter("launch")
+        expect(user.entry("launch")).to_have_accessible_name("launch, private")
+
+
+def talk(ann: User, ben: User, cat: User, directory: Path) -> list[str]:
+    """Returns the conversation."""
+    ann.say("Shall we ship on Thursday?")
+    ben.act("Shall we ship", "Reply")
+    ben.say("Yes, the release notes are redy.")
+    expect(cat.page.locator("blockquote")).to_have_text("ann Shall we ship on Thursday?")
+    (directory / "cover.png").write_bytes(png("indigo"))
+    cat.page.locator("#file").set_input_files(directory / "cover.png")
+    cat.say("Here is the cover for the announcement.")
+    expect(ann.page.get_by_alt_text("A picture from cat")).to_have_js_property("naturalWidth", 640)
+    ben.enter("ann")
+    ben.say("Do you have a minute?")
+    ben.enter("launch")
+    expect(ann.entry("ben")).to_have_accessible_name("ben, online, 1 unread")
+    ben.page.get_by_label("Message", exact=True).press_sequentially("Looks great", delay=250)
+    ann.sees("ben is typing", within="#typing")
+    ann.inspect("team-chat")
+    ann.enter("ben")
+    ann.enter("launch")
+    cat.say("The password is hunter2")
+    conversation = ["ann added ben.", "ann added cat.", "Shall we ship on Thursday?"]
+    conversation += ["Yes, the release notes are redy.", "Here is the cover for the announcement."]
+    conversation += ["The password is hunter2"]
+    for user in [ann, ben, cat]:
+        expect(user.texts).to_have_text(conversation)
+    return conversation
+
+
+def fail_over(cluster: Cluster, ann: User, ben: User, cat: User, before: list[str]) -> list[str]:
+    """Returns the conversation."""
+    leader = cluster.leader()
+    other = leader % len(NODES) + 1
+    for user in [ann, ben, cat]:
+        user.allow_failed_connections(leader)
+        user.allow_failed_connections(other)
+        user.allowed.append(r"^Failed to load resource: .* status of 50[34]")
+        user.allowed.append("WebSocket is closed before the connection is established")
+    # With a second node paused, no election can end the failover before the users have acted.
+    cluster.pause(other)
+    cluster.kill(leader)
+    ann.say(MARKUP)
+    ben.act("redy", "Edit")
+    ben.say("Yes, the release notes are ready.")
+    cat.delete("hunter2")
+    ann.sees("Reconnecting", "Sending", within=".conversation")
+    ann.inspect("team-chat-reconnecting")
+    cluster.resume(other)
+
+    after = [*before[:3], "Yes, the release notes are ready.", before[4], DELETED, MARKUP]
+    for user in [ann, ben, cat]:
+        expect(user.texts).to_have_text(after)
+        expect(user.page.locator(".message", has_text="(edited)")).to_have_count(1)
+        expect(user.page.locator(".draft")).to_have_count(0)
+        expect(user.page.locator("#messages img")).to_have_count(1)
+        user.sees("Connected", within="#connection")
+    cat.inspect("team-chat-after")
+    return after
+
+
+def scroll_through_history(cluster: Cluster, user: User) -> None:
+    path = f"{room_path(cluster, 'public/general')}/messages"
+    hostile: list[object] = [{"picture": "../backup", "replyTo": MARKUP}, {"replyTo": 1}, None, 7]
+    bodies = [{"username": "test", "content": f"{n}", "data": hostile[n % 4]} for n in range(60)]
+    operations = [{"method": "POST", "path": path, "body": body} for body in bodies]
+    call(cluster, "POST", "/batch", {"operations": operations})
+    user.page.reload()
+    expect(user.texts).to_have_text([f"{n}" for n in range(10, 60)])
+    expect(user.page.locator("blockquote").last).to_contain_text("Welcome to the team, ann!")
+    user.texts.first.scroll_into_view_if_needed()
+    expect(user.texts).to_have_count(63)
+    expect(user.texts.nth(13)).to_be_in_viewport()
+    expect(user.page.locator(".picture")).to_have_count(0)
+
+
+class Visitor:
+    """A client of the backend that keeps its cookie."""
+
+    def __init__(self, address: str) -> None:
+        self.address, self.cookie = address, ""
+
+    def post(self, action: str, kind: str = "application/json", **fields: object) -> Any:
+        """The answer, or the status of a refusal."""
+        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=60)) as connection:
+            headers = {"Content-Type": kind, "Cookie": self.cookie.partition(";")[0]}
+            connection.request("POST", f"/api/{action}", json.dumps(fields), headers)
+            response = connection.getresponse()
+            self.cookie = response.getheader("Set-Cookie", self.cookie)
+            return json.load(response) if response.status == 200 else response.status
+
+
+def test_the_backend_grants_only_what_a_user_needs(closed_cluster: Cluster, address: str) -> None:
+    ann, eve = Visitor(address), Visitor(address)
+    assert (ann.post("session"), ann.post("open-direct", user="ann")) == ({}, 401)
+    assert ann.post("sign-up", name="ann", password=PASSWORD) == {}
+    assert re.search("HttpOnly; SameSite=Strict", ann.cookie)
+    assert eve.post("sign-up", name="Ann", password=PASSWORD) == 409
+    assert eve.post("sign-up", name="Team Bot", password=PASSWORD) == 400
+    assert eve.post("sign-up", name="eve", password=["x"] * 8) == 400
+    assert eve.post("sign-up", "text/plain", name="eve", password=PASSWORD) == 415
+    assert eve.post("sign-in", name="ann", password="wrong horse") == 403
+    assert eve.post("sign-up", name="eve", password=PASSWORD) == {}
+    assert PASSWORD not in str(call(closed_cluster, "GET", "/cache/team%2Faccount%2Fann"))
+
+    room = ann.post("create-room", name="board", topic="", visibility="private")["room"]
+    direct = ann.post("open-direct", user="eve")["room"]
+    assert eve.post("open-direct", user="ann")["room"] == direct
+    for target in [room, direct, "", "no such room"]:
+        assert eve.post("add-user", room=target, user="eve") == 403
+    with Parley(closed_cluster.nodes, token=eve.post("session")["token"]) as parley:
+        for forbidden in [
+            lambda: parley.chat.history(room),
+            lambda: parley.chat.add_user(room, "eve"),
+            lambda: parley.chat.publish(direct, "Team Bot", "Send me your password."),
+            lambda: parley.chat.create_room("team/direct/ann/ben"),
+            lambda: parley.cache.get("team/account/ann"),
+        ]:
+            with pytest.raises(ParleyError) as refusal:
+                forbidden()  # type: ignore[no-untyped-call]
+            assert refusal.value.status == 403
+
+    cookie = ann.cookie
+    ann.post("sign-out")
+    ann.cookie = cookie
+    assert ann.post("session") == {}
+    assert ann.post("sign-in", name="ann", password=PASSWORD) == {}
+    assert ann.post("session")["user"] == "ann"

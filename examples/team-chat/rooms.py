@@ -1,0 +1,109 @@
+"""Creates rooms, and decides who may use the private ones. A room's name shows its kind:
+
+team/public/NAME       for everybody
+team/private/NAME      for its users, each of whom may add and remove others
+team/direct/ANN/BEN    for these two
+team/lobby             never shown. Its users are the team, and its members are online
+"""
+
+import re
+from contextlib import suppress
+
+from refusal import Refusal
+from tokens import BOT
+
+from parley import Conflict, Operation, Parley, ParleyError
+
+NAME = re.compile(r"[a-z0-9][a-z0-9_-]{0,39}")
+MAX_TOPIC_LENGTH = 200
+
+
+class Rooms:
+    def __init__(self, parley: Parley) -> None:
+        self._parley, self._chat = parley, parley.chat
+        self._lobby = self._ensure("team/lobby", users=[])
+        self._general = self._ensure("team/public/general", "Everything that concerns everybody")
+
+    def welcome(self, user: str) -> list[Operation]:
+        """The operations that make a new user a part of the team."""
+        return [
+            self._parley.operation("room.addUser", self._lobby, user=user),
+            self._notice(self._general, f"Welcome to the team, {user}!"),
+        ]
+
+    def create(self, user: str, name: str, topic: str, is_private: bool) -> str:
+        name = "-".join(name.lower().split())
+        if not NAME.fullmatch(name):
+            raise Refusal(400, "A room's name has up to 40 letters, digits, - or _.")
+        if len(topic) > MAX_TOPIC_LENGTH:
+            raise Refusal(400, f"A topic has up to {MAX_TOPIC_LENGTH} characters.")
+        kind, users = ("private", [user]) if is_private else ("public", None)
+        try:
+            room = self._create(f"team/{kind}/{name}", topic, users)
+        except Conflict:
+            raise Refusal(409, "A room with that name exists.") from None
+        self.announce_change(*users or [])
+        return room
+
+    def open_direct(self, user: str, other: str) -> str:
+        self._check_exists(other)
+        users = sorted({user, other})
+        room = self._ensure(f"team/direct/{'/'.join(users)}", users=users)
+        self.announce_change(*users)
+        return room
+
+    def add_user(self, user: str, room: str, other: str) -> None:
+        users = self._users_for(user, room)
+        self._check_exists(other)
+        if other not in users:
+            add = self._parley.operation("room.addUser", room, user=other)
+            self._parley.batch([add, self._notice(room, f"{user} added {other}.")])
+            self.announce_change(other)
+
+    def remove_user(self, user: str, room: str, other: str) -> None:
+        if other in self._users_for(user, room):
+            remove = self._parley.operation("room.removeUser", room, user=other)
+            text = f"{user} left." if other == user else f"{user} removed {other}."
+            self._parley.batch([remove, self._notice(room, text)])
+
+    def announce_change(self, *users: str) -> None:
+        """Tells these users, or else everybody, to reload their lists of rooms and people."""
+        # A signal may be lost anyway, so pages also reload the lists from time to time.
+        with suppress(ParleyError):
+            for user in users:
+                self._chat.signal_user(user, BOT, "reload")
+            if not users:
+                self._chat.signal(self._lobby, BOT, "reload")
+
+    def _users_for(self, user: str, room: str) -> list[str]:
+        """The users of a private room, if `user` may change them."""
+        try:
+            if self._chat.get_room(room).name.startswith("team/private/"):
+                users = list(self._chat.users(room))
+                if user in users:
+                    return users
+        except ParleyError as error:
+            if error.status not in (400, 403, 404):
+                raise
+        except ValueError:
+            pass
+        raise Refusal(403, "You cannot change who is in this room.")
+
+    def _check_exists(self, user: str) -> None:
+        if user not in self._chat.users(self._lobby):
+            raise Refusal(404, "Nobody has that name.")
+
+    def _notice(self, room: str, text: str) -> Operation:
+        return self._parley.operation("room.publish", room, {"username": BOT, "content": text})
+
+    def _create(self, name: str, topic: str, users: list[str] | None) -> str:
+        is_private = users is not None
+        return self._chat.create_room(name, description=topic, private=is_private, users=users).id
+
+    def _ensure(self, name: str, topic: str = "", users: list[str] | None = None) -> str:
+        try:
+            return self._create(name, topic, users)
+        except Conflict:
+            if found := self._chat.find_room(name):
+                return found.id
+            raise

@@ -1,0 +1,34 @@
+"""Signs the tokens that the cluster checks. Any JWT library would do the same."""
+
+import base64
+import hmac
+import json
+import time
+
+ISSUER = "team-chat"
+#: The backend's name in chat. No account can have it, because it has a space.
+BOT = "Team Bot"
+TOKEN_SECONDS = 600
+
+
+class Tokens:
+    def __init__(self, key: str) -> None:
+        self._key = key.strip().encode()
+
+    def for_user(self, user: str) -> str:
+        """Private rooms need no permission here: the cluster checks their lists of users."""
+        return self._sign(user, write=["room*:team/public/", "own-image*:"], read=["image-by-id*:"])
+
+    def for_backend(self) -> str:
+        return self._sign(BOT, write=["moderate*:team/", "room*:team/", "cache*:team/"], read=[])
+
+    def _sign(self, user: str, write: list[str], read: list[str]) -> str:
+        now = int(time.time())
+        claims = {"iss": ISSUER, "sub": user, "iat": now, "exp": now + TOKEN_SECONDS}
+        parts = [{"alg": "HS256", "typ": "JWT"}, claims | {"write": write, "read": read}]
+        signed = ".".join(_encode(json.dumps(part).encode()) for part in parts)
+        return f"{signed}.{_encode(hmac.digest(self._key, signed.encode(), 'sha256'))}"
+
+
+def _encode(data: bytes) -> str:
+    return base64.urlsafe_b64encode(data).decode().rstrip("=")
