@@ -48,7 +48,7 @@ public enum AllowedOrigins: Equatable, Sendable {
         return HTTPResponse(
             HTTPStatus(204),
             fields: [
-                "Access-Control-Allow-Methods": "GET, HEAD, POST, PUT, DELETE",
+                "Access-Control-Allow-Methods": "GET, HEAD, POST, PUT, PATCH, DELETE",
                 "Access-Control-Allow-Headers": allowedHeaders,
                 "Access-Control-Max-Age": "86400",
             ])

@@ -9,37 +9,8 @@ extension ChatJSON {
         switch request {
         case .chat(.listRooms): return out.text(#"{"type":"list_rooms"}"#)
         case .chat(.discoverRooms): return out.text(#"{"type":"discover_rooms"}"#)
-        case .chat(.findRooms(let query)):
-            out.text(#"{"type":"#, query.isGlobal ? "discover_rooms" : "list_rooms" as String)
-            out.text(#","data":{"name":"#, query.name)
-            out.text(#","after":"#, ifAny: query.after)
-            out.text(#","limit":"#, ifAny: query.limit)
         case .openSession: return out.text(#"{"type":"open_session"}"#)
-        case .chat(.createRoom(let name, let creator, let description)):
-            out.text(#"{"type":"create_room","data":{"room_name":"#, name)
-            out.text(#","creator_id":"#, creator)
-            out.text(#","description":"#, description)
-        case .chat(.joinRoom(let room, let user, let since, let limit)):
-            out.text(#"{"type":"join_room","data":{"room_id":"#, room)
-            out.text(#","username":"#, user)
-            if let since {
-                out.text(#","since":"#, History.numberInEpoch(of: since))
-                let epoch = History.epoch(of: since)
-                if epoch != History.currentEpoch { out.text(#","epoch":"#, epoch) }
-            }
-            out.text(#","limit":"#, ifAny: limit)
-        case .chat(.leaveRoom(let room, let user)):
-            out.text(#"{"type":"leave_room","data":{"room_id":"#, room)
-            out.text(#","username":"#, user)
-        case .chat(.sendMessage(let room, let user, let content, let name)):
-            out.text(#"{"type":"send_message","data":{"room_id":"#, room)
-            out.text(#","username":"#, user)
-            out.text(#","content":"#, content)
-            out.text(#","client_message_id":"#, ifAny: name)
-        case .chat(.deleteRoom(let room, let user)):
-            out.text(#"{"type":"delete_room","data":{"room_id":"#, room)
-            out.text(#","username":"#, user)
-        case .chat(.call): preconditionFailure("another cluster calls over XML-RPC")
+        case .chat(let request): append(request, to: &out)
         case .service(let message, let request):
             edge(of: message.service).encode(request: message, into: &out)
             if let request {
@@ -118,8 +89,10 @@ extension ChatJSON {
             return number(reader, "session_id").map { .sessionOpened(SessionID($0)) }
         case "new_message", "message_sent", "member_joined", "member_left", "room_created",
             "join_room_success", "leave_room_success", "delete_room_initiated",
-            "delete_room_success", "room_deleted":
+            "delete_room_success", "room_deleted", "watch_room_success":
             return room.flatMap { roomReply(type, of: $0, reader) }.map { .chat($0) }
+        case _ where requestedTypes.contains(type):
+            return requestedReply(type, in: roomOrPlaceholder, reader).map { .chat($0) }
         default:
             for edge in serviceEdges {
                 if let message = try edge.message(type, reader) { return message }
@@ -135,14 +108,7 @@ extension ChatJSON {
         let user = reader.string("data", "username")
         switch type {
         case "new_message":
-            guard let id = id(reader, "message_id"), let user,
-                let content = reader.string("data", "content"),
-                let sequence = sequence(reader, "sequence_number"),
-                let at = time(reader, "timestamp")
-            else { return nil }
-            return .newMessage(
-                room: room,
-                ChatMessage(id: id, sequence: sequence, user: user, content: content, at: at))
+            return chatMessage(reader, isInData: true).map { .newMessage(room: room, $0) }
         case "message_sent":
             guard let id = id(reader, "message_id"),
                 let sequence = sequence(reader, "sequence_number"),
@@ -158,9 +124,12 @@ extension ChatJSON {
         case "member_left":
             guard let user, let count = count(reader), let at = time(reader, "timestamp")
             else { return nil }
+            let reason = reader.string("data", "reason") ?? ""
             return .memberLeft(
                 room: room, user: user, memberCount: count,
-                reason: LeaveReason(text: reader.string("data", "reason") ?? ""), at: at)
+                reason: reason == LeaveReason.removed.wireText
+                    ? .removed : LeaveReason(text: reason),
+                at: at)
         case "room_created":
             // The reply omits the description, which the client already knows.
             guard let members = members(reader), let at = time(reader, "created_at") else {
@@ -169,15 +138,15 @@ extension ChatJSON {
             return summary(room, members.count, reader).map {
                 .roomCreated($0, createdAt: at, members: members)
             }
-        case "join_room_success":
+        case "join_room_success", "watch_room_success":
             guard let members = members(reader), let count = count(reader),
                 let summary = summary(room, count, reader)
             else { return nil }
-            return .joined(
-                JoinReply(
-                    room: summary, members: members,
-                    historyFrom: sequence(reader, "history_from") ?? 1,
-                    historyComplete: reader.bool("data", "history_complete") ?? true))
+            var reply = JoinReply(
+                room: summary, members: members, historyFrom: sequence(reader, "history_from") ?? 1,
+                historyComplete: reader.bool("data", "history_complete") ?? true)
+            reply.revision = number(reader, "revision")
+            return type == "join_room_success" ? .joined(reply) : .watching(reply)
         case "leave_room_success": return user.map { .left(room: room, user: $0) }
         case "delete_room_initiated":
             return .deletionBegun(
@@ -196,7 +165,7 @@ extension ChatJSON {
     }
 
     /// Combines the number that clients see with the message's `epoch` into a sequence number.
-    private static func sequence(_ reader: JSONReader, _ name: StaticString) -> UInt64? {
+    static func sequence(_ reader: JSONReader, _ name: StaticString) -> UInt64? {
         number(reader, name).map {
             History.sequence(of: $0, in: number(reader, "epoch") ?? 0)
         }
@@ -206,11 +175,11 @@ extension ChatJSON {
         reader.string("data", "error_code").map { .named($0) } ?? .invalidRequest
     }
 
-    private static func id(_ reader: JSONReader, _ name: StaticString) -> UniqueID? {
+    static func id(_ reader: JSONReader, _ name: StaticString) -> UniqueID? {
         reader.string("data", name).flatMap { UniqueID($0) }
     }
 
-    private static func time(_ reader: JSONReader, _ name: StaticString) -> WallTime? {
+    static func time(_ reader: JSONReader, _ name: StaticString) -> WallTime? {
         reader.string("data", name).flatMap { CivilTime.parse($0) }
     }
 
@@ -235,9 +204,11 @@ extension ChatJSON {
         guard let name = reader.string("data", "room_name"),
             let admin = reader.string("data", "admin_node")
         else { return nil }
-        return RoomSummary(
+        var summary = RoomSummary(
             id: room, name: name, description: reader.string("data", "description") ?? "",
             memberCount: members, admin: self.admin(admin))
+        summary.details = details(reader, isInData: true)
+        return summary
     }
 
     private static func rooms(_ reader: JSONReader) -> [RoomSummary]? {
@@ -247,10 +218,12 @@ extension ChatJSON {
                 let count = reader.int64("member_count"),
                 let admin = reader.string("admin_node")
             else { return nil }
-            return RoomSummary(
+            var summary = RoomSummary(
                 id: id, name: name, description: reader.string("description") ?? "",
                 creator: reader.string("creator_id") ?? "", memberCount: Int(count),
                 admin: self.admin(admin), address: reader.string("node_address"))
+            summary.details = details(reader, isInData: false)
+            return summary
         }
     }
 

@@ -27,13 +27,10 @@ extension ChatJSON {
         switch reply {
         case .newMessage(let room, let message): newMessage(room, message, &out)
         case .messageSent(let room, let id, let sequence, let at, let name):
-            out.text(#"{"type":"message_sent","data":{"room_id":"#, room)
-            out.text(#","message_id":"#, id)
-            number(#","sequence_number":"#, sequence, &out)
-            out.text(#","timestamp":"#, at)
-            out.text(#","client_message_id":"#, ifAny: name)
+            out.text(#"{"type":"message_sent","data":{"#)
+            ChatFields.sent(room, id, sequence, at, name, &out)
         case .messageFailed(let room, let name, let error, let away):
-            messageFailed(room, name, error, error.explanation(away: away), &out)
+            messageFailed(room, name, error, explanation(of: error, away: away), &out)
         case .memberJoined(let room, let user, let count, let at):
             out.text(#"{"type":"member_joined","data":{"room_id":"#, room)
             memberEvent(user, count, at, &out)
@@ -55,12 +52,13 @@ extension ChatJSON {
             out.text(#","admin_node":"#, room.admin)
             out.text(#","members":"#, members)
             out.text(#","created_at":"#, at)
+            ChatFields.details(room.details, &out)
         case .createFailed(let error, let room):
             createFailed(error, error.explanation, &out)
             if let room { out.text(#","room_id":"#, room) }
-        case .joined(let reply): joined(reply, &out)
+        case .joined(let reply): joined(reply, as: "join_room_success", &out)
         case .joinFailed(let room, let error, let away):
-            joinFailed(room, error, error.explanation(away: away), &out)
+            joinFailed(room, error, explanation(of: error, away: away), &out)
         case .left(let room, let user): left(room, user, &out)
         case .leaveFailed(let room, let error):
             failed(error, error.explanation, &out)
@@ -81,7 +79,52 @@ extension ChatJSON {
             out.text(#","room_name":"#, name)
             out.text(#","message":"The room was deleted""#)
         case .answer: preconditionFailure("another cluster is answered over XML-RPC")
+        case .watching, .unwatched, .watchEnded, .history, .changeDone, .messageChanged,
+            .readPosition, .signal, .listening, .stoppedListening, .requestFailed:
+            encode(requested: reply, &out)
         }
+    }
+
+    /// Appends a message that a client receives only if it has asked for it.
+    private static func encode(requested reply: ChatReply, _ out: inout [UInt8]) {
+        func begin(_ type: StaticString) {
+            out.text(#"{"type":"#, type)
+            out.text(#","data":{"#)
+        }
+        switch reply {
+        case .watching(let reply): joined(reply, as: "watch_room_success", &out)
+        case .unwatched(let room):
+            out.text(#"{"type":"unwatch_room_success","data":{"room_id":"#, room)
+        case .watchEnded(let room):
+            out.text(#"{"type":"watch_ended","data":{"room_id":"#, room)
+            out.text(#","reason":"#, LeaveReason.removed.wireText)
+        case .history(let room, let page):
+            begin("history")
+            ChatFields.page(page, of: room, &out)
+        case .changeDone(let room, let receipt):
+            begin(receipt.editedAt == nil ? "delete_message_success" : "edit_message_success")
+            ChatFields.receipt(receipt, in: room, &out)
+        case .messageChanged(let room, let message):
+            begin(message.isDeleted ? "message_deleted" : "message_edited")
+            ChatFields.message(message, in: room, &out)
+        case .readPosition(let room, let position):
+            begin("read_position")
+            ChatFields.position(position, in: room, &out)
+        case .signal(let signal):
+            begin("signal")
+            ChatFields.signal(signal, &out)
+        case .listening(let user): out.text(#"{"type":"listen_success","data":{"username":"#, user)
+        case .stoppedListening(let user):
+            out.text(#"{"type":"unlisten_success","data":{"username":"#, user)
+        case .requestFailed(let request, let error): failed(request, error, &out)
+        default: preconditionFailure("every client may receive \(reply)")
+        }
+    }
+
+    /// Explains why a join or a message has failed.
+    private static func explanation(of error: RequestError, away: ClusterName?) -> String {
+        [.unauthorized, .invalidState, .invalidContent].contains(error)
+            ? "\(error.roomExplanation)" : error.explanation(away: away)
     }
 
     // MARK: Messages
@@ -92,22 +135,8 @@ extension ChatJSON {
         // Grow at most once, and geometrically, since many messages may share the array.
         let needed = out.count + 256 + message.user.utf8.count + message.content.utf8.count
         if out.capacity < needed { out.reserveCapacity(needed + out.count) }
-        out.text(#"{"type":"new_message","data":{"message_id":"#, message.id)
-        out.text(#","room_id":"#, room)
-        out.text(#","username":"#, message.user)
-        out.text(#","content":"#, message.content)
-        number(#","sequence_number":"#, message.sequence, &out)
-        out.text(#","timestamp":"#, message.at)
-    }
-
-    /// Clients see a room's messages numbered from 1, also after a restore; `epoch` distinguishes
-    /// the sequences.
-    private static func number(
-        _ literal: StaticString, _ sequence: UInt64, _ out: inout [UInt8]
-    ) {
-        out.text(literal, History.numberInEpoch(of: sequence))
-        let epoch = History.epoch(of: sequence)
-        if epoch > 0 { out.text(#","epoch":"#, epoch) }
+        out.text(#"{"type":"new_message","data":{"#)
+        ChatFields.message(message, in: room, &out)
     }
 
     private static func memberEvent(
@@ -123,16 +152,7 @@ extension ChatJSON {
     private static func list(
         _ rooms: [RoomSummary], of total: Int? = nil, next: String? = nil, _ out: inout [UInt8]
     ) {
-        out.list(rooms) { out, room in
-            out.text(#"{"room_id":"#, room.id)
-            out.text(#","room_name":"#, room.name)
-            out.text(#","description":"#, room.description.unlessEmpty)
-            out.text(#","creator_id":"#, room.creator.unlessEmpty)
-            out.text(#","member_count":"#, max(0, room.memberCount))
-            out.text(#","admin_node":"#, room.admin)
-            out.text(#","node_address":"#, ifAny: room.address)
-            out.append(0x7D)
-        }
+        ChatFields.rooms(rooms, &out)
         out.text(#","total_count":"#, total ?? rooms.count)
         if let next { out.text(#","has_more":true,"next":"#, next) }
     }
@@ -151,15 +171,21 @@ extension ChatJSON {
         out.text(#","nodes_unavailable":"#, unavailable)
     }
 
-    private static func joined(_ reply: JoinReply, _ out: inout [UInt8]) {
-        out.text(#"{"type":"join_room_success","data":{"room_id":"#, reply.room.id)
+    private static func joined(_ reply: JoinReply, as type: StaticString, _ out: inout [UInt8]) {
+        out.text(#"{"type":"#, type)
+        out.text(#","data":{"room_id":"#, reply.room.id)
         out.text(#","room_name":"#, reply.room.name)
         out.text(#","description":"#, reply.room.description.unlessEmpty)
         out.text(#","members":"#, reply.members)
         out.text(#","member_count":"#, max(0, reply.room.memberCount))
         out.text(#","admin_node":"#, reply.room.admin)
-        number(#","history_from":"#, reply.historyFrom, &out)
+        ChatFields.number(#","history_from":"#, reply.historyFrom, &out)
         out.text(#","history_complete":"#, reply.historyComplete)
+        if let details = reply.room.details {
+            out.text(#","private":"#, details.isPrivate)
+            out.text(#","last_sequence_number":"#, History.numberInEpoch(of: details.lastSequence))
+        }
+        out.text(#","revision":"#, ifAny: reply.revision)
     }
 
     static func left(_ room: some JSONValue, _ user: String, _ out: inout [UInt8]) {

@@ -18,6 +18,9 @@ extension ChatJSON {
         /// not.
         public func add(to text: inout [UInt8]) -> Bool {
             let type = text.dropFirst(#"{"type":""#.utf8.count)
+            // These events have the prefix of the replies to `send_message`.
+            let events = ["message_edited", "message_deleted"]
+            guard !events.contains(where: { type.starts(with: $0.utf8) }) else { return false }
             guard type.starts(with: replyPrefix.utf8) || type.starts(with: "error".utf8) else {
                 return false
             }
@@ -40,18 +43,33 @@ extension ChatJSON {
     }
 
     private static let numbering: [StaticString] = ["session_id", "request", "acknowledged_below"]
-    private static let paging: [StaticString] = ["name", "after", "limit"]
+    private static let paging: [StaticString] = ["name", "after", "limit", "username"]
+    private static let delivery: [StaticString] = [
+        "room_id", "username", "since", "epoch", "limit", "revision",
+    ]
+    private static let oneMessage: [StaticString] = [
+        "room_id", "username", "sequence_number", "epoch",
+    ]
 
     private static let schemas: [String: RequestSchema] = {
-        var schemas = [
+        var schemas: [String: RequestSchema] = [
             "send_message": RequestSchema(
-                ["room_id", "username", "content", "client_message_id"], "message_"),
-            "join_room": RequestSchema(
-                ["room_id", "username", "since", "epoch", "limit"], "join_room_"),
+                ["room_id", "username", "content", "client_message_id", "data"], "message_"),
+            "join_room": RequestSchema(delivery + ["updates"], "join_room_"),
+            "watch_room": RequestSchema(delivery, "watch_room_"),
+            "unwatch_room": RequestSchema(["room_id"], "unwatch_room_"),
+            "get_history": RequestSchema(
+                ["room_id", "username", "before", "after", "epoch", "limit"], "history"),
+            "edit_message": RequestSchema(oneMessage + ["content", "data"], "edit_message_"),
+            "delete_message": RequestSchema(oneMessage, "delete_message_"),
+            "mark_read": RequestSchema(oneMessage, "read_position"),
+            "signal": RequestSchema(["room_id", "to_user", "username", "name", "data"], "signal_"),
+            "listen": RequestSchema(["username"], "listen_"),
+            "unlisten": RequestSchema(["username"], "unlisten_"),
             "leave_room": RequestSchema(["room_id", "username"], "leave_room_"),
             "delete_room": RequestSchema(["room_id", "username"], "delete_room_"),
             "create_room": RequestSchema(
-                ["room_name", "creator_id", "description"], "room_created"),
+                ["room_name", "creator_id", "description", "private", "users"], "room_created"),
             "list_rooms": RequestSchema(paging, "rooms_list"),
             "discover_rooms": RequestSchema(paging, "global_rooms_list"),
             "open_session": RequestSchema([], "session_opened"),
@@ -102,7 +120,8 @@ extension ChatJSON {
         var fields: [RequestParameter] = []
         var refused: [String] = []
         var ignored: [String] = []
-        for part in inner where !part.isNull {
+        // Null counts as absent, except that it removes the data of an edited message.
+        for part in inner where !part.isNull || part.name == "data" && known.contains("data") {
             switch FieldNames.meaning(of: part.name, among: known) {
             case .known(let name):
                 if let other = fields.first(where: { $0.name == name }) {

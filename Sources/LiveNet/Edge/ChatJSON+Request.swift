@@ -107,16 +107,19 @@ extension ChatJSON {
             let content = fields.required("content", mayBeEmpty: true)
             let name = fields.optional("client_message_id")
             let id = try id(of: room, fields) { messageFailed($0, name, $1, $2, &$3) }
+            guard let data = fields.reader.nonNullText("data", "data") else {
+                return .chat(
+                    .sendMessage(room: id, user: user, content: content, clientMessageID: name))
+            }
             return .chat(
-                .sendMessage(room: id, user: user, content: content, clientMessageID: name))
+                .sendMessageWithData(
+                    room: id, user: user, content: content, clientMessageID: name, data: data))
         case "join_room":
             let (room, user) = (fields.required("room_id"), fields.required("username"))
-            let number = fields.optionalNumber("since")
-            let epoch = fields.optionalNumber("epoch") ?? History.currentEpoch
-            let since = number.map { History.sequence(of: $0, in: epoch) }
-            let limit = fields.optionalNumber("limit")
+            let (start, wantsUpdates) = (fields.deliveryStart(), fields.flag("updates"))
             let id = try id(of: room, fields) { joinFailed($0, $1, $2, &$3) }
-            return .chat(.joinRoom(room: id, user: user, since: since, limit: limit))
+            guard !wantsUpdates else { return .chat(.joinWithUpdates(room: id, user: user, start)) }
+            return .chat(.joinRoom(room: id, user: user, since: start.since, limit: start.limit))
         case "leave_room":
             let (room, user) = (fields.required("room_id"), fields.required("username"))
             let id = try id(of: room, fields) { given, error, text, out in
@@ -132,13 +135,7 @@ extension ChatJSON {
             let (room, user) = (fields.required("room_id"), fields.required("username"))
             let id = try id(of: room, fields) { deletionFailed($0, nil, $1, $2, &$3) }
             return .chat(.deleteRoom(room: id, user: user))
-        case "create_room":
-            let (name, creator) = (fields.required("room_name"), fields.required("creator_id"))
-            let description = fields.optional("description") ?? ""
-            if let errorMessage = fields.errorMessage {
-                throw Refusal { createFailed(.invalidRequest, errorMessage, &$0) }
-            }
-            return .chat(.createRoom(name: name, creator: creator, description: description))
+        case "create_room": return .chat(try creationRequest(fields))
         case "list_rooms", "discover_rooms":
             return .chat(try roomsRequest(fields, isGlobal: type == "discover_rooms"))
         case "open_session":
@@ -147,6 +144,7 @@ extension ChatJSON {
             }
             return .openSession
         default:
+            if let request = try roomRequest(type, fields) { return .chat(request) }
             for edge in serviceEdges {
                 if let request = try edge.request(type, fields) { return request }
             }
@@ -158,13 +156,27 @@ extension ChatJSON {
         }
     }
 
+    private static func creationRequest(_ fields: Fields) throws(Refusal) -> ChatRequest {
+        var fields = fields
+        let (name, creator) = (fields.required("room_name"), fields.required("creator_id"))
+        let (description, users) = (fields.optional("description") ?? "", fields.privateUsers())
+        if let errorMessage = fields.errorMessage {
+            throw Refusal { createFailed(.invalidRequest, errorMessage, &$0) }
+        }
+        guard let users else {
+            return .createRoom(name: name, creator: creator, description: description)
+        }
+        return .createPrivateRoom(
+            name: name, creator: creator, description: description, users: users)
+    }
+
     private static func roomsRequest(
         _ fields: Fields, isGlobal: Bool
     ) throws(Refusal) -> ChatRequest {
         var fields = fields
         let query = RoomQuery(
             isGlobal: isGlobal, name: fields.optional("name"), after: fields.optional("after"),
-            limit: fields.optionalNumber("limit"))
+            limit: fields.optionalNumber("limit"), user: fields.optional("username"))
         fields.invalidNames += query.invalidFields
         if let errorMessage = fields.errorMessage {
             throw Refusal { failed(.invalidRequest, errorMessage, &$0) }
@@ -216,7 +228,7 @@ extension ChatJSON {
         }
 
         /// Returns nil, and records the field as invalid unless it is absent or null.
-        private mutating func expectAbsent<Value>(_ name: StaticString) -> Value? {
+        mutating func expectAbsent<Value>(_ name: StaticString) -> Value? {
             let kind = reader.kind("data", name)
             if kind != .missing, kind != .null { invalidNames.append("\(name)") }
             return nil

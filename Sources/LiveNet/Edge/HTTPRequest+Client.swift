@@ -40,6 +40,8 @@ extension HTTPRequest {
             self = found
             target +=
                 (target.contains("?") ? "&" : "?") + "index=\(knownIndex)&wait=\(secondsText(wait))"
+        case .chat(.postSignal(let signal)):
+            self.init(.service(ServiceMessage(signal), request: nil))
         case .service, .openSession, .chat, .images: return nil
         }
     }

@@ -70,7 +70,11 @@ public enum HTTPRouter {
             let action = try action(of: request, isRPCPort, subject, host)
             return (action, subject, access)
         } catch {
-            return (.refuse(error), subject, nil)
+            var problem = error
+            if problem.code == nil, ChatEdge.serves(request) {
+                problem.code = [400: .invalidRequest, 401: .unauthenticated][problem.status.code]
+            }
+            return (.refuse(problem), subject, nil)
         }
     }
 
@@ -105,6 +109,7 @@ public enum HTTPRouter {
             throw crossOriginProblem
         }
         if isRPCPort, ![.get, .head].contains(request.method) { return try calls(request, host) }
+        if isRPCPort, ChatEdge.serves(request) { throw wrongPortProblem }
         let action = try action(of: request, host)
         try check(action, request, isRPCPort: isRPCPort, isCrossOrigin: isCrossOrigin)
         // Any page may use images, but it must not use up the idempotency keys that programs need.
@@ -160,7 +165,7 @@ public enum HTTPRouter {
         case .respond, .refuse, .queryNode, .upload, .download, .call: return
         }
         guard isCommand else { return }
-        if isRPCPort { throw HTTPProblem(.notFound, "No such resource", "Use the HTTP port.") }
+        if isRPCPort { throw wrongPortProblem }
         if isCrossOrigin { throw crossOriginProblem }
         if request.isBrowsersGet, action != .queryNode(.backup) {
             if case .service(let lookup) = action, lookup.message.awaitsJob { return }
@@ -169,6 +174,9 @@ public enum HTTPRouter {
                 "Any page can make a browser send this GET. POST to /queue/{name}/receive instead.")
         }
     }
+
+    private static let wrongPortProblem = HTTPProblem(
+        .notFound, "No such resource", "Use the HTTP port.")
 
     private static let crossOriginProblem = HTTPProblem(
         HTTPStatus(403), "Forbidden",

@@ -1,7 +1,8 @@
 extension OpenAPI {
     /// JSON Schemas for parameters and bodies.
     ///
-    /// A parameter has the same type on every route, so its name determines its schema. A body's
+    /// A parameter nearly always has the same type on every route, so its name determines its
+    /// schema. A body's
     /// schema is inferred from the route's example, with overrides for what one example cannot
     /// show. `OpenAPITests` validates real exchanges against the result.
     enum Schema {
@@ -9,8 +10,10 @@ extension OpenAPI {
         static let object = "{type: object}"
 
         /// The schema of a query parameter or a header field.
-        static func parameter(_ name: String) -> String {
+        static func parameter(_ name: String, of route: String = "") -> String {
             switch name {
+            case "after" where route == "room.history", "before", "epoch":
+                "{type: integer, format: int64, minimum: 0}"
             case "ttl", "wait", "timeout", "delay", "visibility", "keep", "time_limit", "backoff":
                 "{type: number, minimum: 0}"
             case "by": "{type: integer, format: int64}"
@@ -41,7 +44,11 @@ extension OpenAPI {
                 switch route {
                 case "queue.ack", "queue.nack", "queue.extend": ["receipt"]
                 case "queue.schedule": ["data"]
-                case "queue.configure": []
+                case "queue.configure", "room.edit": []
+                case "room.create": ["room_name"]
+                case "room.publish": ["content"]
+                case "room.markRead": ["sequence_number"]
+                case "room.signal", "user.signal": ["name"]
                 default: optionalBodies.contains(route) ? [] : fields.map(\.name)
                 }
             return object(fields, required: required)
@@ -53,6 +60,13 @@ extension OpenAPI {
             var required = fields.map(\.name)
             switch route {
             case "queue.send": fields.append(("duplicate", "{type: boolean}"))
+            case "room.create", "room.get":
+                fields += self.fields(
+                    of: #"{"epoch": 1, "read_sequence_number": 0, "unread_count": 0}"#)
+            case "room.publish":
+                fields += self.fields(of: #"{"epoch": 1, "client_message_id": ""}"#)
+            case "room.history", "room.edit", "room.deleteMessage", "room.markRead":
+                fields += self.fields(of: #"{"epoch": 1}"#)
             case "queue.job": fields.append(("result_dropped", "{type: boolean}"))
             case "cache.increment": fields.append(("ttl", "{type: number}"))
             case "queue.take", "queue.receive":

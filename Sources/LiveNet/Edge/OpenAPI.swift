@@ -37,9 +37,10 @@ public enum OpenAPI {
                 route.id, route.method, route.path, route.summary, route.parameters,
                 fields: route.fields,
                 body: route.body, responses: route.responses)
-            isQuery = method == .get && id != "queue.take"
+            isQuery = method == .get && id != "queue.take" && !id.hasPrefix("room.")
             acceptsIdempotencyKey =
-                [.post, .put, .delete].contains(method) && id != "image.begin" && id != "bulk"
+                [.post, .put, .patch, .delete].contains(method) && !id.hasSuffix(".signal")
+                && id != "image.begin" && id != "bulk"
         }
     }
 
@@ -51,7 +52,7 @@ public enum OpenAPI {
             info:
               title: Parley
               version: "1"
-              description: Locks, queues, cache, registers and images. Any node answers any request.
+              description: Chat, locks, queues, cache, registers and images. Any node answers any request.
             # An open node needs no token.
             security: [{bearer: []}, {}]
             paths:
@@ -81,7 +82,7 @@ public enum OpenAPI {
                           in: \(location)
                           required: \(location == "path" || Schema.isRequired(name))
                           description: \(quoted(meaning))
-                          schema: \(location == "path" ? Schema.string : Schema.parameter(name))
+                          schema: \(location == "path" ? Schema.string : Schema.parameter(name, of: call.id))
 
                 """
         }
@@ -196,6 +197,7 @@ public enum OpenAPI {
                     title: {type: string}
                     status: {type: integer}
                     detail: {type: string}
+                    error_code: {type: string}
 
             """
     }

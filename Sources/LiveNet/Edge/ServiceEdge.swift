@@ -1,7 +1,7 @@
 /// The edges of all services. If you add a service, add its edge here.
 public let serviceEdges: [any ServiceEdge.Type] = [
     RegisterEdge.self, LockEdge.self, QueueEdge.self, CacheEdge.self, BatchEdge.self,
-    BulkEdge.self, ImageEdge.self, MemberEdge.self, RevocationEdge.self,
+    BulkEdge.self, ImageEdge.self, MemberEdge.self, RevocationEdge.self, ChatEdge.self,
 ]
 
 /// Translates between one service and its clients, over HTTP and WebSocket.
@@ -87,6 +87,7 @@ extension HTTPProblem {
         writer.field("title", title)
         writer.field("status", Int64(status.code))
         writer.field("detail", detail)
+        if let code { writer.field("error_code", code.code) }
         more(&writer)
         writer.endObject()
         var response = HTTPResponse(

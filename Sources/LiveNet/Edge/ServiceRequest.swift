@@ -48,6 +48,9 @@ extension ServiceRequest {
     private static func nodeRequest(
         _ query: ServiceMessage, _ request: RouteRequest
     ) throws(HTTPProblem) -> ClientRequest? {
+        if case .signal(let signal)? = query.chatQuery?.subject {
+            return .chat(.postSignal(signal))
+        }
         switch request["consistency"] {
         case "stale": return nil
         case nil, "linearizable": break

@@ -171,7 +171,9 @@ extension LiveNode {
             log.info("room not deleted", ["room_id": "\(room)", "why": "\(error)"])
         case .deletionBegun, .deletionDone, .roomDeleted, .roomsList, .roomsPage, .globalRoomsList,
             .createFailed, .joinFailed, .leaveFailed, .newMessage,
-            .memberJoined, .memberLeft, .answer:
+            .memberJoined, .memberLeft, .answer, .watching, .unwatched, .watchEnded, .history,
+            .changeDone, .messageChanged, .readPosition, .signal, .listening, .stoppedListening,
+            .requestFailed:
             break
         }
     }

@@ -174,6 +174,9 @@ extension ServerMessage {
     /// For a reply, true if it is a message from a room's history. New messages use `deliver`, not
     /// `reply`.
     var isHistory: Bool {
-        if case .chat(.newMessage) = self { true } else { false }
+        switch self {
+        case .chat(.newMessage), .chat(.messageChanged): true
+        default: false
+        }
     }
 }

@@ -1,4 +1,5 @@
-// The snapshot format of chat: a header, each room followed by its owner, then the memberships.
+// The snapshot format of chat: a header, each room followed by its owner and its
+// `RoomSupplement`, then the memberships.
 
 extension Chat {
     private enum Part: UInt8 {
@@ -6,6 +7,8 @@ extension Chat {
         case room, memberships
         /// The owner of the preceding room. Rooms have owners from cluster version 11 on.
         case owner
+        /// Follows the header, unless it is 0. The numbers in between are `RoomSupplement`'s.
+        case erasureCount = 10
     }
 
     /// The parts that are not yet written.
@@ -14,6 +17,7 @@ extension Chat {
         fileprivate var rooms: OrderedMap<UniqueID, Room>.Iterator
         fileprivate var usersByKey: OrderedMap<Rooms.MembershipKey, [TextKey]>.Iterator
         fileprivate var pendingOwner: String?
+        fileprivate var supplement: RoomSupplement?
 
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             func begin(_ part: Part) { writer.item { $0.write(byte: part.rawValue) } }
@@ -23,14 +27,20 @@ extension Chat {
                 writer.item { $0.write(chat.rooms.historyCursor) }
                 writer.item { chat.historyLimits.write(to: &$0) }
                 chat.clusters.encode(into: &writer)
+                guard chat.rooms.erasureCount > 0 else { return true }
+                begin(.erasureCount)
+                writer.item { $0.write(chat.rooms.erasureCount) }
             } else if let owner = pendingOwner {
                 pendingOwner = nil
                 begin(.owner)
                 writer.item { $0.write(owner) }
+            } else if supplement?.writeNext(to: &writer) == true {
+                return true
             } else if let (_, room) = rooms.next() {
                 begin(.room)
                 room.encode(into: &writer)
                 pendingOwner = room.owner
+                supplement = RoomSupplement(room)
             } else if let (key, users) = usersByKey.next() {
                 begin(.memberships)
                 key.encode(users, into: &writer)
@@ -57,12 +67,18 @@ extension Chat {
             rooms.historyCursor = try reader.stream.read()
             historyLimits = try reader.stream.read()
             clusters = try ForeignClusters(reading: &reader)
+        case .erasureCount?:
+            let count = try reader.stream.number()
+            guard count > 0, rooms.erasureCount == 0, rooms.table.isEmpty else { throw .malformed }
+            rooms.erasureCount = count
         case .room?: try rooms.readRoom(from: &reader, stamp: stamp)
         case .memberships?: try rooms.readMemberships(from: &reader)
         case .owner?:
             guard let (id, room) = rooms.table.last, room.owner == nil else { throw .malformed }
             rooms.setOwner(try reader.stream.string(), of: id)
-        case nil: throw .malformed
+        case nil:
+            guard let part = RoomSupplement.Part(rawValue: kind) else { throw .malformed }
+            try rooms.restore(part, from: &reader.stream)
         }
     }
 }

@@ -11,12 +11,41 @@ public struct Chat: Service {
 
     public static let number: UInt8 = 2
     public static let name = "chat"
-    /// Clients cannot use chat through the generic service interface.
+    /// Only for invalid requests: the permissions of the others depend on their room.
     public static let scope = Permission.everything
     public static let since: UInt32 = 1
 
-    /// Always false: only the agent creates chat commands, never a client.
-    public static func isValid(_ command: ChatCommand, for key: String) -> Bool { false }
+    /// A failed command changes nothing.
+    public static var rollsBackSingleCommand: Bool { false }
+
+    /// Clients may send only `room`. The other commands are the agent's.
+    public static func isValid(_ command: ChatCommand, for key: String) -> Bool {
+        guard case .room(let command) = command else { return false }
+        return command.hasValidFields(for: key) && command.hasValidContent
+    }
+
+    public static func traits(of command: ChatCommand) -> CommandTraits {
+        guard case .room(let command) = command else { return CommandTraits() }
+        switch command.action {
+        case .create, .publish, .edit, .markRead, .addUser:
+            return CommandTraits(since: RoomCommand.since)
+        case .deleteRoom, .deleteMessage, .removeUser:
+            return CommandTraits(growsState: false, since: RoomCommand.since)
+        }
+    }
+
+    public static func isSuccess(_ answer: ChatAnswer) -> Bool {
+        if case .room(.failed) = answer { false } else { true }
+    }
+
+    public static func isList(_ query: ChatQuery) -> Bool {
+        if case .rooms = query.subject { true } else { false }
+    }
+
+    public static func identity(of message: ServiceMessage) -> ServiceMessage {
+        guard let command = message.roomCommand else { return message }
+        return .room(message.key, RoomCommand(command.action, by: command.requester.user))
+    }
 
     public init() {}
 
@@ -32,10 +61,25 @@ public struct Chat: Service {
         return limits
     }
 
-    /// Executes a command. The key is not used, because the commands name their rooms.
+    /// Meters all of chat under one key. The agent's commands have no other, and a client's command
+    /// may free what one of those has added.
+    public mutating func apply(
+        encoded command: ServiceMessage, _ entry: inout AppliedEntry
+    ) throws(Refusal) -> ServiceReply {
+        guard let decoded = command.command(to: Chat.self) else { throw .malformed }
+        let before = entry.isMetered ? byteCount : 0
+        guard case .done(let answer) = try apply(decoded, to: command.key, &entry) else {
+            return .waiting
+        }
+        if entry.isMetered { entry.meter(byteCount - before, of: Chat.number, keys: [TextKey("")]) }
+        return .done(answer.encoded(), isSuccess: Chat.isSuccess(answer))
+    }
+
+    /// Executes a command. Only `room` uses the key; the other commands name their rooms.
     public mutating func apply(
         _ command: ChatCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ChatAnswer> {
+        guard entry.version >= RoomCommand.since || command.since == 1 else { throw .malformed }
         let session = entry.ticket.session
         func member(_ connection: ConnectionID) -> MemberConnection {
             MemberConnection(session: session, connection: connection)
@@ -43,7 +87,11 @@ public struct Chat: Service {
         switch command {
         case .createRoom(let creation):
             return .done(try rooms.create(creation, at: entry.index, owner: entry.caller))
-        case .join(let room, let user, let connection, let at):
+        case .join(let room, let user, _, _)
+        where rooms.table.read(room, { $0.isPrivate && !$0.lists(user) }) == true:
+            throw .unauthorized
+        case .join(let room, let user, let connection, let at),
+            .joinAsModerator(let room, let user, let connection, let at):
             return .done(
                 try join(room, host: nil, user: user, via: member(connection), at: at, &entry))
         case .leave(let room, let user, let connection, let at):
@@ -65,13 +113,14 @@ public struct Chat: Service {
             historyLimits = limits
             entry.marks.insert(.historyLimitsChanged)
         case .federation(let operation): return .done(try execute(operation, &entry))
+        case .room(let command): return .done(.room(execute(command, for: key, &entry)))
         }
         return .done(.done)
     }
 
-    /// There are no queries: the agents read the state.
-    public func answer(_ query: Nothing, of key: String, at time: ClusterTime) -> ChatAnswer {
-        .done
+    /// Names the node that created a room as its administrator. `ReplicatedState` knows better.
+    public func answer(_ query: ChatQuery, of key: String, at time: ClusterTime) -> ChatAnswer {
+        .room(answer(query, of: key) { $0 })
     }
 
     /// Ends the memberships of a session.

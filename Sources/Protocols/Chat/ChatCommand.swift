@@ -21,6 +21,21 @@ public enum ChatCommand: Wire {
     case setHistoryLimits(HistoryLimits)
     /// An operation on rooms shared between clusters.
     indirect case federation(FederationOperation)
+    /// Like `join`, but the user need not be on the list of a private room.
+    case joinAsModerator(room: UniqueID, user: String, connection: ConnectionID, at: WallTime)
+    /// The only command that clients send themselves.
+    indirect case room(RoomCommand)
+
+    /// The first cluster version that supports the command.
+    var since: UInt32 {
+        switch self {
+        case .send(let submission): submission.data == nil ? 1 : RoomCommand.since
+        case .joinAsModerator, .room: RoomCommand.since
+        case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,
+            .setHistoryLimits, .federation:
+            1
+        }
+    }
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -31,12 +46,17 @@ public enum ChatCommand: Wire {
             writer.write(kind: 3, room, user, connection, at)
         case .disconnect(let connection, let reason, let at):
             writer.write(kind: 4, connection, reason, at)
-        case .send(let submission): writer.write(kind: 5, submission)
+        case .send(let submission):
+            guard let data = submission.data else { return writer.write(kind: 5, submission) }
+            writer.write(kind: 10, submission, data)
         case .deleteRoom(let deletion): writer.write(kind: 6, deletion)
         case .decideDeletion(let room, let transaction, let verdict):
             writer.write(kind: 7, room, transaction, verdict)
         case .setHistoryLimits(let limits): writer.write(kind: 8, limits)
         case .federation(let operation): writer.write(kind: 9, operation)
+        case .joinAsModerator(let room, let user, let connection, let at):
+            writer.write(kind: 11, room, user, connection, at)
+        case .room(let command): writer.write(kind: 12, command)
         }
     }
 
@@ -51,6 +71,12 @@ public enum ChatCommand: Wire {
         case 7: self = try reader.read(Self.decideDeletion)
         case 8: self = try reader.read(Self.setHistoryLimits)
         case 9: self = try reader.read(Self.federation)
+        case 10:
+            var submission = try MessageSubmission(from: &reader)
+            submission.data = try reader.byteString()
+            self = .send(submission)
+        case 11: self = try reader.read(Self.joinAsModerator)
+        case 12: self = try reader.read(Self.room)
         default: throw .malformed
         }
     }
@@ -104,6 +130,8 @@ public struct MessageSubmission: Wire {
     public var clientMessageID: String?
     /// When it was sent, for display.
     public var at: WallTime
+    /// A JSON value. `ChatCommand` encodes it, because it never crosses between clusters.
+    public var data: [UInt8]?
 
     public init(
         room: UniqueID, user: String, connection: ConnectionID, id: UniqueID, content: String,
@@ -137,4 +165,11 @@ public enum LeaveReason: UInt8, WireCase, CaseIterable {
     case nodeUnreachable = 2
     /// The member was idle for too long.
     case inactive = 3
+    /// The user was removed from the list of a private room.
+    case removed = 4
+
+    /// The reasons that clusters report to each other. They do not share private rooms.
+    public static let federated: [LeaveReason] = [
+        .requested, .disconnected, .nodeUnreachable, .inactive,
+    ]
 }

@@ -1,6 +1,7 @@
 /// A run of consecutive messages in binary form.
 ///
-/// A closed block never changes, so snapshots share its bytes by reference.
+/// Snapshots share its bytes by reference. A closed block changes only when the text of one of its
+/// messages is erased.
 struct HistoryBlock: Equatable, Sendable {
     /// The number of the first message.
     fileprivate(set) var firstSequence: UInt64
@@ -12,10 +13,14 @@ struct HistoryBlock: Equatable, Sendable {
     let firstStamp: ClusterTime
     /// The cluster time of the last message.
     var lastStamp: ClusterTime
+    /// The size of the `MessageChange`s of its messages.
+    var changeBytes = 0
 
     var count: Int { offsets.count }
     /// The number after the last message.
     var endSequence: UInt64 { firstSequence + UInt64(offsets.count) }
+    /// Estimated memory use.
+    var byteCount: Int { bytes.count + count * 4 + History.blockBytes + changeBytes }
 
     init(firstSequence: UInt64, at stamp: ClusterTime) {
         self.firstSequence = firstSequence
@@ -39,8 +44,10 @@ struct HistoryBlock: Equatable, Sendable {
         for _ in 0..<count {
             offsets.append(UInt32(reader.offset))
             try reader.skip(24)
+            let hasData = try reader.skipExtensionMarker()
             _ = try reader.string()
             _ = try reader.string()
+            if hasData { _ = try reader.byteString() }
         }
         try reader.finish()
     }
@@ -51,12 +58,41 @@ struct HistoryBlock: Equatable, Sendable {
             try reader.skip(Int(offsets[position]))
             let id = try reader.uniqueID()
             let at: WallTime = try reader.read()
-            return ChatMessage(
+            let hasData = try reader.skipExtensionMarker()
+            var message = ChatMessage(
                 id: id, sequence: firstSequence + UInt64(position), user: try reader.string(),
                 content: try reader.string(), at: at)
+            if hasData { message.data = try reader.byteString() }
+            return message
         } catch {
             preconditionFailure("a validated history block failed to decode: \(error)")
         }
+    }
+
+    @inline(__always)
+    static func write(_ message: ChatMessage, to writer: inout ByteWriter) {
+        guard !message.isPlain, let data = message.data else {
+            return writer.write(fields: message.id, message.at, message.user, message.content)
+        }
+        writer.write(fields: message.id, message.at)
+        writer.writeExtensionMarker()
+        writer.write(fields: message.user, message.content, data)
+    }
+
+    /// Removes the content and data of a message. The bytes are copied, because shifting them in
+    /// place could leave the text in the array's spare capacity.
+    mutating func erase(at position: Int) {
+        var stub = message(at: position).plain
+        stub.content = ""
+        let start = Int(offsets[position])
+        let end = position + 1 < count ? Int(offsets[position + 1]) : bytes.count
+        var writer = ByteWriter(capacity: bytes.count)
+        writer.bytes += bytes[..<start]
+        HistoryBlock.write(stub, to: &writer)
+        let freed = UInt32(end - writer.bytes.count)
+        writer.bytes += bytes[end...]
+        bytes = writer.bytes
+        for index in position + 1..<count { offsets[index] -= freed }
     }
 }
 
@@ -68,6 +104,9 @@ struct HistoryBlock: Equatable, Sendable {
 /// A block is dropped if the remaining blocks still reach the count or byte limit, so a room keeps
 /// at most one block more than configured. A block is also dropped when its newest message exceeds
 /// the age limit. No block spans more than an eighth of that age.
+///
+/// The first edit or deletion of a message erases its text from its block. From then on `changes`
+/// has its current state, so blocks never grow, and a client can ask what changed after a revision.
 public struct History: Equatable, Sendable {
     private(set) var blocks: [HistoryBlock] = []
     /// The number of the newest message; 0 before the first.
@@ -76,6 +115,9 @@ public struct History: Equatable, Sendable {
     public private(set) var count = 0
     /// Estimated memory use.
     public private(set) var byteCount = 0
+    /// How many edits and deletions there have been.
+    public private(set) var revision: UInt64 = 0
+    private(set) var changes = MessageChanges()
 
     /// The maximum encoded size of a message, chosen to fit in a snapshot chunk.
     public static let messageLimit = 64 << 10
@@ -90,7 +132,7 @@ public struct History: Equatable, Sendable {
     static func fits(_ message: ChatMessage) -> Bool { size(of: message) <= messageLimit }
 
     private static func size(of message: ChatMessage) -> Int {
-        message.user.utf8.count + message.content.utf8.count + 40
+        message.user.utf8.count + message.payloadBytes + 40
     }
 
     /// Appends a message, which must satisfy `fits`. Returns its sequence number and whether old
@@ -116,7 +158,7 @@ public struct History: Equatable, Sendable {
         // Lend the block's bytes to the writer to avoid a copy.
         var writer = ByteWriter(capacity: 0)
         swap(&writer.bytes, &blocks[open].bytes)
-        writer.write(fields: message.id, message.at, message.user, message.content)
+        HistoryBlock.write(message, to: &writer)
         swap(&writer.bytes, &blocks[open].bytes)
         byteCount += blocks[open].bytes.count - start + 4
         lastSequence += 1
@@ -139,7 +181,7 @@ public struct History: Equatable, Sendable {
         var dropped = 0
         while dropped < blocks.count - 1 {
             let oldest = blocks[dropped]
-            let bytes = oldest.bytes.count + oldest.count * 4 + History.blockBytes
+            let bytes = oldest.byteCount
             guard
                 count - oldest.count >= limits.historyCount
                     || byteCount - bytes >= limits.historyBytes
@@ -148,8 +190,13 @@ public struct History: Equatable, Sendable {
             byteCount -= bytes
             dropped += 1
         }
-        if dropped > 0 { blocks.removeFirst(dropped) }
+        if dropped > 0 { removeFirstBlocks(dropped) }
         return dropped > 0
+    }
+
+    private mutating func removeFirstBlocks(_ count: Int) {
+        blocks.removeFirst(count)
+        changes.removeAll(below: History.numberInEpoch(of: firstSequence))
     }
 
     /// Drops the blocks whose newest message is too old. Returns true if there were any.
@@ -157,11 +204,10 @@ public struct History: Equatable, Sendable {
         var dropped = 0
         while dropped < blocks.count, stamp - blocks[dropped].lastStamp >= age {
             count -= blocks[dropped].count
-            byteCount -=
-                blocks[dropped].bytes.count + blocks[dropped].count * 4 + History.blockBytes
+            byteCount -= blocks[dropped].byteCount
             dropped += 1
         }
-        if dropped > 0 { blocks.removeFirst(dropped) }
+        if dropped > 0 { removeFirstBlocks(dropped) }
         return dropped > 0
     }
 
@@ -182,6 +228,7 @@ public struct History: Equatable, Sendable {
                 position = 0
             }
         }
+        changes.apply(to: &messages)
         return messages
     }
 
@@ -209,11 +256,61 @@ public struct History: Equatable, Sendable {
         blocks.append(block)
         lastSequence = block.endSequence - 1
         count += block.count
-        byteCount += block.bytes.count + block.count * 4 + History.blockBytes
+        byteCount += block.byteCount
     }
 
     /// Creates an empty history that continues after `sequence`.
     init(after sequence: UInt64) { lastSequence = sequence }
+
+    // MARK: Changes
+
+    /// Edits a stored message, or deletes it if `edit` is nil, and brings `message` up to date.
+    mutating func change(_ message: inout ChatMessage, _ edit: MessageEdit?, at: WallTime) {
+        if message.revision == 0 {
+            let index = blockIndex(of: message.sequence)
+            byteCount -= blocks[index].bytes.count
+            blocks[index].erase(at: Int(message.sequence - blocks[index].firstSequence))
+            byteCount += blocks[index].bytes.count
+        }
+        revision += 1
+        let change = MessageChange(
+            revision: revision, content: edit.map { $0.content ?? message.content } ?? "",
+            data: edit?.data.applied(to: message.data), editedAt: edit == nil ? nil : at)
+        record(change, of: message.sequence)
+        change.apply(to: &message)
+    }
+
+    private mutating func record(_ change: MessageChange, of sequence: UInt64) {
+        let growth = changes.set(change, of: History.numberInEpoch(of: sequence))
+        blocks[blockIndex(of: sequence)].changeBytes += growth
+        byteCount += growth
+    }
+
+    /// Up to `limit` stored messages whose latest change came after `revision`, in that order.
+    public func messages(changedAfter revision: UInt64, limit: Int) -> [ChatMessage] {
+        guard revision < self.revision else { return [] }
+        return changes.byRevision.elements(from: revision + 1).prefix(limit).compactMap {
+            self[History.origin(of: lastSequence) + $0.value]
+        }
+    }
+
+    /// Sets the revision of a snapshot. Returns false if that is invalid.
+    mutating func restore(revision: UInt64) -> Bool {
+        guard self.revision == 0, revision > 0, revision < 1 << 40 else { return false }
+        self.revision = revision
+        return true
+    }
+
+    /// Adds the next change of a snapshot. Returns false if it is invalid.
+    mutating func restore(_ change: MessageChange, of number: UInt64) -> Bool {
+        guard number >= History.numberInEpoch(of: firstSequence), count > 0,
+            number <= History.numberInEpoch(of: lastSequence),
+            number > changes.byNumber.last?.key ?? 0, change.revision > 0,
+            change.revision <= revision, !changes.byRevision.contains(change.revision)
+        else { return false }
+        record(change, of: History.origin(of: lastSequence) + number)
+        return true
+    }
 
     // MARK: Epochs
 
@@ -225,6 +322,12 @@ public struct History: Equatable, Sendable {
 
     /// A placeholder for the room's current epoch, used when a client's `since` names no epoch.
     public static let currentEpoch: UInt64 = 1 << 24 - 1
+
+    /// The sequence number with this history's epoch in place of `currentEpoch`.
+    public func resolving(_ sequence: UInt64) -> UInt64 {
+        guard History.epoch(of: sequence) == History.currentEpoch else { return sequence }
+        return History.origin(of: lastSequence) + History.numberInEpoch(of: sequence)
+    }
 
     /// The epoch part of a sequence number. It increases when the cluster is restored from a
     /// backup.

@@ -31,6 +31,12 @@ public struct Room: Equatable, Sendable {
     package var keys = MessageKeys()
     /// When to sweep expired message keys.
     package var sweepAt: ClusterTime?
+    /// The users who may use a private room; nil for a public room.
+    public internal(set) var users: OrderedMap<TextKey, Nothing>?
+    /// For each user who has read anything, the number of the last such message, without its epoch.
+    public internal(set) var readPositions = OrderedMap<TextKey, UInt64>()
+    /// Estimated memory use of `users` and `readPositions`.
+    var userBytes = 0
 
     static let roomBytes = 640
     static let memberBytes = 32
@@ -49,6 +55,7 @@ public struct Room: Equatable, Sendable {
     }
 
     public var memberCount: Int { members.count }
+    public var isPrivate: Bool { if case .some = users { true } else { false } }
 
     /// Estimated memory use, without members, messages and keys.
     var baseBytes: Int {
@@ -56,10 +63,25 @@ public struct Room: Equatable, Sendable {
             + (owner?.utf8.count ?? 0)
     }
 
+    /// Estimated memory use of what `Rooms.change` may change.
+    var contentBytes: Int { history.byteCount + keys.byteCount + userBytes }
+
     /// The sort key in room lists.
     package var position: RoomPosition { RoomPosition(creationIndex, id) }
 
     static func bytes(ofMember user: TextKey) -> Int { memberBytes + user.text.utf8.count }
+    static func bytes(ofListed user: TextKey) -> Int { 96 + user.text.utf8.count }
+    static func bytes(ofReader user: TextKey) -> Int { 48 + user.text.utf8.count }
+
+    /// The sequence number of the last message that the user has read.
+    public func readSequence(of user: String) -> UInt64 {
+        History.origin(of: history.lastSequence) + (readPositions[TextKey(user)] ?? 0)
+    }
+
+    mutating func setReadPosition(_ number: UInt64, of user: TextKey) {
+        if !readPositions.contains(user) { userBytes += Room.bytes(ofReader: user) }
+        readPositions[user] = number
+    }
 
     /// Appends a message, or returns the original if one was already sent with the same key.
     mutating func send(
@@ -72,10 +94,14 @@ public struct Room: Equatable, Sendable {
         var message = ChatMessage(
             id: submission.id, sequence: 0, user: submission.user, content: submission.content,
             at: submission.at)
+        if let data = submission.data { message.data = data }
         if let first = lookup?.message {
             if stamp - first.stamp < limits.messageKeyLife {
-                let original = history[first.sequence]
-                if version >= 8, original?.id == first.id, original?.content != message.content {
+                // Nothing is left of a text that was edited or deleted, not even a hash.
+                if version >= 8, let original = history[first.sequence], original.id == first.id,
+                    original.revision == 0,
+                    original.content != message.content || original.data != message.data
+                {
                     return .failure(.nameTaken)
                 }
                 (message.id, message.sequence, message.at) = (first.id, first.sequence, first.at)

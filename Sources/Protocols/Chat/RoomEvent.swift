@@ -13,6 +13,8 @@ public enum ChatAnswer: Wire {
     case joinPending
     /// The message is in the history.
     case sent(room: UniqueID, id: UniqueID, sequence: UInt64, at: WallTime)
+    /// The answer to a client's command or query.
+    indirect case room(RoomAnswer)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -24,6 +26,7 @@ public enum ChatAnswer: Wire {
         case .joinPending: writer.write(kind: 5)
         case .sent(let room, let id, let sequence, let at):
             writer.write(kind: 6, room, id, sequence, at)
+        case .room(let answer): writer.write(kind: 7, answer)
         }
     }
 
@@ -36,6 +39,7 @@ public enum ChatAnswer: Wire {
         case 4: self = try reader.read(Self.deletionBegun)
         case 5: self = .joinPending
         case 6: self = try reader.read(Self.sent)
+        case 7: self = try reader.read(Self.room)
         default: throw .malformed
         }
     }
@@ -63,6 +67,11 @@ public enum RoomEvent: Writable {
     case guestLeft(room: UniqueID, host: ClusterName, user: String, reason: LeaveReason)
     /// A mirror's history skipped messages.
     case historyJumped(room: UniqueID)
+    /// A message was edited or deleted.
+    case messageChanged(room: UniqueID, ChatMessage)
+    /// A user was removed from a private room's list. If the user had joined through
+    /// `connections`, the event for the other members follows.
+    case userRemoved(room: UniqueID, MemberEvent, connections: [MemberConnection])
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -86,6 +95,9 @@ public enum RoomEvent: Writable {
         case .guestLeft(let room, let host, let user, let reason):
             writer.write(kind: 8, room, host, user, reason)
         case .historyJumped(let room): writer.write(kind: 9, room)
+        case .messageChanged(let room, let message): writer.write(kind: 10, room, message)
+        case .userRemoved(let room, let event, let connections):
+            writer.write(kind: 11, room, event, connections)
         }
     }
 }
@@ -153,33 +165,6 @@ public struct MemberEvent: Wire {
 extension MemberEvent {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: kind, user, memberCount, reason, at)
-    }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        self = try reader.read(Self.init)
-    }
-}
-
-/// One message of a room's history.
-public struct ChatMessage: Wire {
-    public var id: UniqueID
-    /// The position in the room's history, from 1 and without gaps.
-    public var sequence: UInt64
-    public var user: String
-    public var content: String
-    /// For display only.
-    public var at: WallTime
-
-    public init(id: UniqueID, sequence: UInt64, user: String, content: String, at: WallTime) {
-        self.id = id
-        self.sequence = sequence
-        self.user = user
-        self.content = content
-        self.at = at
-    }
-
-    public func write(to writer: inout ByteWriter) {
-        writer.write(fields: id, sequence, user, content, at)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {

@@ -9,23 +9,33 @@ public struct RoomQuery: Wire {
     public var after: String?
     /// The maximum number of rooms, at least 1. A page also ends when it fills a message.
     public var limit: UInt64?
+    /// The acting user, whose private rooms and read positions the list includes.
+    public var user: String?
 
     /// The defaults request the first page of all rooms.
     public init(
-        isGlobal: Bool = true, name: String? = nil, after: String? = nil, limit: UInt64? = nil
+        isGlobal: Bool = true, name: String? = nil, after: String? = nil, limit: UInt64? = nil,
+        user: String? = nil
     ) {
         self.isGlobal = isGlobal
         self.name = name
         self.after = after
         self.limit = limit
+        self.user = user
     }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: isGlobal, name, after, limit)
+        // The first byte was a flag before queries had users.
+        writer.write(kind: (isGlobal ? 1 : 0) | (user == nil ? 0 : 2), name, after, limit)
+        if let user { writer.write(user) }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self = try reader.read(Self.init)
+        let flags = try reader.byte()
+        guard flags < 4 else { throw .malformed }
+        self.init(
+            isGlobal: flags & 1 != 0, name: try reader.read(), after: try reader.read(),
+            limit: try reader.read(), user: flags & 2 == 0 ? nil : try reader.string())
     }
 
     /// The fields whose values are invalid, by their names in the protocol.
@@ -34,6 +44,7 @@ public struct RoomQuery: Wire {
         if let name, !TextRules.hasValidNameLength(name) { fields.append("name") }
         if let after, RoomCursor(after) == nil { fields.append("after") }
         if limit == 0 { fields.append("limit") }
+        if let user, !TextRules.hasValidNameLength(user) { fields.append("username") }
         return fields
     }
 }

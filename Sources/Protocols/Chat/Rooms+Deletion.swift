@@ -60,9 +60,10 @@ extension Rooms {
         let requester = MemberConnection(session: session, connection: request.connection)
         guard let room = table[request.room] else { throw .roomNotFound }
         guard room.host == nil, room.deletion == nil else { throw .invalidState }
-        guard TextKey(room.creator) == TextKey(request.user) else {
-            throw .unauthorized
-        }
+        guard TextKey(room.creator) == TextKey(request.user),
+            !room.isPrivate || room.lists(request.user)
+        else { throw .unauthorized }
+        let participants = room.isPrivate ? [] : request.participants
         entry.emit(
             .deletionBegun(
                 room: request.room, transaction: request.transaction, by: requester,
@@ -70,10 +71,10 @@ extension Rooms {
         let deletion = Deletion(
             transaction: request.transaction, user: request.user, requester: requester,
             since: entry.stamp,
-            participants: request.participants)
+            participants: participants)
         table.update(request.room) { $0.deletion = deletion }
         trackDeletion(of: request.room)
-        if request.participants.isEmpty {
+        if participants.isEmpty {
             decideDeletion(
                 of: request.room, request.transaction, .commit(without: []), &entry)
         }
@@ -94,6 +95,7 @@ extension Rooms {
         switch verdict {
         case .commit(let without):
             remove(id)
+            countErasure(entry)
             entry.emit(
                 .roomDeleted(
                     room: id, name: room.name, transaction: transaction,
@@ -113,9 +115,13 @@ extension Rooms {
         guard let room = table.removeValue(forKey: id) else { return }
         if room.host == nil { names[TextKey(room.name)] = nil }
         positions[room.position] = nil
+        publicPositions[room.position] = nil
+        for (user, _) in room.users ?? OrderedMap() {
+            privateRoomsByUser[Pair(user, room.position)] = nil
+        }
         countByOwner.add(-1, to: room.owner)
         keyExpiry.cancel(id)
-        byteCount -= room.baseBytes + room.history.byteCount + room.keys.byteCount
+        byteCount -= room.baseBytes + room.contentBytes
         for (user, _) in room.members { byteCount -= Room.bytes(ofMember: user) }
         removeMemberships(in: id)
     }

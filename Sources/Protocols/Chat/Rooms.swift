@@ -19,6 +19,12 @@ public struct Rooms: Equatable, Sendable {
     package var names = OrderedMap<TextKey, UniqueID>()
     /// The rooms of this cluster in order of creation.
     package var positions = OrderedMap<RoomPosition, Nothing>()
+    /// Those that are not private.
+    var publicPositions = OrderedMap<RoomPosition, Nothing>()
+    /// The private rooms that list each user.
+    var privateRoomsByUser = OrderedMap<Pair<TextKey, RoomPosition>, Nothing>()
+    /// How often a message was edited or deleted, or a room was deleted, since cluster version 13.
+    package internal(set) var erasureCount: UInt64 = 0
     /// How many rooms each caller has created.
     package var countByOwner = OwnerTotals()
     /// Rooms with an undecided deletion, ascending.
@@ -203,6 +209,14 @@ public struct Rooms: Equatable, Sendable {
         guard isMember(submission.user, of: room, via: connection) else {
             throw table.contains(room) ? .notMember : .roomNotFound
         }
+        return try append(submission, limits: limits, &entry)
+    }
+
+    /// Appends a message to the history of an existing room.
+    mutating func append(
+        _ submission: MessageSubmission, limits: StateLimits, _ entry: inout AppliedEntry
+    ) throws(Refusal) -> ChatAnswer {
+        let room = submission.room
         var sweepAt: ClusterTime?
         let sending = change(room) { stored -> Result<Room.Sent, Refusal> in
             // Messages to a mirror go to the room's host.
@@ -215,7 +229,7 @@ public struct Rooms: Equatable, Sendable {
             }
             return sending
         }
-        guard let sending else { preconditionFailure("a membership refers to a missing room") }
+        guard let sending else { preconditionFailure("a message was sent to a missing room") }
         if let sweepAt { keyExpiry.schedule(room, at: sweepAt) }
         let sent = try sending.get()
         let message = sent.message
@@ -264,14 +278,19 @@ public struct Rooms: Equatable, Sendable {
         return didDrop
     }
 
-    /// Changes the history or message keys of a room, and keeps `byteCount` up to date.
+    /// Counts an erased text, unless snapshots of this cluster version have no place for the count.
+    mutating func countErasure(_ entry: borrowing AppliedEntry) {
+        if entry.version >= RoomCommand.since { erasureCount &+= 1 }
+    }
+
+    /// Changes the history, message keys or users of a room, and keeps `byteCount` up to date.
     @discardableResult
     mutating func change<Result>(_ id: UniqueID, _ body: (inout Room) -> Result) -> Result? {
         var change = 0
         let result = table.update(id) { room -> Result in
-            let before = room.history.byteCount + room.keys.byteCount
+            let before = room.contentBytes
             let result = body(&room)
-            change = room.history.byteCount + room.keys.byteCount - before
+            change = room.contentBytes - before
             return result
         }
         byteCount += change
@@ -361,21 +380,23 @@ public struct Rooms: Equatable, Sendable {
 
     // MARK: - Snapshots
 
-    /// Adds a room whose id and name are unused.
+    /// Adds a public room whose id and name are unused.
     package mutating func insert(_ room: Room) {
         if room.host == nil { names[TextKey(room.name)] = room.id }
         if room.host == nil { positions[room.position] = Nothing() }
+        if room.host == nil { publicPositions[room.position] = Nothing() }
         countByOwner.add(1, to: room.owner)
         if room.deletion != nil { trackDeletion(of: room.id) }
-        byteCount += room.baseBytes + room.history.byteCount + room.keys.byteCount
+        byteCount += room.baseBytes + room.contentBytes
         for (user, _) in room.members { byteCount += Room.bytes(ofMember: user) }
         if let sweepAt = room.sweepAt { keyExpiry.schedule(room.id, at: sweepAt) }
         table[room.id] = room
     }
 
-    /// Compares the rooms, memberships and sweep cursor. Everything else is derived from them.
+    /// Compares the rooms, memberships and counters. Everything else is derived from them.
     public static func == (a: Rooms, b: Rooms) -> Bool {
         a.table == b.table && a.usersByKey == b.usersByKey && a.historyCursor == b.historyCursor
+            && a.erasureCount == b.erasureCount
     }
 }
 

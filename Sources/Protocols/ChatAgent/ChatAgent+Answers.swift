@@ -4,10 +4,19 @@ extension ChatAgent {
     mutating func onRoomEvent(_ roomEvent: RoomEvent, _ node: inout NodeCore) {
         switch roomEvent {
         case .message(let room, let message):
-            fanOut.begin(with: message.sequence, in: room, node.now)
+            if !fanOut.behind.isEmpty {
+                let revision = node.state.rooms.table.read(room) { $0.history.revision } ?? 0
+                fanOut.begin(with: message.sequence, in: room, revision: revision, node.now)
+            }
             node.deliver(
                 .newMessage(room: room, message),
                 to: fanOut.receivers(of: message.sequence, in: room))
+        case .messageChanged(let room, let message):
+            node.deliver(
+                .messageChanged(room: room, message),
+                to: fanOut.receivers(ofRevision: message.revision, in: room))
+        case .userRemoved(let room, let event, let connections):
+            onUserRemoved(event, from: room, connections, &node)
         case .member(let room, let event, let by):
             var receivers = others(in: room, than: event.user, node)
             if by.session == node.session { receivers.removeAll { $0 == by.connection } }
@@ -123,11 +132,9 @@ extension ChatAgent {
             (.leave(let id, let user, _, _), .failure(.notMember)),
             (.leave(let id, let user, _, _), .failure(.roomNotFound)):
             // Leaving also succeeds if the client was not in the room.
-            if let session = node.session,
-                node.state.rooms.memberships(of: .init(session: session, connection: connection))
-                    .allSatisfy({ $0.room != id })
-            {
-                fanOut.unsubscribe(connection, from: id)
+            fanOut.followers.setUpdates(false, for: user, connection, in: id)
+            if node.session != nil, !node.hasMembership(connection, in: id) {
+                fanOut.endMembership(of: connection, in: id)
             }
             node.reply(connection, .left(room: id, user: user))
         case (.createRoom, .success(.roomCreated(let id))):
@@ -155,41 +162,18 @@ extension ChatAgent {
         _ id: UniqueID, _ pending: PendingCommand, _ connection: ConnectionID,
         _ node: inout NodeCore
     ) {
-        guard let room = node.state.room(id), let summary = node.state.summary(of: id) else {
+        guard let room = node.state.room(id), case .join(_, let user, _, _) = pending.command else {
             return fail(pending, .roomNotFound, &node)
         }
-        // A mirror may still be catching up. A client that wants only the newest messages waits for
-        // them.
-        let last = max(room.history.lastSequence, room.hostLastSequence)
-        if pending.since != nil { node.mark(.rejoinSince) }
-        var since = pending.since ?? 0
-        if History.epoch(of: since) == History.currentEpoch {
-            since = History.origin(of: last) + History.numberInEpoch(of: since)
+        // The snapshot that brought the outcome may also have removed the user.
+        guard !room.isPrivate || room.lists(user) || pending.isModerator else {
+            return fail(pending, .unauthorized, &node)
         }
-        // A number above the last one dates from before a restore from a backup, and is
-        // meaningless.
-        let predatesRestore = node.state.epoch > 0 && room.host == nil && since > last
-        var wanted = (predatesRestore ? 0 : min(since, last)) + 1
-        // A number from an earlier epoch is below all current ones, so the client gets the entire
-        // history.
-        wanted = max(wanted, History.origin(of: last) + 1)
-        let firstMissed = wanted
-        if let limit = pending.limit, limit < last { wanted = max(wanted, last - limit + 1) }
-        let from = max(wanted, room.history.firstSequence)
-        // A resuming client must be told if its limit has left a gap.
-        let isComplete = from == (pending.since == nil ? wanted : firstMissed)
-        let members = node.state.members(of: id)
-        // Count the size of the member list: thousands may join a room of thousands at once, and
-        // every member is notified of each join.
-        node.answeredBytes += 50 * members.count
-        node.reply(
-            connection,
-            .joined(
-                JoinReply(
-                    room: summary, members: members, historyFrom: from,
-                    historyComplete: isComplete)))
-        fanOut.subscribe(connection, to: id, from: from, node.now)
-        sendHistory(&node)
+        fanOut.followers.setUpdates(pending.wantsUpdates, for: user, connection, in: id)
+        fanOut.recordJoin(of: connection, to: id)
+        beginDelivery(
+            of: id, from: pending.start, wantsUpdates: pending.wantsUpdates, to: connection,
+            ChatReply.joined, &node)
     }
 
     /// Tells the client that its command failed or has an unknown outcome. `away` is the
@@ -201,8 +185,9 @@ extension ChatAgent {
         guard let connection = pending.connection, node.clients.isOpen(connection) else { return }
         switch pending.command {
         case .createRoom(let creation):
-            let other = error == .nameTaken ? node.state.rooms.room(named: creation.name) : nil
-            node.reply(connection, .createFailed(error, room: other))
+            let other = node.state.rooms.room(
+                named: creation.name, visibleTo: RoomRequester(creation.creator))
+            node.reply(connection, .createFailed(error, room: error == .nameTaken ? other : nil))
         case .join(let room, _, _, _):
             let away = error == .unavailable ? away ?? federation.awayHost(of: room, node) : nil
             node.reply(connection, .joinFailed(room: room, error, away: away))
@@ -218,61 +203,9 @@ extension ChatAgent {
             replyDeletionEnded(
                 of: deletion.transaction, to: connection,
                 .deletionFailed(room: deletion.room, transaction: nil, error, reason: nil), &node)
-        case .disconnect, .decideDeletion, .setHistoryLimits, .federation:
-            preconditionFailure("clients never request \(pending.command)")
+        case .disconnect, .decideDeletion, .setHistoryLimits, .federation, .joinAsModerator, .room:
+            preconditionFailure("no client waits for \(pending.command)")
         }
-    }
-
-    // MARK: History
-
-    /// Sends the next batch of history to connections that are behind and ready for more.
-    mutating func sendHistory(_ node: inout NodeCore) {
-        // Keep each batch to a small fraction of the client's backlog limit.
-        let maxBytes = max(1, node.configuration.limits.clientBacklog / 32)
-        let maxCount = node.configuration.limits.historyBatch
-        while fanOut.budget > 0, let cursor = fanOut.nextReader(node.now) {
-            fanOut.budget -= 1
-            // A client that has not read the last batch is woken when the driver next reports its
-            // backlog.
-            guard node.clients.isReady(cursor.connection) else { continue }
-            guard let room = node.state.room(cursor.room) else {
-                // A snapshot has removed the mirror. The client finds out why when it rejoins.
-                drop(cursor.connection, &node)
-                continue
-            }
-            // Messages that a mirror does not have yet are sent when they arrive.
-            guard cursor.next <= room.history.lastSequence + 1 else { continue }
-            if cursor.next < room.history.firstSequence {
-                // The missed messages were dropped from the history. The client finds out when it
-                // rejoins.
-                node.mark(.fanOutGapClosed)
-                drop(cursor.connection, &node)
-                continue
-            }
-            var next = cursor.next
-            var bytes = 0
-            for message in room.history.messages(from: next, limit: maxCount) {
-                guard bytes < maxBytes else { break }
-                bytes += message.content.utf8.count
-                next = message.sequence + 1
-                fanOut.budget -= 1
-                node.reply(cursor.connection, .newMessage(room: cursor.room, message))
-            }
-            fanOut.advance(cursor, to: next, last: room.history.lastSequence, node.now)
-        }
-        if let next = fanOut.nextBatchAt { node.maintenance.scheduleResume(max(next, node.now)) }
-    }
-
-    /// Resumes the history of a client that has read everything sent to it.
-    public mutating func onBacklogCleared(by connection: ConnectionID, _ node: inout NodeCore) {
-        fanOut.wake(connection)
-        sendHistory(&node)
-    }
-
-    /// Resumes sending histories, once per tick.
-    public mutating func resume(_ node: inout NodeCore) {
-        fanOut.budget = node.configuration.limits.historyPerTick
-        sendHistory(&node)
     }
 
     // MARK: Installed snapshots
@@ -280,6 +213,7 @@ extension ChatAgent {
     /// A snapshot has skipped entries. Notifies clients of the joins, leaves and deletions among
     /// them, and makes clients catch up from the histories.
     public mutating func onStateReplaced(from old: ReplicatedState, _ node: inout NodeCore) {
+        notifyRemovals(before: old, &node)
         notifyMemberChanges(before: old, &node)
         notifyDeletions(before: old, &node)
         if !fanOut.rooms.isEmpty { node.mark(.fanOutCaughtUp) }

@@ -25,18 +25,31 @@ extension ChatAgent: ServiceAgent {
             let limit = query?.name == nil ? Int(clamping: query?.limit ?? .max) : 1
             facts.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
         case .createRoom: facts.growth = .full
-        case .sendMessage: facts.growth = isDuplicateSend(request, node) ? .none : .full
-        case .joinRoom: facts.growth = .small
-        case .leaveRoom, .deleteRoom, .call: break
+        case .sendMessage(let room, let user, _, let id):
+            facts.growth = isDuplicate(id, of: user, in: room, node) ? .none : .full
+        case .sendMessageWithData(let room, let user, _, let id, _):
+            facts.growth = isDuplicate(id, of: user, in: room, node) ? .none : .full
+            facts.since = RoomCommand.since
+        case .joinRoom, .joinWithUpdates: facts.growth = .small
+        case .createPrivateRoom(_, _, _, let users):
+            (facts.growth, facts.since) = (.full, RoomCommand.since)
+            facts.size += users.reduce(0) { $0 + 100 + $1.utf8.count }
+        case .editMessage, .markRead: (facts.growth, facts.since) = (.full, RoomCommand.since)
+        case .deleteMessage, .signal, .postSignal: facts.since = RoomCommand.since
+        case .leaveRoom, .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .listen,
+            .unlisten:
+            break
         }
         return facts
     }
 
     /// True if the state is nearly full and already has this message, so the retry needs no space.
-    private func isDuplicateSend(_ request: ChatRequest, _ node: NodeCore) -> Bool {
+    private func isDuplicate(
+        _ clientMessageID: String?, of user: String, in room: UniqueID, _ node: NodeCore
+    ) -> Bool {
         guard
             node.state.byteCount >= StateLedger.start(limit: node.configuration.limits.stateBytes),
-            case .sendMessage(let room, let user, _, let clientMessageID?) = request
+            let clientMessageID
         else { return false }
         let keys = node.state.room(room)?.keys
         return keys?.find(user: TextKey(user), clientMessageID: TextKey(clientMessageID)).message
@@ -47,10 +60,14 @@ extension ChatAgent: ServiceAgent {
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError? {
-        guard case .chat(let request) = request else { return nil }
-        if let error = refusal(of: request, from: connection, node) { return error }
-        guard case .createRoom(let name, _, _) = request else { return nil }
-        return reserveRefusal(ofRoom: name, node)
+        if case .chat(let request) = request { return refusal(of: request, from: connection, node) }
+        for message in info.messages where message.service == Chat.number {
+            guard let command = message.roomCommand,
+                let error = refusal(of: command, for: message.key, among: info.messages.count, node)
+            else { continue }
+            return error
+        }
+        return nil
     }
 
     /// Lists the rooms that this node knows when there is no leader to confirm that the list is
@@ -79,7 +96,11 @@ extension ChatAgent: ServiceAgent {
     // MARK: Events
 
     public mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
-        if case .called(let id, let result) = event { onCalled(id, result, &node) }
+        switch event {
+        case .called(let id, let result): onCalled(id, result, &node)
+        case .peer(_, .signal(let signal, let index)): onPeerSignal(signal, after: index, &node)
+        default: break
+        }
     }
 
     public mutating func onStateEvent(_ event: StateEffect, _ node: inout NodeCore) {
@@ -94,6 +115,8 @@ extension ChatAgent: ServiceAgent {
             ("subscriptions", fanOut.subscribedRooms.count),
             ("commands", commandCount),
             ("calls", federation.calls.count),
+            ("followers", fanOut.followers.count),
+            ("held signals", heldSignals.count),
         ] + node.state.rooms.holdings
     }
 
@@ -107,7 +130,7 @@ extension ChatAgent: ServiceAgent {
     public func abstractDigest(into digest: inout Digest) {
         for (number, pending) in pendingCommands {
             digest.combine(number)
-            digest.combine(pending.since ?? .max)
+            digest.combine(pending.start.since ?? .max)
             pending.connection.digest(into: &digest)
         }
         for (number, _) in federation.pendingCommands { digest.combine(number) }

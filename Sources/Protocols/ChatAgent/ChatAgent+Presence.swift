@@ -51,7 +51,7 @@ extension ChatAgent {
         }
     }
 
-    /// Closes connections that are subscribed to these rooms but are not members. That happens when
+    /// Closes connections that have joined these rooms but are no longer members. That happens when
     /// an abandoned leave is applied after all: the client was told that the outcome is unknown,
     /// and must start over. Clients that are being removed as idle get their own notification, and
     /// are skipped unless `includingIdle`.
@@ -63,7 +63,9 @@ extension ChatAgent {
             for connection in fanOut.receivers(in: room)
             where includingIdle || !fanOut.isExpiring(connection) {
                 let member = MemberConnection(session: session, connection: connection)
-                guard !node.state.rooms.hasMembership(member, in: room) else { continue }
+                guard !node.state.rooms.hasMembership(member, in: room),
+                    fanOut.hasJoined(connection, room)
+                else { continue }
                 node.mark(.lateLeaveClosed)
                 drop(connection, &node)
             }

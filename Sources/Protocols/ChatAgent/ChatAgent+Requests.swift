@@ -15,10 +15,10 @@ extension ChatAgent {
                 description: description, admin: node.configuration.id, at: at)
             submit(.createRoom(creation), for: connection, &node)
         case .joinRoom(let room, let user, let since, let limit):
-            fanOut.expectMembership(of: connection)
-            submit(
-                .join(room: room, user: user, connection: connection, at: at), since: since,
-                limit: limit, for: connection, &node)
+            let start = DeliveryStart(since: since, limit: limit)
+            join(room, as: user, from: start, wantsUpdates: false, for: connection, &node)
+        case .joinWithUpdates(let room, let user, let start):
+            join(room, as: user, from: start, wantsUpdates: true, for: connection, &node)
         case .leaveRoom(let room, let user):
             submit(
                 .leave(room: room, user: user, connection: connection, at: at), for: connection,
@@ -33,8 +33,47 @@ extension ChatAgent {
                 room: room, user: user, connection: connection,
                 id: UniqueID(drawing: &node.prng), content: content, clientMessageID: name, at: at)
             submit(.send(submission), for: connection, &node)
+        case .sendMessageWithData(let room, let user, let content, let name, let data):
+            var submission = MessageSubmission(
+                room: room, user: user, connection: connection,
+                id: UniqueID(drawing: &node.prng), content: content, clientMessageID: name, at: at)
+            submission.data = data
+            submit(.send(submission), for: connection, &node)
+        case .createPrivateRoom, .editMessage, .deleteMessage, .markRead:
+            submitRoomCommand(of: request, for: connection, &node)
+        case .watchRoom, .getHistory: catchUp(before: request, for: connection, &node)
+        case .unwatchRoom(let room): unwatch(room, for: connection, &node)
+        case .signal(let signal), .postSignal(let signal):
+            onSignal(signal, of: request, from: connection, &node)
+        case .listen(let user):
+            fanOut.followers.setListening(true, as: TextKey(user), connection)
+            node.reply(connection, .listening(user: user))
+        case .unlisten(let user):
+            fanOut.followers.setListening(false, as: TextKey(user), connection)
+            node.reply(connection, .stoppedListening(user: user))
         case .call: preconditionFailure("a call from another cluster is not a client request")
         }
+    }
+
+    private mutating func join(
+        _ room: UniqueID, as user: String, from start: DeliveryStart, wantsUpdates: Bool,
+        for connection: ConnectionID, _ node: inout NodeCore
+    ) {
+        fanOut.expectMembership(of: connection)
+        let at = node.wallTime
+        var pending = PendingCommand(
+            connection: connection,
+            command: .join(room: room, user: user, connection: connection, at: at), start: start,
+            wantsUpdates: wantsUpdates)
+        pending.isModerator =
+            node.state.effectiveVersion >= RoomCommand.since
+            && node.state.rooms.table.read(room, { $0.isPrivate }) != false
+            && node.requester(.read, of: room, as: user, connection).role == .moderator
+        submit(
+            pending.isModerator
+                ? .joinAsModerator(room: room, user: user, connection: connection, at: at)
+                : pending.command,
+            for: pending, &node)
     }
 
     /// Why a valid request must be refused now, if at all.
@@ -44,24 +83,49 @@ extension ChatAgent {
     func refusal(
         of request: ChatRequest, from connection: ConnectionID, _ node: NodeCore
     ) -> RequestError? {
-        let limits = node.configuration.limits
         switch request {
-        case .createRoom(let name, _, _):
-            guard limits.roomLimit > 0, node.state.rooms.table.count >= limits.roomLimit,
-                node.state.rooms.room(named: name) == nil
-            else { return nil }
-            return .roomLimit
-        case .joinRoom(let room, let user, _, _):
+        case .createRoom(let name, _, _), .createPrivateRoom(let name, _, _, _):
+            return refusal(ofRoom: name, node)
+        case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
             if fanOut.isExpiring(connection) { return .unavailable }
             // Joining a room of another cluster copies its history into the state.
             let isNew = node.state.room(room) == nil
-            if isNew, node.state.byteCount >= limits.stateBytes { return .stateFull }
+            if isNew, node.state.byteCount >= node.configuration.limits.stateBytes {
+                return .stateFull
+            }
             return node.isFull(room, for: user) ? .roomFull : nil
-        case .leaveRoom, .sendMessage: return fanOut.isExpiring(connection) ? .unavailable : nil
+        case .sendMessageWithData(let room, _, _, _, _)
+        where node.state.rooms.table.read(room, { $0.host != nil }) == true:
+            return .invalidState
+        case .leaveRoom, .sendMessage, .sendMessageWithData:
+            return fanOut.isExpiring(connection) ? .unavailable : nil
         case .listRooms, .discoverRooms, .findRooms:
             return node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
                 ? nil : .overloaded
-        case .deleteRoom, .call: return nil
+        case .markRead(_, let user, _):
+            return node.authorizer(of: connection).actingUser(user) == nil ? .invalidRequest : nil
+        case .signal(let signal), .postSignal(let signal):
+            let user = node.authorizer(of: connection).actingUser(signal.user)
+            return user == nil ? .invalidRequest : nil
+        case .listen(let user):
+            let users = fanOut.followers.listenedUsers(of: connection)
+            return users.count < ChatAgent.maxListenedUsers || users.contains(TextKey(user))
+                ? nil : .overloaded
+        case .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .editMessage,
+            .deleteMessage, .unlisten:
+            return nil
+        }
+    }
+
+    /// Why a client's resolved command, one of `count` in its request, must be refused, if at all.
+    func refusal(
+        of command: RoomCommand, for key: String, among count: Int, _ node: NodeCore
+    ) -> RequestError? {
+        guard command.requester.user != nil || !command.needsUser else { return .invalidRequest }
+        switch command.action {
+        case .create: return count > 1 ? .invalidRequest : refusal(ofRoom: key, isKeyed: true, node)
+        case .deleteRoom: return count > 1 ? .invalidRequest : nil
+        case .publish, .edit, .deleteMessage, .markRead, .addUser, .removeUser: return nil
         }
     }
 }
@@ -79,16 +143,16 @@ extension ChatRequest {
     /// The error for a request that is invalid regardless of the state.
     var validationError: RequestError? {
         switch self {
-        case .listRooms, .discoverRooms, .call: break
+        case .listRooms, .discoverRooms, .call, .unwatchRoom: break
         case .findRooms(let query):
             guard query.invalidFields.isEmpty else { return .invalidRequest }
         case .createRoom(let name, let creator, let description):
             guard TextRules.isName(name), TextRules.isName(creator),
                 TextRules.isDescription(description)
             else { return .invalidRequest }
-        case .joinRoom(_, let user, _, _):
+        case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user):
             guard TextRules.isName(user) else { return .invalidRequest }
-        case .leaveRoom(_, let user), .deleteRoom(_, let user):
+        case .leaveRoom(_, let user), .deleteRoom(_, let user), .unlisten(let user):
             guard TextRules.hasValidNameLength(user) else { return .invalidRequest }
         case .sendMessage(_, let user, let content, let name):
             guard TextRules.hasValidNameLength(user), name.map(TextRules.hasValidNameLength) ?? true
@@ -98,6 +162,24 @@ extension ChatRequest {
             guard TextRules.fitsContentLimit(content), TextRules.isContent(content) else {
                 return .invalidContent
             }
+        case .sendMessageWithData(let room, let user, let content, let name, let data):
+            let plain = Self.sendMessage(
+                room: room, user: user, content: content, clientMessageID: name)
+            return plain.validationError ?? (ChatMessage.isData(data) ? nil : .invalidContent)
+        case .watchRoom(_, let user, _):
+            guard user.map(TextRules.hasValidNameLength) ?? true else { return .invalidRequest }
+        case .getHistory(_, let user, let range):
+            guard range.isValid, user.map(TextRules.hasValidNameLength) ?? true else {
+                return .invalidRequest
+            }
+        case .createPrivateRoom, .editMessage, .deleteMessage, .markRead:
+            guard let (key, command) = roomCommand, command.hasValidFields(for: key) else {
+                return .invalidRequest
+            }
+            guard command.hasValidContent else { return .invalidContent }
+        case .signal(let signal), .postSignal(let signal):
+            guard signal.hasValidFields else { return .invalidRequest }
+            guard signal.data.map(ChatMessage.isData) ?? true else { return .invalidContent }
         }
         return nil
     }

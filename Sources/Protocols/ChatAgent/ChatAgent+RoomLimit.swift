@@ -1,11 +1,19 @@
 extension ChatAgent {
+    /// Why a new room must be refused, if at all. `isKeyed` means that it is requested with a
+    /// service command, which this agent does not track.
+    func refusal(ofRoom name: String, isKeyed: Bool = false, _ node: NodeCore) -> RequestError? {
+        let limit = node.configuration.limits.roomLimit
+        guard limit > 0, node.state.rooms.room(named: name) == nil else { return nil }
+        guard node.state.rooms.table.count < limit else { return .roomLimit }
+        return reserveRefusal(isKeyed: isKeyed, node)
+    }
+
     /// With `closed` access, refuses a new room if it would use the last tenth of `ROOM_LIMIT`,
     /// which is reserved for callers with few rooms (see `Reserve`).
-    func reserveRefusal(ofRoom name: String, _ node: NodeCore) -> RequestError? {
+    private func reserveRefusal(isKeyed: Bool, _ node: NodeCore) -> RequestError? {
         let limit = node.configuration.limits.roomLimit
-        guard limit > 0, node.configuration.access == .closed, let caller = node.caller,
-            node.state.effectiveVersion >= Command.callerSince,
-            node.state.rooms.room(named: name) == nil
+        guard node.configuration.access == .closed, let caller = node.caller,
+            node.state.effectiveVersion >= Command.callerSince
         else { return nil }
         let used = node.state.rooms.table.count
         let held = node.state.rooms.countByOwner[caller.text]
@@ -16,13 +24,20 @@ extension ChatAgent {
         }
         guard admits(pending: 0) else { return .roomLimit }
         // Assume that the caller has as many pending requests at every other member.
-        let pending = pendingCommands.count { _, request in
-            guard case .createRoom = request.command, let connection = request.connection else {
-                return false
-            }
+        func isOfCaller(_ connection: ConnectionID) -> Bool {
             // The caller of a closed connection is no longer known, so count its request too.
-            return (node.clients.access(of: connection)?.callerKey ?? caller) == caller
+            (node.clients.access(of: connection)?.callerKey ?? caller) == caller
         }
+        var pending = pendingCommands.count { _, request in
+            guard case .createRoom = request.command else { return false }
+            return request.connection.map(isOfCaller) ?? false
+        }
+        pending += roomCommands.count { _, request in
+            guard case .createPrivateRoom = request.request else { return false }
+            return isOfCaller(request.connection)
+        }
+        // Any of the caller's pending requests may be such a command.
+        if isKeyed { pending = max(pending, node.pendingRequestCount(of: caller)) }
         return admits(pending: pending * node.members.count) ? nil : .overloaded
     }
 }

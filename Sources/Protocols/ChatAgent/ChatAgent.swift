@@ -6,9 +6,11 @@ public struct ChatAgent: Equatable, Sendable {
         /// The client to answer; `nil` for the node's own commands.
         var connection: ConnectionID?
         var command: ChatCommand
-        /// For a join: the client wants the newest `limit` messages after `since`.
-        var since: UInt64?
-        var limit: UInt64?
+        /// For a join: what the client wants to receive.
+        var start = DeliveryStart()
+        var wantsUpdates = false
+        /// For a join: the user need not be on the list of a private room.
+        var isModerator = false
         /// The request has timed out but continues, and the client has been told so.
         var isOverdue = false
         /// For a leave: the lists that the client requested after it.
@@ -26,6 +28,11 @@ public struct ChatAgent: Equatable, Sendable {
     var lists = RoomLists()
     private(set) var pendingCommands = OrderedMap<UInt64, PendingCommand>()
     private var reads = OrderedMap<UInt64, PendingRead>()
+    var roomCommands = OrderedMap<UInt64, RoomRequest>()
+    var roomReads = OrderedMap<UInt64, RoomRequest>()
+    var heldSignals: [HeldSignal] = []
+    /// When the signals sent so far will be within the node's rate for signals.
+    var signalsSentUntil = Instant.zero
     /// The rooms of abandoned leaves that may still be applied.
     private var lateLeaves = OrderedMap<UInt64, UniqueID>()
     /// When the node last checked for idle members.
@@ -48,24 +55,25 @@ public struct ChatAgent: Equatable, Sendable {
         hasCommand(of: connection) || federation.isWaiting(connection)
             || lists.isWaiting(connection)
             || reads.contains { $0.value.connection == connection }
+            || roomReads.contains { $0.value.connection == connection }
     }
 
-    var commandCount: Int { pendingCommands.count + federation.pendingCommands.count }
+    var commandCount: Int {
+        pendingCommands.count + roomCommands.count + federation.pendingCommands.count
+    }
 
     /// True while a command of this client waits for its outcome.
     func hasCommand(of connection: ConnectionID) -> Bool {
         pendingCommands.contains { $0.value.connection == connection }
+            || roomCommands.contains { $0.value.connection == connection }
     }
 
     // MARK: Commands and reads
 
     mutating func submit(
-        _ command: ChatCommand, since: UInt64? = nil, limit: UInt64? = nil,
-        for connection: ConnectionID? = nil, _ node: inout NodeCore
+        _ command: ChatCommand, for connection: ConnectionID? = nil, _ node: inout NodeCore
     ) {
-        let pending = PendingCommand(
-            connection: connection, command: command, since: since, limit: limit)
-        submit(command, for: pending, &node)
+        submit(command, for: PendingCommand(connection: connection, command: command), &node)
     }
 
     /// Submits a command on behalf of `pending`, whose original command may be a different one.
@@ -93,6 +101,9 @@ public struct ChatAgent: Equatable, Sendable {
 
     public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
         guard let pending = pendingCommands.removeValue(forKey: number) else {
+            if let pending = roomCommands.removeValue(forKey: number) {
+                return onRoomOutcome(outcome, of: pending, &node)
+            }
             return federation.onOutcome(outcome, of: number, &node)
         }
         onAnswer(outcome.ofChat, to: pending, &node)
@@ -138,6 +149,9 @@ public struct ChatAgent: Equatable, Sendable {
         _ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore
     ) {
         guard let pending = pendingCommands.removeValue(forKey: number) else {
+            if let pending = roomCommands.removeValue(forKey: number) {
+                return fail(pending, mayHaveHappened ? .outcomeUnknown : .unavailable, &node)
+            }
             return federation.onAbandoned(number, mayHaveHappened, &node)
         }
         // Without a session, it is unknown whether a deletion failed. Its connection is closed
@@ -155,13 +169,18 @@ public struct ChatAgent: Equatable, Sendable {
         case .leave(let room, _, _, _):
             if mayHaveHappened { lateLeaves[number] = room }
             if lateLeaves.count > ChatAgent.lateLeaveLimit { _ = lateLeaves.popFirst() }
-        case .createRoom, .send, .deleteRoom, .decideDeletion, .setHistoryLimits, .federation: break
+        case .createRoom, .send, .deleteRoom, .decideDeletion, .setHistoryLimits, .federation,
+            .joinAsModerator, .room:
+            break
         }
     }
 
     /// Performs a read, now that everything committed before it has been applied.
     public mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore) {
         guard let read = reads.removeValue(forKey: number) else {
+            if let pending = roomReads.removeValue(forKey: number) {
+                return onRoomRead(pending, isCaughtUp: true, &node)
+            }
             return federation.onReadReady(number, &node)
         }
         guard node.clients.isOpen(read.connection) else { return }
@@ -176,6 +195,9 @@ public struct ChatAgent: Equatable, Sendable {
     /// No leader confirmed the read in time.
     public mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {
         guard let read = reads.removeValue(forKey: number) else {
+            if let pending = roomReads.removeValue(forKey: number) {
+                return onRoomRead(pending, isCaughtUp: false, &node)
+            }
             return federation.onReadFailed(number, &node)
         }
         guard node.clients.isOpen(read.connection) else { return }
@@ -189,6 +211,7 @@ public struct ChatAgent: Equatable, Sendable {
     public mutating func afterStep(_ node: inout NodeCore) {
         federate(&node)
         sendLists(&node)
+        if !heldSignals.isEmpty { deliverHeldSignals(&node) }
     }
 
     /// Periodically removes idle members. The leader also proposes its history limits if the log

@@ -43,10 +43,10 @@ extension FanOut {
     /// memberships, except in rooms that were deleted meanwhile.
     mutating func finishExpiring(of connection: ConnectionID) -> [Membership] {
         let ended = members.read(connection) { $0.expiring } ?? []
-        let known = members.read(connection) { $0.rooms } ?? []
+        let known = members.read(connection) { $0.joinedRooms } ?? []
         guard !ended.isEmpty else { return [] }
         expiringCount -= 1
-        for membership in ended { unsubscribe(connection, from: membership.room) }
+        for membership in ended { endMembership(of: connection, in: membership.room) }
         members.update(connection) {
             $0.expiring = []
             // An earlier join can no longer be applied, because a later command has been.

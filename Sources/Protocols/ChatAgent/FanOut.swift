@@ -2,19 +2,24 @@
 ///
 /// A connection is *live* in a room when it gets each message as it is applied. It is *behind* while it gets
 /// the history in batches. Connections are behind after a join, and after the node has installed a snapshot,
-/// which may have skipped messages.
+/// which may have skipped messages. A follower that is behind gets the changes that it missed after the
+/// messages, and is live only when it has both.
 struct FanOut: Equatable, Sendable {
     struct Room: Equatable, Sendable {
         /// The live connections, ascending.
         var live: [ConnectionID] = []
         /// The sequence number of the last message delivered to them.
         var delivered: UInt64 = 0
+        /// The revision of the last change delivered to the followers among them.
+        var revision: UInt64 = 0
     }
 
     /// A connection that is or may become a member.
     struct Member: Equatable, Sendable {
         /// Rooms in which the connection is live or behind.
         var rooms: [UniqueID] = []
+        /// Those that it has joined, rather than only watches.
+        var joinedRooms: [UniqueID] = []
         /// The connection asked to join a room, so the state may hold memberships of it.
         var mayHaveMemberships = false
         /// The memberships that the node is ending because the client is idle. Meanwhile, the
@@ -32,12 +37,15 @@ struct FanOut: Equatable, Sendable {
         /// The earliest time for the next batch. By then, the driver has reported the client's
         /// backlog.
         var notBefore = Instant.zero
+        /// A follower has received the changes up to this revision.
+        var revision: UInt64 = 0
 
         var id: Pair<UniqueID, ConnectionID> { Pair(room, connection) }
     }
 
     private(set) var rooms: OrderedMap<UniqueID, Room> = OrderedMap()
     var members: OrderedMap<ConnectionID, Member> = OrderedMap()
+    var followers = Followers()
     /// How many of `members` have `expiring` memberships.
     var expiringCount = 0
     /// By room and connection.
@@ -58,6 +66,7 @@ struct FanOut: Equatable, Sendable {
 
     /// Removes a connection. Returns true if the state may hold memberships for it.
     mutating func close(_ connection: ConnectionID) -> Bool {
+        followers.stopListening(connection)
         guard let member = members[connection] else { return false }
         for room in member.rooms { unsubscribe(connection, from: room) }
         if !member.expiring.isEmpty { expiringCount -= 1 }
@@ -79,14 +88,44 @@ struct FanOut: Equatable, Sendable {
         } ?? false
     }
 
-    /// Subscribes a connection that has joined. It gets the history from `next` on, and then live
-    /// messages.
+    /// Subscribes a connection that has joined or watches. It gets the history from `next` on, the
+    /// changes after `revision` if it is a follower, and then live events.
     mutating func subscribe(
-        _ connection: ConnectionID, to room: UniqueID, from next: UInt64, _ now: Instant
+        _ connection: ConnectionID, to room: UniqueID, from next: UInt64, revision: UInt64 = 0,
+        _ now: Instant
     ) {
-        unsubscribe(connection, from: room)
+        stopDelivery(to: connection, in: room)
         members.update(connection, default: Member()) { $0.rooms.append(room) }
-        wait(HistoryCursor(connection: connection, room: room, next: next, notBefore: now))
+        wait(
+            HistoryCursor(
+                connection: connection, room: room, next: next, notBefore: now, revision: revision))
+    }
+
+    mutating func recordJoin(of connection: ConnectionID, to room: UniqueID) {
+        members.update(connection, default: Member()) { member in
+            if !member.joinedRooms.contains(room) { member.joinedRooms.append(room) }
+        }
+    }
+
+    func hasJoined(_ connection: ConnectionID, _ room: UniqueID) -> Bool {
+        members.read(connection) { $0.joinedRooms.contains(room) } ?? false
+    }
+
+    func isWatching(_ connection: ConnectionID, _ room: UniqueID) -> Bool {
+        followers.watcher(connection, of: room) != nil
+    }
+
+    /// Unsubscribes a connection whose last user has left the room, unless it also watches it.
+    mutating func endMembership(of connection: ConnectionID, in room: UniqueID) {
+        guard isWatching(connection, room) else { return unsubscribe(connection, from: room) }
+        members.update(connection) { $0.joinedRooms.removeAll { $0 == room } }
+        followers.removeUsers(of: connection, in: room)
+    }
+
+    /// Unsubscribes a connection that no longer watches the room, unless it has also joined it.
+    mutating func endWatch(of connection: ConnectionID, in room: UniqueID) {
+        guard hasJoined(connection, room) else { return unsubscribe(connection, from: room) }
+        followers.setWatcher(nil, connection, of: room)
     }
 
     private mutating func wait(_ cursor: HistoryCursor) {
@@ -95,6 +134,12 @@ struct FanOut: Equatable, Sendable {
     }
 
     mutating func unsubscribe(_ connection: ConnectionID, from room: UniqueID) {
+        members.update(connection) { $0.joinedRooms.removeAll { $0 == room } }
+        followers.remove(connection, from: room)
+        stopDelivery(to: connection, in: room)
+    }
+
+    private mutating func stopDelivery(to connection: ConnectionID, in room: UniqueID) {
         members.update(connection) { $0.rooms.removeAll { $0 == room } }
         behind.removeValue(forKey: Pair(room, connection))
         due.cancel(Pair(room, connection))
@@ -113,11 +158,25 @@ struct FanOut: Equatable, Sendable {
         } ?? []
     }
 
+    /// Records the delivery of a newly applied change, and returns the live followers.
+    mutating func receivers(ofRevision revision: UInt64, in room: UniqueID) -> [ConnectionID] {
+        rooms.update(room) { $0.revision = revision }
+        return followers.connections(in: room).filter { !behind.contains(Pair(room, $0)) }
+    }
+
+    /// True for the cursor of a follower that has not received the changes up to `revision`.
+    func lacksChanges(_ cursor: HistoryCursor, upTo revision: UInt64) -> Bool {
+        cursor.revision < revision && followers.follows(cursor.connection, cursor.room)
+    }
+
     /// Makes the connections live that were waiting for this message. They cannot rely on the
     /// history, because a mirror may drop the message immediately.
-    mutating func begin(with sequence: UInt64, in room: UniqueID, _ now: Instant) {
-        for cursor in behind(in: room) where cursor.next == sequence {
-            advance(cursor, to: sequence, last: sequence - 1, now)
+    mutating func begin(
+        with sequence: UInt64, in room: UniqueID, revision: UInt64 = 0, _ now: Instant
+    ) {
+        for cursor in behind(in: room)
+        where cursor.next == sequence && !lacksChanges(cursor, upTo: revision) {
+            advance(cursor, to: sequence, last: sequence - 1, revision: revision, now)
         }
     }
 
@@ -156,7 +215,10 @@ struct FanOut: Equatable, Sendable {
         for cursor in behind(in: room) { due.schedule(cursor.id, at: cursor.notBefore) }
         guard let local = rooms.removeValue(forKey: room) else { return }
         for connection in local.live {
-            wait(HistoryCursor(connection: connection, room: room, next: local.delivered + 1))
+            wait(
+                HistoryCursor(
+                    connection: connection, room: room, next: local.delivered + 1,
+                    revision: local.revision))
         }
     }
 
@@ -183,10 +245,12 @@ struct FanOut: Equatable, Sendable {
     }
 
     /// Moves the cursor to `next` after a batch. The connection becomes live at the end of the
-    /// history.
-    mutating func advance(_ cursor: HistoryCursor, to next: UInt64, last: UInt64, _ now: Instant) {
+    /// history, whose last message and revision are given.
+    mutating func advance(
+        _ cursor: HistoryCursor, to next: UInt64, last: UInt64, revision: UInt64 = 0, _ now: Instant
+    ) {
         guard behind.contains(cursor.id) else { return }
-        guard next > last else {
+        guard next > last, !lacksChanges(cursor, upTo: revision) else {
             var cursor = cursor
             cursor.next = next
             cursor.notBefore = now + FanOut.batchPause
@@ -197,6 +261,7 @@ struct FanOut: Equatable, Sendable {
         if rooms[cursor.room] == nil { rooms[cursor.room] = Room() }
         rooms.update(cursor.room) { local in
             local.delivered = last
+            local.revision = revision
             let index = local.live.firstIndex { $0 > cursor.connection } ?? local.live.count
             local.live.insert(cursor.connection, at: index)
         }
@@ -212,7 +277,9 @@ struct FanOut: Equatable, Sendable {
         for (_, cursor) in behind {
             digest.combine(UInt64(cursor.connection.slot))
             digest.combine(cursor.next)
+            if cursor.revision > 0 { digest.combine(cursor.revision) }
         }
+        if followers.count > 0 { digest.combine(followers.count) }
         for (_, member) in members { digest.combine(member.expiring.count) }
     }
 }

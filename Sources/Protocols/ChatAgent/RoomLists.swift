@@ -43,7 +43,7 @@ extension ChatAgent {
             return lists.waiting.append(request)
         }
         if node.clients.isOpen(request.connection) {
-            let filter = RoomFilter(of: request.connection, node)
+            let filter = RoomFilter(request.query, of: request.connection, node)
             let page = RoomPage(request.query, filter, foreign: lists.foreign, node)
             node.clients.adjustPendingLists(-1, of: request.connection)
             node.reply(request.connection, reply(with: page, to: request))
@@ -79,7 +79,7 @@ extension ChatAgent {
         for request in exchange(&lists.waiting, with: []) {
             let connection = request.connection
             guard node.clients.isOpen(connection) else { continue }
-            let filter = RoomFilter(of: connection, node)
+            let filter = RoomFilter(request.query, of: connection, node)
             let caller = node.clients.access(of: connection)?.callerKey
             let earliest = lastPages[connection] ?? 0
             let shared = pages.indices.dropFirst(min(earliest, pages.count)).first {

@@ -1,24 +1,13 @@
 /// The rooms that a client may see in lists.
-enum RoomFilter: Equatable, Sendable {
-    case all
-    /// The rooms covered by one of these scopes of a token.
-    case scopes([Scope])
+struct RoomFilter: Equatable, Sendable {
+    let visibility: RoomVisibility
+    /// The acting user.
+    let user: TextKey?
 
-    /// Rooms are hidden only when access is `closed`.
-    init(of connection: ConnectionID, _ node: NodeCore) {
-        let access = node.clients.access(of: connection)
-        let everyRoom = Permission(ChatRequest.scope, nil, isWrite: false)
-        if node.configuration.access != .closed || access?.allows(everyRoom) == true {
-            self = .all
-        } else {
-            let scopes = access.map { $0.read + $0.write } ?? []
-            self = .scopes(scopes.filter { $0.kind == ChatRequest.scope })
-        }
-    }
-
-    func includes(_ name: String) -> Bool {
-        guard case .scopes(let scopes) = self else { return true }
-        return scopes.contains { $0.covers(Permission(ChatRequest.scope, name, isWrite: false)) }
+    init(_ query: RoomQuery, of connection: ConnectionID, _ node: NodeCore) {
+        let authorizer = node.authorizer(of: connection)
+        visibility = authorizer.visibility(as: query.user)
+        user = authorizer.actingUser(query.user).map { TextKey($0) }
     }
 }
 
@@ -43,7 +32,7 @@ struct RoomPage {
         for room in foreign.joined() where query.isGlobal {
             cost += 1
             let isNamed = query.name.map { $0.utf8.elementsEqual(room.name.utf8) } ?? true
-            guard isNamed, filter.includes(room.name) else { continue }
+            guard isNamed, filter.visibility.includes(room.name) else { continue }
             total += 1
             if room.id > cursor.foreign { others.append(room) }
         }
@@ -59,49 +48,24 @@ struct RoomPage {
         _ query: RoomQuery, _ filter: RoomFilter, limit: Int, bytes: Int,
         _ cursor: inout RoomCursor, _ node: NodeCore
     ) -> Bool {
-        let matches = positions(named: query.name, filter, node.state.rooms)
+        let user = filter.user?.text
+        let matches = RoomSelection(
+            node.state.rooms, named: query.name, filter.visibility, user: user)
         total += matches.count
+        cost += matches.cost
         let isOfAnyAdmin = query.isGlobal || query.name != nil
         var free = bytes
-        for (position, _) in matches.elements(from: cursor.hosted)
-        where cursor.hosted < position {
+        return matches.forEach(after: cursor.hosted) { position in
             cost += 1
-            guard let room = node.state.summary(of: position.second),
+            guard let room = node.state.summary(of: position.second, for: user),
                 isOfAnyAdmin || room.admin == .node(node.configuration.id)
-            else { continue }
+            else { return true }
             free -= room.listedBytes
             guard rooms.count < limit, free >= 0 else { return false }
             rooms.append(room)
             cursor.hosted = position
+            return true
         }
-        return true
-    }
-
-    /// The matching rooms of this cluster. They are looked up by name, so a caller with access to
-    /// few rooms is cheap to serve however many rooms exist.
-    private mutating func positions(
-        named name: String?, _ filter: RoomFilter, _ all: Rooms
-    ) -> OrderedMap<RoomPosition, Nothing> {
-        var ids: [UniqueID] = []
-        if let name {
-            if filter.includes(name), let id = all.room(named: name) { ids.append(id) }
-        } else if case .scopes(let scopes) = filter {
-            for scope in scopes {
-                for (name, id) in all.names.elements(from: TextKey(scope.name)) {
-                    let need = Permission(ChatRequest.scope, name.text, isWrite: false)
-                    guard scope.covers(need) else { break }
-                    ids.append(id)
-                }
-            }
-        } else {
-            return all.positions
-        }
-        cost += ids.count
-        var found = OrderedMap<RoomPosition, Nothing>()
-        for id in ids {
-            if let position = all.table.read(id, { $0.position }) { found[position] = Nothing() }
-        }
-        return found
     }
 
     /// Adds rooms of other clusters; false if some did not fit.
@@ -131,7 +95,8 @@ extension RoomSummary {
     var listedBytes: Int {
         // JSON escapes a control character as \u0001. Descriptions stored by earlier versions may
         // contain some.
-        [name, description, creator, admin.description, address ?? ""].reduce(200) {
+        let fixed = details.map { $0.readSequence == nil ? 280 : 340 } ?? 200
+        return [name, description, creator, admin.description, address ?? ""].reduce(fixed) {
             $1.utf8.reduce($0) { bytes, byte in bytes + (byte < 0x20 ? 6 : 2) }
         }
     }

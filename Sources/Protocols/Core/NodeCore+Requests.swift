@@ -146,7 +146,10 @@ extension NodeCore {
 
     /// Answers a query from the local state; nil if no service can decode it.
     package func localAnswer(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
-        state.services.answer(query, at: clusterTime(at: now)).map(query.answered)
+        if let chatQuery = query.chatQuery {
+            return query.answered(ChatAnswer.room(state.answer(chatQuery, of: query.key)).encoded())
+        }
+        return state.services.answer(query, at: clusterTime(at: now)).map(query.answered)
     }
 
     /// An estimate of the current cluster time. Between entries it advances with the local clock.

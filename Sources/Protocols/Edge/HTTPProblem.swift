@@ -7,6 +7,8 @@ public struct HTTPProblem: Error, Equatable, Sendable {
     public var detail: String
     /// The request had no token at all, so the challenge of a 401 names no error (RFC 6750, 3.1).
     public var lacksToken = false
+    /// The `error_code` of the response, as over WebSocket; nil if it has none.
+    public var code: RequestError?
 
     public init(_ status: HTTPStatus, _ title: String, _ detail: String) {
         self.status = status
@@ -23,7 +25,7 @@ public struct HTTPProblem: Error, Equatable, Sendable {
         let status: HTTPStatus =
             switch error {
             case .invalidRequest, .invalidContent: .badRequest
-            case .roomNotFound: .notFound
+            case .roomNotFound, .messageNotFound: .notFound
             case .nameTaken, .notMember, .invalidState, .deletionFailed, .alreadyAcknowledged,
                 .sessionExpired, .majorityAtRisk:
                 .conflict
@@ -39,6 +41,7 @@ public struct HTTPProblem: Error, Equatable, Sendable {
             ? "The request may or may not have been done. Read before you repeat it."
             : error.explanation
         self.init(status, "\(error.code)", "\(detail)")
+        code = error
     }
 }
 

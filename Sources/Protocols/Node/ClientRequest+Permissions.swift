@@ -7,10 +7,20 @@ extension ClientRequest {
         var hasUnknownRoom = false
     }
 
-    /// The permissions that this caller needs, using a narrower image permission where the caller
-    /// has one that suffices. `isCaughtUp` means that everything committed before the request is
+    /// The permissions that this caller needs, using a narrower image or room permission where
+    /// the caller has one that suffices. `isCaughtUp` means that everything committed before the request is
     /// applied.
     func requirements(
+        _ info: RequestInfo, _ state: ReplicatedState, for access: Access?, isCaughtUp: Bool
+    ) -> Requirements {
+        let authorizer = RoomAuthorizer(access, mode: .closed, isCaughtUp: isCaughtUp)
+        if case .chat(let request) = self { return request.requirements(state.rooms, authorizer) }
+        var requirements = imageRequirements(info, state, for: access, isCaughtUp: isCaughtUp)
+        if case .service = self { requirements.narrow(toRoomsOf: info, state.rooms, authorizer) }
+        return requirements
+    }
+
+    private func imageRequirements(
         _ info: RequestInfo, _ state: ReplicatedState, for access: Access?, isCaughtUp: Bool
     ) -> Requirements {
         var requirements = requirements(info, state)
@@ -43,7 +53,9 @@ extension ClientRequest {
         case .images(.append(let id, _, _)):
             return Requirements(permissions: [Permission(Images.scope, id, isWrite: true)])
         case .images: return Requirements()
-        case .chat(let request): return request.requirements(state)
+        case .chat(let request):
+            return request.requirements(
+                state.rooms, RoomAuthorizer(nil, mode: .closed, isCaughtUp: false))
         }
     }
 }
@@ -82,45 +94,18 @@ extension RequestInfo {
 extension ServiceMessage {
     /// The required permissions, as they would be written in a token.
     public var rights: String {
-        RequestInfo(self).permissions.map { "`\($0)`" }.joined(separator: " and ")
-    }
-}
-
-extension ChatRequest {
-    fileprivate func requirements(_ state: ReplicatedState) -> ClientRequest.Requirements {
-        switch self {
-        // The answer only includes the rooms that the caller may read.
-        case .listRooms, .discoverRooms, .findRooms: return ClientRequest.Requirements()
-        case .createRoom(let name, let creator, _):
-            return ClientRequest.Requirements(
-                permissions: [Permission(Self.scope, name, isWrite: true), .act(as: creator)])
-        case .joinRoom(let room, let user, _, _):
-            return requirements(room, isWrite: false, user, state)
-        case .leaveRoom(_, let user):
-            return ClientRequest.Requirements(permissions: [.act(as: user)])
-        case .deleteRoom(let room, let user), .sendMessage(let room, let user, _, _):
-            return requirements(room, isWrite: true, user, state)
-        case .call(let call, let context):
-            let names = Set([context.caller, call.sender].compactMap { $0?.text }).sorted()
-            let callers: [String?] = names.isEmpty ? [nil] : names
-            return ClientRequest.Requirements(
-                permissions: callers.map { Permission(Permission.peer, $0, isWrite: true) })
-        }
-    }
-
-    private func requirements(
-        _ id: UniqueID, isWrite: Bool, _ user: String, _ state: ReplicatedState
-    ) -> ClientRequest.Requirements {
-        let room = state.room(id)
-        return ClientRequest.Requirements(
-            permissions: [Permission(Self.scope, room?.name, isWrite: isWrite), .act(as: user)],
-            hasUnknownRoom: room == nil)
+        let info = RequestInfo(self)
+        return zip(info.messages, info.permissions).map { message, permission in
+            message.service == Chat.number
+                ? "`room` or `moderate` for the room's name, and `user` for another user"
+                : "`\(permission)`"
+        }.joined(separator: " and ")
     }
 }
 
 extension FederationCall {
     /// The cluster that the call claims to come from, if it names one.
-    fileprivate var sender: ClusterName? {
+    var sender: ClusterName? {
         switch self {
         case .joinRoom(_, _, let from), .leaveRoom(_, _, let from),
             .forwardMessage(_, _, _, let from), .memberDisconnected(_, _, let from, _):
@@ -130,11 +115,5 @@ extension FederationCall {
             .rollbackDeletion:
             nil
         }
-    }
-}
-
-extension Permission {
-    fileprivate static func act(as user: String) -> Permission {
-        Permission(Permission.user, user, isWrite: true)
     }
 }

@@ -81,6 +81,7 @@ extension Node {
         {
             return .refused(error)
         }
+        resolveChat(in: &candidate.request, &candidate.info, from: connection)
         adaptJobs(of: &candidate.request, &candidate.info, from: connection)
         if let error = refusal(of: candidate.request, candidate.info, from: connection) {
             mark(refusal: error)

@@ -24,6 +24,7 @@ extension Node {
         {
             return
         }
+        resolveChat(in: &request, &info, from: connection)
         // Only now, because finding the first run of a schedule takes time.
         adaptJobs(of: &request, &info, from: connection)
         if agents.handleIfExempt(request, from: connection, pendingCount, &core) { return }

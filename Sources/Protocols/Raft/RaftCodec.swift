@@ -9,6 +9,7 @@ package enum PeerMessageKind: UInt8 {
     case leaseRequest, leaseResponse
     case images
     case assignID, removed
+    case signal
 }
 
 extension RaftMessage: Writable {
@@ -66,7 +67,7 @@ extension RaftMessage: Writable {
         of kind: PeerMessageKind, from reader: inout ByteReader
     ) throws(DecodeError) -> RaftMessage.Body {
         switch kind {
-        case .hello, .images, .assignID, .removed: throw .malformed
+        case .hello, .images, .assignID, .removed, .signal: throw .malformed
         case .preVoteRequest: return .preVoteRequest(try reader.read())
         case .preVoteResponse: return .preVoteResponse(granted: try reader.flag())
         case .voteRequest: return .voteRequest(try reader.read())

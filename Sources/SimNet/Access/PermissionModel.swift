@@ -184,6 +184,7 @@ package enum PermissionModel {
             }
             let names: [String?] = clusters.isEmpty ? [nil] : clusters.map(\.text)
             return Needs(alternatives: names.map { [Right("peer", $0)] })
+        default: return Needs()
         }
     }
 }

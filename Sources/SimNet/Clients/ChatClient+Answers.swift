@@ -74,6 +74,7 @@ extension ChatClient {
             retry(after: error, "listing rooms")
         case .chat(.answer), .sessionOpened, .answered, .serviceFailed, .images:
             reportUnsolicited(message)
+        default: reportUnsolicited(message)
         }
     }
 
@@ -263,6 +264,7 @@ extension ChatClient {
             (_, .invalidState), (_, .deletionFailed), (_, .majorityAtRisk):
             reportUnexpected("message \(name ?? "") failed with \(error)")
             outgoing.remove(at: position)
+        case (_, .messageNotFound): reportUnexpected("a message failed with \(error)")
         }
     }
 

@@ -59,6 +59,7 @@ extension ChatClient {
                 answered(.delete(room))
             case .newMessage(_, let message): sequence = message.sequence
             case .memberJoined, .memberLeft, .deletionBegun, .roomDeleted, .answer: break
+            default: break
             }
         }
 
@@ -111,6 +112,7 @@ extension ChatClient {
         case .sendMessage(let room, _, _, let key):
             subject = .message(room, key)
             if key == nil || options.isFederated { copies = 1 }
+        default: return
         }
         guard !erratic.pending.contains(subject) else { return }
         for _ in 0..<copies {

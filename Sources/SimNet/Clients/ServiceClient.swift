@@ -364,6 +364,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             .invalidState, .deletionFailed:
             reportUnexpected("\(current.request) failed with \(error)")
             abandon()
+        case .messageNotFound: reportUnexpected("\(current.request) failed with \(error)")
         }
     }
 

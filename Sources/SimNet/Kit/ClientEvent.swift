@@ -63,6 +63,7 @@ extension RequestError {
             .sessionExpired, .alreadyAcknowledged, .unauthorized, .forbidden, .invalidState,
             .deletionFailed:
             false
+        case .messageNotFound: false
         }
     }
 }

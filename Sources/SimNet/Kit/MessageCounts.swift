@@ -195,6 +195,7 @@ private enum ChatReplyKind: UInt8, CaseIterable {
         case .deletionFailed(_, _, let error, _): (.deletionFailed, error)
         case .roomDeleted: (.roomDeleted, nil)
         case .answer: (.answer, nil)
+        default: (.answer, nil)
         }
     }
 }

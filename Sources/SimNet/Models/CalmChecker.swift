@@ -171,6 +171,7 @@ extension ServerMessage {
             .chat(.roomDeleted),
             .chat(.answer), .sessionOpened, .answered, .images:
             nil
+        default: nil
         }
     }
 }

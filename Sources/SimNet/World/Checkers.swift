@@ -369,6 +369,7 @@ public struct Checkers: Sendable {
                 .saveSnapshot, .compactLog, .reply, .deliver,
                 .close, .note, .halt, .call, .abandonCall, .imageFile:
                 break
+            case .send(_, .signal): break
             }
         }
         let before = summaries[id]

@@ -128,6 +128,7 @@ extension Digest {
         case .raft(let message):
             combine(message.term.rawValue)
             combine(message.body)
+        case .signal(_, let index): combine(index.rawValue << 8 | 96)
         }
     }
 

@@ -66,6 +66,7 @@ package enum Trace {
         case .images(let message): "images: \(message)"
         case .assignID(let id): "take the name \(id)"
         case .removed: "removed"
+        case .signal(let signal, _): "signal \(signal.name)"
         }
     }
 

@@ -286,6 +286,7 @@ extension PeerMessage {
         switch self {
         case .hello, .assignID, .removed: true
         case .raft, .images: false
+        case .signal: false
         }
     }
 }

@@ -245,7 +245,8 @@ final class LoadSender: LoadMember {
             if isJoined { rejoin() }
         case .invalidRequest, .invalidContent, .roomNotFound, .nameTaken, .stateFull,
             .sessionExpired, .alreadyAcknowledged, .roomLimit, .roomFull, .unauthorized,
-            .invalidState, .deletionFailed, .majorityAtRisk, .unauthenticated, .forbidden:
+            .invalidState, .deletionFailed, .majorityAtRisk, .unauthenticated, .forbidden,
+            .messageNotFound:
             load.report.rejected += 1
             finish(index)
         }

@@ -108,10 +108,10 @@ final class LineUI {
             stop(1)
         case .rooms(let rooms): show(rooms)
         case .joined(let reply, let node, let isRejoin): onJoined(reply, node, isRejoin)
-        case .message(let message):
+        case .message(let message), .messageChanged(let message):
             let user = Output.sanitized(message.user)
             let number = History.numberInEpoch(of: message.sequence)
-            Output.line("[\(number)] \(user): \(Output.sanitized(message.content))")
+            Output.line("[\(number)] \(user): \(Output.sanitized(message.displayText))")
         case .deletionBegun(let user):
             printNotice("\(user ?? options.chat.user) is deleting the room")
         case .roomDeleted:

@@ -2,7 +2,7 @@ extension Scope {
     /// The kinds of resources that a scope can refer to.
     public static let kinds = [
         "room", "lock", "queue", "cache", "register", "image", Images.ownScope, Images.byIDScope,
-        "peer", "user", "node",
+        "peer", "user", "node", "moderate",
     ]
 
     /// Why an entry would grant nothing, and how to correct it.

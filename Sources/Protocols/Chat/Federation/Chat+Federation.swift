@@ -17,6 +17,7 @@ extension Chat {
         case .send(let from, var submission):
             clusters.register(from)
             guard let visit = clusters.table[from]?.visit else { throw .malformed }
+            guard !rooms.isPrivate(submission.room) else { throw .roomNotFound }
             submission.connection = .guest
             return try rooms.send(submission, via: visit, limits: limits(of: entry), &entry)
         case .message(let position, let room, let message):
@@ -91,7 +92,7 @@ extension Chat {
             // The cluster has lost its data and no longer knows which users it had here.
             beginVisit(of: position.caller, at: at, &entry)
         }
-        let isHosted = rooms.table.read(room) { $0.host == nil } == true
+        let isHosted = rooms.table.read(room) { $0.host == nil && !$0.isPrivate } == true
         guard clusters.table.update(position.caller, { $0.isDuplicate(position) }) == false else {
             entry.marks.insert(.federationEcho)
             throw isHosted ? .superseded : .roomNotFound
@@ -228,7 +229,9 @@ extension Chat {
                 notifyGuests(of: room, .memberEvent(room: room, event))
             case .guestLeft(let room, let host, let user, let reason):
                 clusters.push(.leave(room: room, user: user, reason: reason), to: host)
-            case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .historyJumped: break
+            case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .historyJumped,
+                .messageChanged, .userRemoved:
+                break
             }
         }
         boundOutboxes(&entry)
@@ -265,7 +268,7 @@ extension Chat {
             case .message(_, let message): return message.at
             case .member(_, let event, _): return event.at
             case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .guestLeft,
-                .historyJumped:
+                .historyJumped, .messageChanged, .userRemoved:
                 continue
             }
         }
@@ -408,6 +411,7 @@ extension Chat {
     ) {
         guard let stored = rooms.table[room], stored.host != nil else { return }
         rooms.remove(room)
+        rooms.countErasure(entry)
         entry.emit(
             .roomDeleted(
                 room: room, name: stored.name, transaction: transaction, requester: nil, without: []
@@ -514,7 +518,7 @@ extension Chat {
     private mutating func prepareDeletion(
         of room: UniqueID, _ transaction: UniqueID, _ coordinator: ClusterName
     ) throws(Refusal) {
-        guard let stored = rooms.table[room] else { return }
+        guard let stored = rooms.table[room], !stored.isPrivate else { return }
         guard stored.host == coordinator else { throw .invalidState }
         rooms.table.update(room) { $0.prepared = transaction }
     }
@@ -523,7 +527,7 @@ extension Chat {
         of room: UniqueID, _ transaction: UniqueID, _ isCommitted: Bool, _ from: ClusterName?,
         _ entry: inout AppliedEntry
     ) throws(Refusal) {
-        guard let stored = rooms.table[room] else {
+        guard let stored = rooms.table[room], !stored.isPrivate else {
             // The answer to the pending join may arrive later and would recreate the room.
             if isJoining(room), isCommitted { throw .hostUnavailable }
             return

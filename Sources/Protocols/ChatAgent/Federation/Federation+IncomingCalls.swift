@@ -51,13 +51,13 @@ extension Federation {
         _ call: FederationCall, fromUnknownCluster name: ClusterName, _ node: NodeCore
     ) -> FederationAnswer {
         switch call {
-        case .joinRoom(let room, _, _) where node.state.room(room) != nil:
+        case .joinRoom(let room, _, _) where node.state.sharedRoom(room) != nil:
             return .refused(.invalidRequest, "\(name) is not among this node's FEDERATION_PEERS")
-        case .leaveRoom(let room, _, _) where node.state.room(room) != nil: return .notInRoom
-        case .forwardMessage(let room, _, _, _) where node.state.room(room) != nil:
+        case .leaveRoom(let room, _, _) where node.state.sharedRoom(room) != nil: return .notInRoom
+        case .forwardMessage(let room, _, _, _) where node.state.sharedRoom(room) != nil:
             return .refused(.notMember)
         case .prepareDeletion(let room, _, _):
-            return .vote(abort: node.state.room(room) == nil ? nil : Self.otherHost)
+            return .vote(abort: node.state.sharedRoom(room) == nil ? nil : Self.otherHost)
         case .memberDisconnected: return .left
         case .joinRoom, .leaveRoom, .forwardMessage, .heartbeat, .hostedRooms, .messageBroadcast,
             .memberEventBroadcast, .commitDeletion, .rollbackDeletion:
@@ -85,7 +85,7 @@ extension Federation {
             guard TextRules.isName(user) else {
                 return (.invalidRequest, "The name is empty, too long or has control characters")
             }
-            if node.isFull(room, for: user) {
+            if !node.state.rooms.isPrivate(room), node.isFull(room, for: user) {
                 return (.invalidRequest, "The room has as many members as MEMBER_LIMIT allows")
             }
             // A cluster rejoins an existing member to fetch more of the history.
@@ -306,9 +306,8 @@ extension Federation {
         guard let room = node.state.room(id) else { return .refused(.roomNotFound) }
         var hosted = hosted(room, node)
         if since != nil { hosted.lastSequence = room.history.lastSequence }
-        return .joined(
-            hosted, members: node.state.members(of: id),
-            messages: since.map { page(of: id, after: $0, node) } ?? fullHistory(of: id, node))
+        let messages = since.map { page(of: id, after: $0, node) } ?? fullHistory(of: id, node)
+        return .joined(hosted, members: node.state.members(of: id), messages: messages.map(\.plain))
     }
 
     /// The messages after `since`, as many as fit in one answer. The cluster requests the rest with
@@ -344,7 +343,7 @@ extension Federation {
         var bytes = 0
         var rooms: [HostedRoom] = []
         for id in node.state.hostedRooms {
-            guard let room = node.state.room(id) else { continue }
+            guard let room = node.state.sharedRoom(id) else { continue }
             // In the worst case, a byte is escaped as `&amp;`.
             bytes += 700 + 5 * (room.name.utf8.count + room.description.utf8.count)
             guard bytes <= Federation.maximumHostedBytes else { break }
@@ -407,7 +406,7 @@ extension FederationRefusal {
                 .roomFull:
                 .unavailable
             case .nameTaken, .outcomeUnknown, .alreadyAcknowledged, .unauthorized, .invalidState,
-                .deletionFailed, .majorityAtRisk, .unauthenticated, .forbidden:
+                .deletionFailed, .majorityAtRisk, .unauthenticated, .forbidden, .messageNotFound:
                 .unknown
             }
     }

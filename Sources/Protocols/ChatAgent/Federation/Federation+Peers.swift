@@ -262,7 +262,7 @@ extension Federation {
             return .memberDisconnected(room: room, user: user, from: localName, reason: reason)
         case .message(let room, let sequence):
             return node.state.room(room)?.history[sequence].map {
-                .messageBroadcast(room: room, $0)
+                .messageBroadcast(room: room, $0.plain)
             }
         case .memberEvent(let room, let event):
             return .memberEventBroadcast(room: room, event)

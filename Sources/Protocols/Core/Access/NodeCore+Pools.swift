@@ -84,6 +84,8 @@ extension NodeCore {
                 waitCount, WaitingCommands.limit)
     }
 
+    package func pendingRequestCount(of caller: TextKey) -> Int { requests.loads[caller].pending }
+
     package var callerWithMostWaits: String? {
         func waits(_ caller: TextKey) -> Int {
             requests.loads[caller].waiting + watches.loads[caller].waiting

@@ -39,6 +39,24 @@ public enum ChatReply: Writable {
     /// The answer to another cluster.
     indirect case answer(FederationAnswer)
 
+    // A client receives the following only if it has asked for them.
+
+    /// The client watches the room; the history follows as `newMessage`s.
+    indirect case watching(JoinReply)
+    case unwatched(room: UniqueID)
+    /// The watcher's user was removed from the private room.
+    case watchEnded(room: UniqueID)
+    indirect case history(room: UniqueID, HistoryPage)
+    /// To the requester: the message is edited, or deleted if the receipt has no time.
+    indirect case changeDone(room: UniqueID, ChangeReceipt)
+    /// To the clients that receive updates: a message was edited or deleted.
+    indirect case messageChanged(room: UniqueID, ChatMessage)
+    case readPosition(room: UniqueID, ReadPosition)
+    indirect case signal(Signal)
+    case listening(user: String)
+    case stoppedListening(user: String)
+    case requestFailed(FailedRequest, RequestError)
+
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .roomsList(let rooms): writer.write(kind: 1, rooms)
@@ -47,9 +65,7 @@ public enum ChatReply: Writable {
         case .roomCreated(let room, let createdAt, let members):
             writer.write(kind: 3, room, createdAt, members)
         case .createFailed(let error, let room): writer.write(kind: 4, error, room)
-        case .joined(let reply):
-            writer.write(
-                kind: 5, reply.room, reply.members, reply.historyFrom, reply.historyComplete)
+        case .joined(let reply): writer.write(kind: 5, reply)
         case .joinFailed(let room, let error, let away): writer.write(kind: 6, room, error, away)
         case .left(let room, let user): writer.write(kind: 7, room, user)
         case .leaveFailed(let room, let error): writer.write(kind: 8, room, error)
@@ -70,6 +86,43 @@ public enum ChatReply: Writable {
         case .roomDeleted(let room, let name): writer.write(kind: 17, room, name)
         case .answer(let answer): writer.write(kind: 18, answer)
         case .roomsPage(let rooms, let next): writer.write(kind: 19, rooms, next)
+        case .watching(let reply): writer.write(kind: 20, reply)
+        case .unwatched(let room): writer.write(kind: 21, room)
+        case .watchEnded(let room): writer.write(kind: 22, room)
+        case .history(let room, let page): writer.write(kind: 23, room, page)
+        case .changeDone(let room, let receipt): writer.write(kind: 24, room, receipt)
+        case .messageChanged(let room, let message): writer.write(kind: 25, room, message)
+        case .readPosition(let room, let position): writer.write(kind: 26, room, position)
+        case .signal(let signal): writer.write(kind: 27, signal)
+        case .listening(let user): writer.write(kind: 28, user)
+        case .stoppedListening(let user): writer.write(kind: 29, user)
+        case .requestFailed(let request, let error): writer.write(kind: 30, request, error)
+        }
+    }
+}
+
+/// Identifies the request that `ChatReply.requestFailed` is about.
+public enum FailedRequest: Writable {
+    /// `watchRoom` or `unwatchRoom`.
+    case watch(room: UniqueID)
+    case history(room: UniqueID)
+    case edit(room: UniqueID, sequence: UInt64)
+    case delete(room: UniqueID, sequence: UInt64)
+    case markRead(room: UniqueID)
+    case signal(Signal.Target)
+    /// `listen` or `unlisten`.
+    case listen(user: String)
+
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .watch(let room): writer.write(kind: 1, room)
+        case .history(let room): writer.write(kind: 2, room)
+        case .edit(let room, let sequence): writer.write(kind: 3, room, sequence)
+        case .delete(let room, let sequence): writer.write(kind: 4, room, sequence)
+        case .markRead(let room): writer.write(kind: 5, room)
+        case .signal(.room(let room)): writer.write(kind: 6, room)
+        case .signal(.user(let user)): writer.write(kind: 7, user)
+        case .listen(let user): writer.write(kind: 8, user)
         }
     }
 }
@@ -136,6 +189,8 @@ public struct RoomSummary: Writable {
     public var admin: RoomAdmin
     /// The host's XML-RPC address, for a room of another cluster.
     public var address: String?
+    /// Nil in the list of another cluster's rooms.
+    public var details: RoomDetails?
 
     public init(
         id: UniqueID, name: String, description: String, creator: String = "", memberCount: Int,
@@ -153,11 +208,22 @@ public struct RoomSummary: Writable {
     public func write(to writer: inout ByteWriter) {
         writer.write(
             fields: id, name, description, creator, memberCount, admin.description, address)
+        details?.write(to: &writer)
     }
 }
 
-/// The answer to a join.
-public struct JoinReply: Equatable, Sendable {
+extension RoomSummary {
+    public init(_ room: RoomInfo) {
+        self.init(
+            id: room.creation.id, name: room.creation.name, description: room.creation.description,
+            creator: room.creation.creator, memberCount: room.memberCount,
+            admin: .node(room.creation.admin))
+        details = room.details
+    }
+}
+
+/// The answer to a join or a watch.
+public struct JoinReply: Writable {
     public var room: RoomSummary
     /// The users in the room, sorted by name.
     public var members: [String]
@@ -165,11 +231,18 @@ public struct JoinReply: Equatable, Sendable {
     public var historyFrom: UInt64
     /// False if the history no longer has all the requested messages.
     public var historyComplete: Bool
+    /// The client receives the changes after this revision; nil if it has not asked for updates.
+    public var revision: UInt64?
 
     public init(room: RoomSummary, members: [String], historyFrom: UInt64, historyComplete: Bool) {
         self.room = room
         self.members = members
         self.historyFrom = historyFrom
         self.historyComplete = historyComplete
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: room, members, historyFrom, historyComplete)
+        revision?.write(to: &writer)
     }
 }

@@ -17,6 +17,31 @@ public enum ChatRequest: Wire {
     /// A room by name, or a page of a list.
     indirect case findRooms(RoomQuery)
 
+    // Where the user is optional, a closed node takes a missing one from the token. The epoch of a
+    // sequence number may be `History.currentEpoch`.
+
+    /// Like `sendMessage`, with a JSON value.
+    indirect case sendMessageWithData(
+        room: UniqueID, user: String, content: String, clientMessageID: String?, data: [UInt8])
+    indirect case createPrivateRoom(
+        name: String, creator: String, description: String, users: [String])
+    /// Like `joinRoom`, but the client also receives edits, deletions and signals.
+    indirect case joinWithUpdates(room: UniqueID, user: String, DeliveryStart)
+    /// Receives what a member with updates receives, without becoming one.
+    indirect case watchRoom(room: UniqueID, user: String?, DeliveryStart)
+    case unwatchRoom(room: UniqueID)
+    indirect case getHistory(room: UniqueID, user: String?, HistoryRange)
+    indirect case editMessage(room: UniqueID, user: String?, sequence: UInt64, MessageEdit)
+    case deleteMessage(room: UniqueID, user: String?, sequence: UInt64)
+    case markRead(room: UniqueID, user: String?, sequence: UInt64)
+    /// Answered only if it fails.
+    indirect case signal(Signal)
+    /// A signal over HTTP. It is answered like the service query `ServiceMessage(signal)`.
+    indirect case postSignal(Signal)
+    /// Receives the signals to a user.
+    case listen(user: String)
+    case unlisten(user: String)
+
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .listRooms: writer.write(kind: 1)
@@ -31,6 +56,25 @@ public enum ChatRequest: Wire {
             writer.write(kind: 7, room, user, content, clientMessageID)
         case .call(let call, let context): writer.write(kind: 8, call, context)
         case .findRooms(let query): writer.write(kind: 9, query)
+        case .sendMessageWithData(let room, let user, let content, let clientMessageID, let data):
+            writer.write(kind: 10, room, user, content, clientMessageID, data)
+        case .createPrivateRoom(let name, let creator, let description, let users):
+            writer.write(kind: 11, name, creator, description, users)
+        case .joinWithUpdates(let room, let user, let start):
+            writer.write(kind: 12, room, user, start)
+        case .watchRoom(let room, let user, let start): writer.write(kind: 13, room, user, start)
+        case .unwatchRoom(let room): writer.write(kind: 14, room)
+        case .getHistory(let room, let user, let range): writer.write(kind: 15, room, user, range)
+        case .editMessage(let room, let user, let sequence, let edit):
+            writer.write(kind: 16, room, user, sequence, edit)
+        case .deleteMessage(let room, let user, let sequence):
+            writer.write(kind: 17, room, user, sequence)
+        case .markRead(let room, let user, let sequence):
+            writer.write(kind: 18, room, user, sequence)
+        case .signal(let signal): writer.write(kind: 19, signal)
+        case .postSignal(let signal): writer.write(kind: 20, signal)
+        case .listen(let user): writer.write(kind: 21, user)
+        case .unlisten(let user): writer.write(kind: 22, user)
         }
     }
 
@@ -45,25 +89,75 @@ public enum ChatRequest: Wire {
         case 7: self = try reader.read(Self.sendMessage)
         case 8: self = try reader.read(Self.call)
         case 9: self = try reader.read(Self.findRooms)
+        case 10: self = try reader.read(Self.sendMessageWithData)
+        case 11: self = try reader.read(Self.createPrivateRoom)
+        case 12: self = try reader.read(Self.joinWithUpdates)
+        case 13: self = try reader.read(Self.watchRoom)
+        case 14: self = try reader.read(Self.unwatchRoom)
+        case 15: self = try reader.read(Self.getHistory)
+        case 16: self = try reader.read(Self.editMessage)
+        case 17: self = try reader.read(Self.deleteMessage)
+        case 18: self = try reader.read(Self.markRead)
+        case 19: self = try reader.read(Self.signal)
+        case 20: self = try reader.read(Self.postSignal)
+        case 21: self = try reader.read(Self.listen)
+        case 22: self = try reader.read(Self.unlisten)
         default: throw .malformed
         }
+    }
+}
+
+/// Where the delivery of a room's messages and changes begins.
+public struct DeliveryStart: Wire {
+    /// As in `ChatRequest.joinRoom`.
+    public var since: UInt64?
+    /// As in `ChatRequest.joinRoom`.
+    public var limit: UInt64?
+    /// The client knows the changes up to this revision. It has an epoch like a sequence number.
+    public var revision: UInt64?
+
+    public init(since: UInt64? = nil, limit: UInt64? = nil, revision: UInt64? = nil) {
+        self.since = since
+        self.limit = limit
+        self.revision = revision
+    }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: since, limit, revision) }
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self = try reader.read(Self.init)
     }
 }
 
 extension ChatRequest {
     /// The name for rooms in tokens.
     package static let scope = "room"
+    /// The name for the moderation of rooms in tokens.
+    package static let moderationScope = "moderate"
 
     /// The reply that reports this error.
-    func failure(_ error: RequestError) -> ServerMessage {
+    package func failure(_ error: RequestError) -> ServerMessage {
         switch self {
-        case .createRoom: .chat(.createFailed(error))
-        case .joinRoom(let room, _, _, _): .chat(.joinFailed(room: room, error))
+        case .createRoom, .createPrivateRoom: .chat(.createFailed(error))
+        case .joinRoom(let room, _, _, _), .joinWithUpdates(let room, _, _):
+            .chat(.joinFailed(room: room, error))
         case .leaveRoom(let room, _): .chat(.leaveFailed(room: room, error))
         case .deleteRoom(let room, _):
             .chat(.deletionFailed(room: room, transaction: nil, error, reason: nil))
-        case .sendMessage(let room, _, _, let name):
+        case .sendMessage(let room, _, _, let name),
+            .sendMessageWithData(let room, _, _, let name, _):
             .chat(.messageFailed(room: room, clientMessageID: name, error))
+        case .watchRoom(let room, _, _), .unwatchRoom(let room):
+            .chat(.requestFailed(.watch(room: room), error))
+        case .getHistory(let room, _, _): .chat(.requestFailed(.history(room: room), error))
+        case .editMessage(let room, _, let sequence, _):
+            .chat(.requestFailed(.edit(room: room, sequence: sequence), error))
+        case .deleteMessage(let room, _, let sequence):
+            .chat(.requestFailed(.delete(room: room, sequence: sequence), error))
+        case .markRead(let room, _, _): .chat(.requestFailed(.markRead(room: room), error))
+        case .signal(let signal): .chat(.requestFailed(.signal(signal.target), error))
+        case .postSignal: .serviceFailed(service: Chat.number, key: "", error)
+        case .listen(let user), .unlisten(let user):
+            .chat(.requestFailed(.listen(user: user), error))
         case .listRooms, .discoverRooms, .findRooms, .call: .failed(error)
         }
     }
@@ -76,7 +170,22 @@ extension ChatRequest {
         case .listRooms: RoomQuery(isGlobal: false)
         case .discoverRooms: RoomQuery()
         case .findRooms(let query): query
-        case .createRoom, .joinRoom, .leaveRoom, .deleteRoom, .sendMessage, .call: nil
+        default: nil
+        }
+    }
+
+    /// The command that this request stands for, with its key; nil if only the agent has one.
+    public var roomCommand: (key: String, command: RoomCommand)? {
+        switch self {
+        case .createPrivateRoom(let name, let creator, let description, let users):
+            (name, RoomCommand(.create(description: description, users: users), by: creator))
+        case .editMessage(let room, let user, let sequence, let edit):
+            (room.description, RoomCommand(.edit(sequence: sequence, edit), by: user))
+        case .deleteMessage(let room, let user, let sequence):
+            (room.description, RoomCommand(.deleteMessage(sequence: sequence), by: user))
+        case .markRead(let room, let user, let sequence):
+            (room.description, RoomCommand(.markRead(sequence: sequence), by: user))
+        default: nil
         }
     }
 }

@@ -14,13 +14,29 @@ extension ReplicatedState {
 
     public var historyLimits: HistoryLimits { services.chat.historyLimits ?? limits.history }
 
+    /// How often a text has been erased since cluster version 13: a message was edited or deleted,
+    /// or a room was deleted.
+    public var erasureCount: UInt64 { services.chat.rooms.erasureCount }
+
+    /// Answers a client's query, whose requester has been resolved.
+    public func answer(_ query: ChatQuery, of key: String) -> RoomAnswer {
+        let fallbackAdmin = self.fallbackAdmin
+        return services.chat.answer(query, of: key) { admin in
+            sessions.session(of: admin) == nil ? fallbackAdmin ?? admin : admin
+        }
+    }
+
     // MARK: - Rooms
 
     /// A room with its members and its history.
     public func room(_ id: UniqueID) -> Room? { rooms.table[id] }
 
-    public func summary(of room: UniqueID) -> RoomSummary? {
-        rooms.table[room].map { summary($0, fallbackAdmin: fallbackAdmin) }
+    /// Nil for a private room, which does not exist for other clusters.
+    public func sharedRoom(_ id: UniqueID) -> Room? { rooms.isPrivate(id) ? nil : room(id) }
+
+    /// With a user, the summary includes the user's read position.
+    public func summary(of room: UniqueID, for user: String? = nil) -> RoomSummary? {
+        rooms.table[room].map { summary($0, for: user, fallbackAdmin: fallbackAdmin) }
     }
 
     /// The rooms hosted here, in order of creation.
@@ -44,14 +60,18 @@ extension ReplicatedState {
         return nil
     }
 
-    private func summary(_ room: Room, fallbackAdmin: NodeID?) -> RoomSummary {
+    private func summary(
+        _ room: Room, for user: String? = nil, fallbackAdmin: NodeID?
+    ) -> RoomSummary {
         // The node that created the room, or the fallback while that node has no session.
         let admin =
             sessions.session(of: room.admin) == nil ? fallbackAdmin ?? room.admin : room.admin
-        return RoomSummary(
+        var summary = RoomSummary(
             id: room.id, name: room.name, description: room.description, creator: room.creator,
             memberCount: room.memberCount,
             admin: room.host.map { .cluster($0) } ?? .node(admin))
+        summary.details = room.details(for: user)
+        return summary
     }
 
     /// The users in a room, sorted by name; empty if there is no such room.

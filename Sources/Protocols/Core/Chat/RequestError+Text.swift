@@ -22,6 +22,7 @@ extension RequestError {
         case .majorityAtRisk: "MAJORITY_AT_RISK"
         case .unauthenticated: "UNAUTHENTICATED"
         case .forbidden: "UNAUTHORIZED"
+        case .messageNotFound: "MESSAGE_NOT_FOUND"
         }
     }
 
@@ -74,7 +75,46 @@ extension RequestError {
             "This cluster requires a valid token; authenticate first"
         case .forbidden:
             "Your token does not allow this; nothing was done"
+        case .messageNotFound:
+            "The room's history has no such message, or it was deleted"
         }
+    }
+
+    /// The explanation for a request that needs no membership, or for a join.
+    public var roomExplanation: StaticString {
+        switch self {
+        case .unauthorized:
+            """
+            The room is private and does not list the user, or only the author, the creator or a \
+            moderator may do this
+            """
+        case .invalidState:
+            """
+            Another cluster hosts the room, or it is being deleted, or it is public and so has no \
+            list of users
+            """
+        case .invalidContent:
+            """
+            The content must have 1 to 5,000 characters, not all of them white space, and no \
+            control characters but tabs and line ends; data has at most 4 KiB and 24 levels
+            """
+        case .outcomeUnknown:
+            "The outcome is not known; read the room before you repeat the request"
+        default: explanation
+        }
+    }
+
+    public init(_ failure: RoomFailure) {
+        self =
+            switch failure {
+            case .invalidRequest: .invalidRequest
+            case .roomNotFound: .roomNotFound
+            case .messageNotFound: .messageNotFound
+            case .nameTaken: .nameTaken
+            case .unauthorized: .unauthorized
+            case .invalidState: .invalidState
+            case .messageIDReused: .alreadyAcknowledged
+            }
     }
 
     /// The explanation, naming the unreachable cluster if there is one.

@@ -92,12 +92,13 @@ extension LeaveReason {
         case .disconnected: "User disconnected"
         case .nodeUnreachable: "Node unreachable"
         case .inactive: "Inactivity"
+        case .removed: "Removed"
         }
     }
 
     /// Unknown strings become `disconnected`.
     public init(text: String) {
-        self = Self.allCases.first { $0.wireText == text } ?? .disconnected
+        self = Self.federated.first { $0.wireText == text } ?? .disconnected
     }
 }
 

@@ -106,11 +106,14 @@ extension ServerMessage {
     /// The approximate size on the wire, in bytes.
     public var estimatedSize: Int {
         switch self {
-        case .chat(.newMessage(_, let message)): 160 + message.content.utf8.count
+        case .chat(.newMessage(_, let message)), .chat(.messageChanged(_, let message)):
+            160 + message.payloadBytes
+        case .chat(.history(_, let page)): page.messages.reduce(200) { $0 + 200 + $1.payloadBytes }
+        case .chat(.signal(let signal)): 140 + (signal.data?.count ?? 0)
         case .chat(.roomsList(let rooms)), .chat(.roomsPage(let rooms, _)),
             .chat(.globalRoomsList(let rooms, _)):
             60 + rooms.count * 160
-        case .chat(.joined(let reply)): 200 + reply.members.count * 12
+        case .chat(.joined(let reply)), .chat(.watching(let reply)): 200 + reply.members.count * 12
         case .answered(let answer): 80 + answer.body.count
         default: 140
         }
@@ -145,7 +148,7 @@ public enum RequestError: UInt8, Error, CaseIterable, WireCase {
     case roomLimit
     /// The room has reached its member limit; nothing was done.
     case roomFull
-    /// Only the creator of a room may delete it.
+    /// The acting user may not do this, such as delete another's room or join a private one.
     case unauthorized
     /// The room cannot be deleted now: it is being deleted, or another cluster hosts it.
     case invalidState
@@ -157,6 +160,8 @@ public enum RequestError: UInt8, Error, CaseIterable, WireCase {
     case unauthenticated
     /// The client's token does not allow this.
     case forbidden
+    /// The history has no such message, or it was deleted and cannot be edited.
+    case messageNotFound
 }
 
 extension RequestError {

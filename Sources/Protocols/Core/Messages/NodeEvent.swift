@@ -212,4 +212,7 @@ public enum PeerMessage: Equatable, Sendable {
     case assignID(NodeID)
     /// The receiver was removed from the cluster.
     case removed
+    /// A chat signal for the receiver's clients, who must not get it before the receiver has
+    /// applied the log up to `after`. Sent from cluster version 13 on.
+    indirect case signal(Signal, after: LogIndex)
 }

@@ -18,6 +18,7 @@ extension PeerMessage {
         case .images(let message): writer.write(kind: Kind.images.rawValue, message)
         case .assignID(let id): writer.write(kind: Kind.assignID.rawValue, id)
         case .removed: writer.write(byte: Kind.removed.rawValue)
+        case .signal(let signal, let index): writer.write(kind: Kind.signal.rawValue, signal, index)
         }
         return writer.bytes
     }
@@ -32,6 +33,7 @@ extension PeerMessage {
         case .images: self = .images(try reader.read())
         case .assignID: self = .assignID(try reader.read())
         case .removed: self = .removed
+        case .signal: self = .signal(try reader.read(), after: try reader.read())
         default: self = .raft(try RaftMessage(kind, from: &reader))
         }
         try reader.finish()

@@ -93,6 +93,9 @@ public struct ServiceTable: Sendable {
 
     /// See `Service.cannotFail`.
     func cannotFail(_ command: ServiceMessage, isFirst: Bool) -> Bool {
+        if command.service == Chat.number {
+            return chat.cannotFail(encoded: command, isFirst: isFirst)
+        }
         guard let index = index(of: command.service) else { return false }
         return others[index].cannotFail(encoded: command, isFirst: isFirst)
     }

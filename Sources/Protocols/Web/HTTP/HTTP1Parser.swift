@@ -185,7 +185,9 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     var shouldStreamBody: Bool {
         guard limits.streamsPatches else { return false }
-        guard draft.method == .post else { return draft.method == .patch }
+        // The edit of a chat message is an ordinary request.
+        if draft.method == .patch { return !draft.target.hasPrefix("/rooms/") }
+        guard draft.method == .post else { return false }
         return draft.target.hasPrefix("/images")
             && draft.fields.mediaType == "application/offset+octet-stream"
     }

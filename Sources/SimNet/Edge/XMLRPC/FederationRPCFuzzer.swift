@@ -40,7 +40,7 @@ struct FederationRPCFuzzer {
         let sequence: UInt64 = prng.oneOf([1, .max])
         let message = ChatMessage(
             id: id, sequence: sequence, user: "ann", content: "hi", at: Self.time)
-        let reason = prng.oneOf(LeaveReason.allCases)
+        let reason = prng.oneOf(LeaveReason.federated)
         let hasJoined = prng.oneIn(2)
         let event = MemberEvent(
             kind: hasJoined ? .joined : .left, user: "ann", memberCount: 2,

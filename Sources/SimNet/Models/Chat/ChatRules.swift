@@ -19,6 +19,7 @@ enum ChatRules {
         case .sendMessage(_, let user, let content, let id):
             isValid = hasNameLength(user) && id.map(hasNameLength) != false
             if isValid, !isContent(content) { return .invalidContent }
+        default: break
         }
         return isValid ? nil : .invalidRequest
     }
@@ -61,6 +62,7 @@ extension ChatRequest {
             .sendMessage(let room, _, _, _):
             room
         case .listRooms, .discoverRooms, .findRooms, .createRoom, .call: nil
+        default: nil
         }
     }
 

@@ -111,6 +111,7 @@ extension ChatViews {
             if step.model.federation.peer(host, at: index)?.isAway == true { return .unavailable }
             return calls[0].forwards.count { $0.connection == id } >= 64 ? .overloaded : nil
         case .leaveRoom, .deleteRoom, .call: return nil
+        default: return nil
         }
     }
 

@@ -153,6 +153,7 @@ struct RoomModel: Sendable {
             decide(number, verdict, notifying: guestClusters(of: number))
         case .setHistoryLimits(let history): limits.history = history
         case .federation(let operation): return try execute(operation, via: connection)
+        case .joinAsModerator, .room: throw .malformed
         }
         return .done
     }
@@ -393,6 +394,7 @@ extension ChatCommand {
         case .send(let submission): submission.connection
         case .deleteRoom(let deletion): deletion.connection
         case .createRoom, .decideDeletion, .setHistoryLimits, .federation: nil
+        case .joinAsModerator, .room: nil
         }
     }
 }

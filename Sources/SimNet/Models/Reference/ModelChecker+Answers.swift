@@ -122,6 +122,7 @@ extension ModelChecker {
         case (.invalidRequest, _), (.unavailable, _), (.outcomeUnknown, _),
             (.overloaded, _), (.alreadyAcknowledged, _):
             return true
+        case (.messageNotFound, _): return false
         }
     }
 }

@@ -164,7 +164,7 @@ package struct ErraticPeer: Sendable {
         let long = String(repeating: "n", count: prng.int(in: 255..<257))
         let user = prng.pick(prng.chance(1, in: 12) ? ["", " a", long] : ["dan", "dan", "twin"])
         let transaction = UniqueID(high: 7, low: prng.below(2))
-        let reason = prng.pick(LeaveReason.allCases)
+        let reason = prng.pick(LeaveReason.federated)
         var context = CallContext(
             caller: Self.name, stream: stream,
             number: UInt64(calls) - min(UInt64(calls), prng.pick([0, 0, 0, 1, 9])))

@@ -50,6 +50,7 @@ struct Operations: Sendable {
         case .openSession: kind = "session"
         case .chat(.deleteRoom): kind = "delete"
         case .chat(.sendMessage), .chat(.call), .service, .watch, .images: return
+        default: return
         }
         while unnamed.count <= client { unnamed.append([]) }
         unnamed[client].append((kind, all.count))
@@ -87,6 +88,7 @@ struct Operations: Sendable {
             .chat(.memberJoined), .chat(.memberLeft),
             .chat(.answer), .answered, .serviceFailed, .images:
             break
+        default: break
         }
     }
 
@@ -137,6 +139,7 @@ struct Operations: Sendable {
             .invalidState, .deletionFailed,
             .majorityAtRisk, .unauthenticated, .forbidden:
             .refused
+        case .messageNotFound: .refused
         }
     }
 }

@@ -6,6 +6,7 @@ enum ReportText {
         switch message {
         case .hello, .images, .assignID, .removed: Trace.text(message)
         case .raft(let message): Trace.text(message.body)
+        case .signal: Trace.text(message)
         }
     }
 
@@ -29,6 +30,7 @@ enum ReportText {
         case .watch(let message, _, _): "\(message), when it has changed"
         case .images(.piece(let bytes, _)): "a piece of an image, \(bytes.count) bytes"
         case .images(let request): "image: \(request)"
+        case .chat(let request): "\(request)"
         }
     }
 
@@ -66,6 +68,7 @@ enum ReportText {
         case .chat(.answer(let answer)): "\(answer)"
         case .images(.bytes(let bytes)): "\(bytes.count) bytes of an image"
         case .images(let reply): "image: \(reply)"
+        case .chat(let reply): "\(reply)"
         }
     }
 

@@ -19,8 +19,10 @@ extension ChatApp {
         case .message(let message):
             let time = timeOfDay(message.at)
             room.log.add(
-                .message(time: time, user: message.user, text: message.content),
+                .message(time: time, user: message.user, text: message.displayText), id: message.id,
                 columns: logColumns)
+        case .messageChanged(let message):
+            room.log.replaceText(of: message.id, with: message.displayText, columns: logColumns)
         case .left: refresh()
         case .deletionBegun(let user):
             showNotice(user.map { "\($0) is deleting the room" } ?? "the room is being deleted")

@@ -13,16 +13,32 @@ struct ChatLog: Equatable, Sendable {
     private static let margin = 6
 
     private(set) var entries: [Entry] = []
+    /// For each entry, the ID of its message.
+    private var ids: [UniqueID?] = []
     /// How many lines the view is scrolled up from the end. At 0 it follows new entries.
     private(set) var scroll = 0
 
     var isAtEnd: Bool { scroll == 0 }
 
     /// Adds an entry. A view that is scrolled up keeps showing the same lines.
-    mutating func add(_ entry: Entry, columns: Int) {
+    mutating func add(_ entry: Entry, id: UniqueID? = nil, columns: Int) {
         entries.append(entry)
-        if entries.count > Self.limit { entries.removeFirst(entries.count - Self.limit) }
+        ids.append(id)
+        if entries.count > Self.limit {
+            entries.removeFirst()
+            ids.removeFirst()
+        }
         if scroll > 0 { scroll += Self.lines(of: entry, columns).count }
+    }
+
+    /// Changes the text of a message, if the log still has it.
+    mutating func replaceText(of id: UniqueID, with text: String, columns: Int) {
+        guard let index = ids.lastIndex(of: id),
+            case .message(let time, let user, _) = entries[index]
+        else { return }
+        entries[index] = .message(time: time, user: user, text: text)
+        // The log may have become shorter.
+        if scroll > 0 { scroll = min(scroll, lastLines(scroll + 1, columns: columns).count - 1) }
     }
 
     mutating func scrollUp(_ count: Int, height: Int, columns: Int) {

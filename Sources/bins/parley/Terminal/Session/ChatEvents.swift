@@ -68,6 +68,8 @@ extension ChatSession {
         case missed(ClosedRange<UInt64>)
         /// A chat message. Messages are reported in order, once each.
         case message(ChatMessage)
+        /// A message that was reported earlier has been edited or deleted.
+        case messageChanged(ChatMessage)
         /// Another user joined the room.
         case memberJoined(String)
         case memberLeft(String, LeaveReason)
@@ -102,14 +104,20 @@ extension ChatSession.Notification {
         case .memberLeft(let user, .disconnected): "\(user) left (disconnected)"
         case .memberLeft(let user, .nodeUnreachable): "\(user) left (node unreachable)"
         case .memberLeft(let user, .inactive): "\(user) left (inactive)"
+        case .memberLeft(let user, .removed): "\(user) was removed"
         case .deleted: "the room is deleted"
         case .notDeleted(let error, let reason): "not deleted: \(reason ?? "\(error.explanation)")"
         case .roomDeleted(let room): "\(room) was deleted"
         case .notSent(let line, let error): "not sent: \(line.prefix(60)): \(error.explanation)"
         case .unreadable(let what): what
         case .connected, .lost, .gaveUp, .finished, .rooms, .joined, .message, .left,
-            .deletionBegun:
+            .deletionBegun, .messageChanged:
             ""
         }
     }
+}
+
+extension ChatMessage {
+    /// The content, with a mark if it was edited.
+    public var displayText: String { editedAt == nil ? content : content + " (edited)" }
 }

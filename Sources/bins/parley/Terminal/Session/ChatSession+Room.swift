@@ -29,7 +29,9 @@ extension ChatSession {
             phase = .joining
             let since = target.wasEntered ? target.lastSeen : nil
             let limit = target.wasEntered ? nil : Self.initialHistoryLimit
-            send(.joinRoom(room: room, user: user, since: since, limit: limit))
+            let revision = target.revision.map { History.origin(of: target.lastSeen) + $0 }
+            let start = DeliveryStart(since: since, limit: limit, revision: revision)
+            send(.joinWithUpdates(room: room, user: user, start))
         } else {
             phase = .finding
             requestRooms()
@@ -108,6 +110,7 @@ extension ChatSession {
             // removes the user anyway when the connection ends.
             if target == nil { notify(.left) }
         case .newMessage(let room, let message): onNewMessage(room, message)
+        case .messageChanged(let room, let message): onMessageChanged(room, message)
         case .messageSent(let room, _, let sequence, _, let id):
             guard let target, room == target.id, let id, id == lines.first?.id else { return }
             self.target?.lastSent = max(target.lastSent, sequence)
@@ -130,7 +133,9 @@ extension ChatSession {
             guard room == target?.id else { return }
             resetRoom()
             notify(.roomDeleted(name))
-        case .roomsList, .roomsPage, .answer: break
+        case .roomsList, .roomsPage, .answer, .watching, .unwatched, .watchEnded, .history,
+            .changeDone, .readPosition, .signal, .listening, .stoppedListening, .requestFailed:
+            break
         }
     }
 
@@ -183,11 +188,13 @@ extension ChatSession {
         for name in reply.members { members[name] = true }
         self.target?.name = reply.room.name
         self.target?.wasEntered = true
+        self.target?.revision = reply.revision ?? target.revision
         // If the room is deleted later, do not silently recreate it.
         self.target?.creates = false
         let before = reply.historyFrom - min(reply.historyFrom, 1)
         notify(.joined(reply, node: node, isRejoin: target.wasEntered))
         if !target.wasEntered {
+            self.target?.beforeFirstSeen = before
             self.target?.lastSeen = before
         } else if !reply.historyComplete, before > target.lastSeen {
             notify(.missed(max(target.lastSeen, History.origin(of: before - 1)) + 1...before))
@@ -217,6 +224,12 @@ extension ChatSession {
         closeIfFinished()
     }
 
+    private mutating func onMessageChanged(_ room: UniqueID, _ message: ChatMessage) {
+        guard let target, room == target.id, phase == .inRoom else { return }
+        self.target?.revision = message.revision
+        if message.sequence > target.beforeFirstSeen { notify(.messageChanged(message)) }
+    }
+
     private mutating func onMemberLeft(_ user: String, _ reason: LeaveReason) {
         if user == self.user {
             switch reason {
@@ -224,6 +237,7 @@ extension ChatSession {
             case .disconnected, .nodeUnreachable: return
             // The node removes idle users, but this one never asked to leave: rejoin.
             case .inactive: return enter()
+            case .removed: return onRefused(.unauthorized)
             case .requested: break
             }
         }

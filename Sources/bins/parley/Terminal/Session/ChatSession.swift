@@ -49,6 +49,10 @@ public struct ChatSession: Equatable, Sendable {
         /// True after the first join. Later joins resume from `lastSeen`.
         var wasEntered = false
         var lastSeen: UInt64 = 0
+        /// The session has reported the messages after this one.
+        var beforeFirstSeen: UInt64 = 0
+        /// The last change that the node reported; nil if the node does not report changes.
+        var revision: UInt64?
         /// The highest sequence number assigned to one of this user's lines.
         var lastSent: UInt64 = 0
     }

@@ -1,0 +1,177 @@
+// Applies the commands that clients send without joining a room.
+//
+// `check` finds every reason for a failure before anything changes. So a failed command needs no
+// rollback, and `cannotFail` can tell in advance that a batch needs none.
+extension Chat {
+    mutating func execute(
+        _ command: RoomCommand, for key: String, _ entry: inout AppliedEntry
+    ) -> RoomAnswer {
+        do throws(RoomFailure) {
+            if case .create(let description, let users) = command.action {
+                return try createRoom(named: key, description, users, command, entry)
+            }
+            return try execute(command, in: try check(command, for: key), &entry)
+        } catch {
+            return .failed(error)
+        }
+    }
+
+    /// Returns the room of a command other than `create`. A publication can still fail if its
+    /// client message ID is taken.
+    private func check(_ command: RoomCommand, for key: String) throws(RoomFailure) -> UniqueID {
+        guard let id = UniqueID(key),
+            let failure = rooms.table.read(id, { $0.failure(of: command) })
+        else { throw .roomNotFound }
+        if let failure { throw failure }
+        return id
+    }
+
+    /// Within a batch, earlier commands for the same room may add messages and users. Those that
+    /// can remove users or the room count as fallible themselves.
+    public func cannotFail(_ command: ChatCommand, of key: String, isFirst: Bool) -> Bool {
+        guard case .room(let command) = command else { return false }
+        switch command.action {
+        case .create, .deleteRoom, .removeUser, .publish(_, _, clientMessageID: .some): return false
+        // An earlier publication may trim the history, and an earlier deletion prevents an edit.
+        case .edit, .deleteMessage: guard isFirst else { return false }
+        case .publish, .markRead, .addUser: break
+        }
+        return (try? check(command, for: key)) != nil
+    }
+
+    private mutating func execute(
+        _ command: RoomCommand, in room: UniqueID, _ entry: inout AppliedEntry
+    ) throws(RoomFailure) -> RoomAnswer {
+        let (user, origin) = (command.requester.user ?? "", command.origin)
+        switch command.action {
+        case .create: preconditionFailure("a new room has no ID yet")
+        case .deleteRoom: deleteRoom(room, as: user, origin, &entry)
+        case .publish(let content, let data, let clientMessageID):
+            var submission = MessageSubmission(
+                room: room, user: user, connection: .guest, id: origin.id, content: content,
+                clientMessageID: clientMessageID, at: origin.at)
+            submission.data = data
+            return try publish(submission, &entry)
+        case .edit(let sequence, let edit):
+            return try changeMessage(sequence, in: room, edit, at: origin.at, &entry)
+        case .deleteMessage(let sequence):
+            return try changeMessage(sequence, in: room, nil, at: origin.at, &entry)
+        case .markRead(let sequence):
+            guard let position = rooms.change(room, { $0.markRead(sequence, by: user) }) else {
+                throw .roomNotFound
+            }
+            return .readPosition(position)
+        case .addUser(let name): rooms.addUser(name, to: room)
+        case .removeUser(let name): rooms.removeUser(name, from: room, at: origin.at, &entry)
+        }
+        return .done
+    }
+
+    private mutating func createRoom(
+        named name: String, _ description: String, _ users: [String]?, _ command: RoomCommand,
+        _ entry: borrowing AppliedEntry
+    ) throws(RoomFailure) -> RoomAnswer {
+        let (requester, origin) = (command.requester, command.origin)
+        guard let creator = requester.user else { throw .invalidRequest }
+        guard users == nil || requester.role == .moderator else { throw .unauthorized }
+        guard rooms.room(named: name) == nil else {
+            throw .nameTaken(room: rooms.room(named: name, visibleTo: requester))
+        }
+        let creation = RoomCreation(
+            id: origin.id, name: name, creator: creator, description: description,
+            admin: origin.node, at: origin.at)
+        guard (try? rooms.create(creation, at: entry.index, owner: entry.caller)) != nil else {
+            throw .invalidRequest
+        }
+        if users != nil { rooms.makePrivate(origin.id) }
+        for user in users ?? [] { rooms.addUser(user, to: origin.id) }
+        let details = RoomDetails(isPrivate: users != nil, readSequence: 0)
+        return .room(RoomInfo(creation: creation, memberCount: 0, details: details))
+    }
+
+    /// Deletes a room without a vote, so that the answer can say that it is gone. The other
+    /// clusters are notified as if they had been unreachable during the vote.
+    private mutating func deleteRoom(
+        _ room: UniqueID, as user: String, _ origin: RoomCommand.Origin, _ entry: inout AppliedEntry
+    ) {
+        let deletion = Deletion(
+            transaction: origin.id, user: user, requester: .nobody, since: entry.stamp,
+            participants: rooms.isPrivate(room) ? [] : origin.peers)
+        entry.emit(.deletionBegun(room: room, transaction: origin.id, by: .nobody, user: user))
+        rooms.table.update(room) { $0.deletion = deletion }
+        decideDeletion(of: room, origin.id, .commit(without: []), &entry)
+    }
+
+    private mutating func publish(
+        _ submission: MessageSubmission, _ entry: inout AppliedEntry
+    ) throws(RoomFailure) -> RoomAnswer {
+        let answer: ChatAnswer
+        do throws(Refusal) {
+            answer = try rooms.append(submission, limits: limits(of: entry), &entry)
+        } catch {
+            throw error == .nameTaken ? .messageIDReused : .invalidRequest
+        }
+        guard case .sent(_, let id, let sequence, let at) = answer else {
+            preconditionFailure("\(answer) is not the answer to a message")
+        }
+        return .published(id: id, sequence: sequence, at: at)
+    }
+
+    /// Edits a message, or deletes it if `edit` is nil.
+    private mutating func changeMessage(
+        _ sequence: UInt64, in room: UniqueID, _ edit: MessageEdit?, at: WallTime,
+        _ entry: inout AppliedEntry
+    ) throws(RoomFailure) -> RoomAnswer {
+        let stored = rooms.table.read(room) { $0.history[$0.history.resolving(sequence)] }
+        guard var message = stored ?? nil else { throw .messageNotFound }
+        if !message.isDeleted {
+            rooms.change(room) { $0.history.change(&message, edit, at: at) }
+            rooms.countErasure(entry)
+            entry.emit(.messageChanged(room: room, message))
+        }
+        return .changed(
+            ChangeReceipt(
+                id: message.id, sequence: message.sequence, revision: message.revision,
+                editedAt: message.editedAt,
+                hasRemoteCopies: !clusters.table.isEmpty && !rooms.isPrivate(room)))
+    }
+}
+
+extension Room {
+    /// Why a command for this room fails, if it does.
+    fileprivate func failure(of command: RoomCommand) -> RoomFailure? {
+        let requester = command.requester
+        if let failure = failure(for: requester) { return failure }
+        guard requester.user != nil || !command.needsUser else { return .invalidRequest }
+        let isModerator = requester.role == .moderator
+        switch command.action {
+        case .create, .publish: return nil
+        case .deleteRoom:
+            guard isModerator || requester.isUser(creator) else { return .unauthorized }
+            return deletion == nil ? nil : .invalidState
+        case .edit(let sequence, _), .deleteMessage(let sequence):
+            guard let message = history[history.resolving(sequence)] else {
+                return .messageNotFound
+            }
+            guard isModerator || requester.isUser(message.user) else { return .unauthorized }
+            if case .edit = command.action, message.isDeleted { return .messageNotFound }
+            return nil
+        case .markRead(let sequence):
+            let origin = History.origin(of: history.resolving(sequence))
+            return origin == History.origin(of: history.lastSequence) ? nil : .messageNotFound
+        case .addUser, .removeUser:
+            guard isModerator else { return .unauthorized }
+            return isPrivate ? nil : .invalidState
+        }
+    }
+
+    /// Moves a read position forward, at most to the last message.
+    fileprivate mutating func markRead(_ sequence: UInt64, by name: String) -> ReadPosition {
+        let user = TextKey(name)
+        let last = History.numberInEpoch(of: history.lastSequence)
+        let number = min(History.numberInEpoch(of: sequence), last)
+        if number > readPositions[user] ?? 0 { setReadPosition(number, of: user) }
+        return ReadPosition(
+            user: name, readSequence: readSequence(of: name), lastSequence: history.lastSequence)
+    }
+}

@@ -1,0 +1,167 @@
+/// A read of the rooms hosted here. Its key is the room's ID, or empty for a list.
+public struct ChatQuery: Wire {
+    /// What to read.
+    public enum Subject: Equatable, Sendable {
+        /// A page of rooms. The node fills in which of them the caller may see.
+        case rooms(name: String?, Paging, RoomVisibility = RoomVisibility())
+        case room
+        case history(HistoryRange)
+        /// The users who have joined.
+        case members(Paging)
+        /// The list of a private room.
+        case users(Paging)
+        /// Stands for a signal in an HTTP exchange. The agent sends it; the state refuses it.
+        case signal(Signal)
+    }
+
+    public var subject: Subject
+    public var requester: RoomRequester
+
+    /// A query as a client sends it. The node fills in the role.
+    public init(_ subject: Subject, by user: String?) {
+        self.subject = subject
+        requester = RoomRequester(user)
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        switch subject {
+        case .rooms(let name, let paging, let visibility):
+            writer.write(kind: 1, name, paging, visibility)
+        case .room: writer.write(kind: 2)
+        case .history(let range): writer.write(kind: 3, range)
+        case .members(let paging): writer.write(kind: 4, paging)
+        case .users(let paging): writer.write(kind: 5, paging)
+        case .signal(let signal): writer.write(kind: 6, signal)
+        }
+        requester.write(to: &writer)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 1: subject = try reader.read(Subject.rooms)
+        case 2: subject = .room
+        case 3: subject = try reader.read(Subject.history)
+        case 4: subject = try reader.read(Subject.members)
+        case 5: subject = try reader.read(Subject.users)
+        case 6: subject = try reader.read(Subject.signal)
+        default: throw .malformed
+        }
+        requester = try reader.read()
+    }
+}
+
+/// Selects a page of a list.
+public struct Paging: Wire {
+    /// The `next` of the previous page; nil for the first page.
+    public var after: String?
+    /// From 1 to `maximumLimit`.
+    public var limit: Int
+
+    public static let maximumLimit = 1_000
+
+    public init(after: String? = nil, limit: Int = Paging.maximumLimit) {
+        self.after = after
+        self.limit = limit
+    }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: after, limit) }
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self = try reader.read(Self.init)
+        guard (1...Self.maximumLimit).contains(limit) else { throw .malformed }
+    }
+}
+
+/// Selects a page of a history. Both bounds are exclusive; their epoch may be
+/// `History.currentEpoch`.
+public struct HistoryRange: Wire {
+    public var before: UInt64?
+    /// With it, the page has the oldest messages in the range; without it, the newest.
+    public var after: UInt64?
+    /// From 1 to `maximumLimit`.
+    public var limit: Int
+
+    public static let defaultLimit = 50
+    public static let maximumLimit = 200
+
+    public init(before: UInt64? = nil, after: UInt64? = nil, limit: Int = HistoryRange.defaultLimit)
+    {
+        self.before = before
+        self.after = after
+        self.limit = limit
+    }
+
+    public var isValid: Bool { (1...Self.maximumLimit).contains(limit) }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: before, after, limit) }
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self = try reader.read(Self.init)
+    }
+}
+
+/// A transient event, such as "typing". It is never stored, and delivered at most once.
+public struct Signal: Wire {
+    /// Who receives a signal.
+    public enum Target: Equatable, Sendable {
+        case room(UniqueID)
+        case user(String)
+    }
+
+    public var target: Target
+    /// The sender. A request may leave it to the token.
+    public var user: String?
+    public var name: String
+    /// A JSON value.
+    public var data: [UInt8]?
+
+    public static let maximumNameBytes = 64
+
+    public init(to target: Target, from user: String?, name: String, data: [UInt8]? = nil) {
+        self.target = target
+        self.user = user
+        self.name = name
+        self.data = data
+    }
+
+    /// True if all fields except the data are valid.
+    public var hasValidFields: Bool {
+        if case .user(let receiver) = target, !TextRules.isName(receiver) { return false }
+        return user.map(TextRules.isName) ?? true && TextRules.isName(name)
+            && name.utf8.count <= Self.maximumNameBytes
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        switch target {
+        case .room(let room): writer.write(kind: 1, room)
+        case .user(let receiver): writer.write(kind: 2, receiver)
+        }
+        writer.write(fields: user, name, data)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 1: target = .room(try reader.read())
+        case 2: target = .user(try reader.read())
+        default: throw .malformed
+        }
+        user = try reader.read()
+        name = try reader.read()
+        data = try reader.read()
+    }
+}
+
+extension ServiceMessage {
+    /// A query about a room, or about all rooms if `key` is empty.
+    public static func room(_ key: String, query: ChatQuery) -> ServiceMessage {
+        ServiceMessage(Chat.self, key, query: query)
+    }
+
+    /// The message that stands for a signal in an HTTP exchange.
+    public init(_ signal: Signal) {
+        self = .room("", query: ChatQuery(.signal(signal), by: nil))
+    }
+
+    /// Nil unless this is a query for chat.
+    public var chatQuery: ChatQuery? {
+        service == Chat.number && isQuery && !isAnswer ? try? ChatQuery(decoding: body) : nil
+    }
+}

@@ -1,0 +1,90 @@
+/// Writes what a room has gained in cluster version 13, as snapshot parts that follow the room.
+///
+/// A room that uses none of it has no such parts, so its snapshot is the same as in earlier
+/// versions. Each item is a part of its own, which keeps the steps of a snapshot short.
+struct RoomSupplement: Sendable {
+    /// In the order of writing. The numbers continue those of `Chat`'s other parts.
+    enum Part: UInt8 {
+        case revision = 5
+        case change, privacy, user, readPosition
+    }
+
+    private var revision: UInt64
+    private var changes: OrderedMap<UInt64, MessageChange>.Iterator
+    private var isPrivate: Bool
+    private var users: OrderedMap<TextKey, Nothing>.Iterator?
+    private var readPositions: OrderedMap<TextKey, UInt64>.Iterator
+
+    init(_ room: Room) {
+        revision = room.history.revision
+        changes = room.history.changes.byNumber.makeIterator()
+        isPrivate = room.isPrivate
+        users = room.users?.makeIterator()
+        readPositions = room.readPositions.makeIterator()
+    }
+
+    /// Returns false if no part is left.
+    mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+        if revision > 0 {
+            writer.item { $0.write(kind: Part.revision.rawValue, revision) }
+            revision = 0
+        } else if let (number, change) = changes.next() {
+            writer.item { $0.write(kind: Part.change.rawValue, number, change) }
+        } else if isPrivate {
+            writer.item { $0.write(kind: Part.privacy.rawValue) }
+            isPrivate = false
+        } else if let (user, _) = users?.next() {
+            writer.item { $0.write(kind: Part.user.rawValue, user.text) }
+        } else if let (user, number) = readPositions.next() {
+            writer.item { $0.write(kind: Part.readPosition.rawValue, user.text, number) }
+        } else {
+            return false
+        }
+        return true
+    }
+}
+
+extension Rooms {
+    /// Restores a part of the last room.
+    mutating func restore(
+        _ part: RoomSupplement.Part, from reader: inout ByteReader
+    ) throws(DecodeError) {
+        guard let id = table.last?.key, usersByKey.isEmpty,
+            table.read(id, { $0.canBeFollowed(by: part) }) == true
+        else { throw .malformed }
+        let isValid: Bool?
+        switch part {
+        case .revision:
+            let revision = try reader.number()
+            isValid = change(id) { $0.history.restore(revision: revision) }
+        case .change:
+            let (number, stored) = (try reader.number(), try MessageChange(from: &reader))
+            isValid = change(id) { $0.history.restore(stored, of: number) }
+        case .privacy: return makePrivate(id)
+        case .user:
+            let user = TextKey(try reader.string())
+            isValid = table.read(id) { $0.users?.last.map { $0.key < user } ?? true }
+            addUser(user.text, to: id)
+        case .readPosition:
+            let (user, number) = (TextKey(try reader.string()), try reader.number())
+            isValid = table.read(id) { room in
+                room.readPositions.last.map { $0.key < user } ?? true && number > 0
+                    && number <= History.numberInEpoch(of: room.history.lastSequence)
+            }
+            change(id) { $0.setReadPosition(number, of: user) }
+        }
+        guard isValid == true else { throw .malformed }
+    }
+}
+
+extension Room {
+    /// False if the part would be out of order after those that were restored.
+    fileprivate func canBeFollowed(by part: RoomSupplement.Part) -> Bool {
+        guard host == nil else { return false }
+        switch part {
+        case .revision, .change, .privacy: return !isPrivate && readPositions.isEmpty
+        case .user: return isPrivate && readPositions.isEmpty
+        case .readPosition: return true
+        }
+    }
+}

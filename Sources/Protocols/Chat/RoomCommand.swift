@@ -1,0 +1,215 @@
+/// On whose behalf a request about a room is made.
+public struct RoomRequester: Wire {
+    /// What the caller's token allows. The node that receives the request decides it, because the
+    /// replicated state knows nothing about tokens.
+    public enum Role: UInt8, WireCase {
+        /// May use a public room, and a private one if the user is on its list.
+        case user = 0
+        /// May do everything in the room.
+        case moderator = 1
+        /// The node did not know the room, and so could not check the token against its name. The
+        /// room counts as not found. Only a stored answer can still satisfy such a request.
+        case nobody = 2
+    }
+
+    /// The acting user; nil if the request names none.
+    public var user: String?
+    public var role: Role
+
+    public init(_ user: String?, role: Role = .user) {
+        self.user = user
+        self.role = role
+    }
+
+    func isUser(_ name: String) -> Bool { user?.utf8.elementsEqual(name.utf8) ?? false }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: user, role) }
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(try reader.read(), role: try reader.read())
+    }
+}
+
+/// A change to a room that needs no membership. Clients may send it like the command of any other
+/// service, also in a batch.
+///
+/// Its key is the room's ID in lowercase, or the room's name for `create`.
+public struct RoomCommand: Wire {
+    /// What to do. The epoch of a sequence number may be `History.currentEpoch`.
+    public enum Action: Equatable, Sendable {
+        /// The requester is the creator. A room with `users` is private.
+        case create(description: String, users: [String]?)
+        case deleteRoom
+        case publish(content: String, data: [UInt8]?, clientMessageID: String?)
+        case edit(sequence: UInt64, MessageEdit)
+        case deleteMessage(sequence: UInt64)
+        case markRead(sequence: UInt64)
+        case addUser(String)
+        case removeUser(String)
+    }
+
+    /// What the node that received the command adds to it.
+    public struct Origin: Wire {
+        /// The ID of the new room, message or deletion.
+        public var id = UniqueID(high: 0, low: 0)
+        /// For display only.
+        public var at = WallTime(milliseconds: 0)
+        public var node = NodeID(0)
+        /// The other clusters that are told of a room's deletion, ascending.
+        public var peers: [ClusterName] = []
+
+        public init() {}
+
+        public func write(to writer: inout ByteWriter) { writer.write(fields: id, at, node, peers) }
+        public init(from reader: inout ByteReader) throws(DecodeError) {
+            id = try reader.read()
+            at = try reader.read()
+            node = try reader.read()
+            peers = try reader.read()
+        }
+    }
+
+    public var action: Action
+    public var requester: RoomRequester
+    public var origin = Origin()
+
+    /// The first cluster version that supports these commands, data in messages, and signals.
+    public static let since: UInt32 = 13
+    /// The maximum number of users of a new private room. More can be added later.
+    public static let maximumInitialUsers = 1_000
+
+    /// A command as a client sends it. The node fills in the role and the origin.
+    public init(_ action: Action, by user: String?) {
+        self.action = action
+        requester = RoomRequester(user)
+    }
+
+    /// True if the command is meaningless without an acting user.
+    public var needsUser: Bool {
+        switch action {
+        case .create, .publish, .markRead: true
+        case .deleteRoom, .edit, .deleteMessage, .addUser, .removeUser: false
+        }
+    }
+
+    /// True if the key and all fields except content and data are valid.
+    public func hasValidFields(for key: String) -> Bool {
+        let isUserValid = needsUser ? TextRules.isName : TextRules.hasValidNameLength
+        guard requester.user.map(isUserValid) ?? true else { return false }
+        if case .create(let description, let users) = action {
+            return TextRules.isName(key) && TextRules.isDescription(description)
+                && users?.count ?? 0 <= Self.maximumInitialUsers
+                && users?.allSatisfy(TextRules.isName) ?? true
+        }
+        // A batch recognizes the commands for one room by their key.
+        guard UniqueID(key)?.description == key else { return false }
+        switch action {
+        case .publish(_, _, let id): return id.map(TextRules.hasValidNameLength) ?? true
+        case .edit(_, let edit): return edit != MessageEdit()
+        case .addUser(let user): return TextRules.isName(user)
+        case .removeUser(let user): return TextRules.hasValidNameLength(user)
+        case .create, .deleteRoom, .deleteMessage, .markRead: return true
+        }
+    }
+
+    /// True if the content and the data, where the command has them, are valid.
+    public var hasValidContent: Bool {
+        func isValid(_ content: String?, _ data: [UInt8]?) -> Bool {
+            content.map { TextRules.fitsContentLimit($0) && TextRules.isContent($0) } ?? true
+                && data.map(ChatMessage.isData) ?? true
+        }
+        switch action {
+        case .publish(let content, let data, _): return isValid(content, data)
+        case .edit(_, let edit): return isValid(edit.content, edit.data.applied(to: nil))
+        case .create, .deleteRoom, .deleteMessage, .markRead, .addUser, .removeUser: return true
+        }
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: action, requester, origin)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        action = try reader.read()
+        requester = try reader.read()
+        origin = try reader.read()
+    }
+}
+
+extension RoomCommand.Action: Wire {
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .create(let description, let users): writer.write(kind: 1, description, users)
+        case .deleteRoom: writer.write(kind: 2)
+        case .publish(let content, let data, let id): writer.write(kind: 3, content, data, id)
+        case .edit(let sequence, let edit): writer.write(kind: 4, sequence, edit)
+        case .deleteMessage(let sequence): writer.write(kind: 5, sequence)
+        case .markRead(let sequence): writer.write(kind: 6, sequence)
+        case .addUser(let user): writer.write(kind: 7, user)
+        case .removeUser(let user): writer.write(kind: 8, user)
+        }
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 1: self = try reader.read(Self.create)
+        case 2: self = .deleteRoom
+        case 3: self = try reader.read(Self.publish)
+        case 4: self = try reader.read(Self.edit)
+        case 5: self = try reader.read(Self.deleteMessage)
+        case 6: self = try reader.read(Self.markRead)
+        case 7: self = try reader.read(Self.addUser)
+        case 8: self = try reader.read(Self.removeUser)
+        default: throw .malformed
+        }
+    }
+}
+
+/// The parts of a message that an edit replaces.
+public struct MessageEdit: Wire {
+    /// What happens to the message's data.
+    public enum DataEdit: Equatable, Sendable {
+        case keep
+        /// Nil removes the data.
+        case set([UInt8]?)
+
+        public func applied(to data: [UInt8]?) -> [UInt8]? {
+            if case .set(let new) = self { new } else { data }
+        }
+    }
+
+    /// Nil keeps the content.
+    public var content: String?
+    public var data: DataEdit
+
+    public init(content: String? = nil, data: DataEdit = .keep) {
+        self.content = content
+        self.data = data
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: content, data != .keep)
+        if case .set(let new) = data { new.write(to: &writer) }
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        content = try reader.read()
+        data = try reader.flag() ? .set(try reader.read()) : .keep
+    }
+}
+
+extension ServiceMessage {
+    /// A command for a room. The key is its ID, or its name if it is to be created.
+    public static func room(_ key: String, _ command: RoomCommand) -> ServiceMessage {
+        ServiceMessage(Chat.self, key, command: .room(command))
+    }
+
+    /// Nil for other messages, including the commands of the chat agent.
+    public var roomCommand: RoomCommand? {
+        if case .room(let command)? = command(to: Chat.self) { command } else { nil }
+    }
+
+    /// Nil unless this is the answer to a `RoomCommand` or a `ChatQuery`.
+    public var roomAnswer: RoomAnswer? {
+        if case .room(let answer)? = answer(of: Chat.self) { answer } else { nil }
+    }
+}

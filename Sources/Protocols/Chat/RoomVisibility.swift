@@ -1,0 +1,117 @@
+/// The rooms that a caller's token lets it see in lists. The acting user also sees the private
+/// rooms that list the user.
+public struct RoomVisibility: Wire {
+    /// A name, or all names with a prefix.
+    public struct Pattern: Wire {
+        let name: TextKey
+        let isPrefix: Bool
+
+        public static let all = Pattern("", isPrefix: true)
+
+        public init(_ name: String, isPrefix: Bool) {
+            self.name = TextKey(name)
+            self.isPrefix = isPrefix
+        }
+
+        func matches(_ other: String) -> Bool {
+            isPrefix
+                ? other.utf8.starts(with: name.text.utf8) : other.utf8.elementsEqual(name.text.utf8)
+        }
+
+        public func write(to writer: inout ByteWriter) { writer.write(fields: name.text, isPrefix) }
+        public init(from reader: inout ByteReader) throws(DecodeError) {
+            self.init(try reader.read(), isPrefix: try reader.read())
+        }
+    }
+
+    /// The public rooms with these names.
+    public var readable: [Pattern]
+    /// The public and private rooms with these names.
+    public var moderated: [Pattern]
+
+    /// By default, nothing is visible.
+    public init(readable: [Pattern] = [], moderated: [Pattern] = []) {
+        self.readable = readable
+        self.moderated = moderated
+    }
+
+    public func includes(_ name: String, isPrivate: Bool = false) -> Bool {
+        moderated.contains { $0.matches(name) }
+            || !isPrivate && readable.contains { $0.matches(name) }
+    }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: readable, moderated) }
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self = try reader.read(Self.init)
+    }
+}
+
+/// The hosted rooms that a caller may see, in order of creation.
+///
+/// Rooms are looked up by name and by user, so the cost does not depend on the invisible ones.
+package struct RoomSelection {
+    /// One of the indexes of `Rooms`, if all of its rooms are visible.
+    private var indexed = OrderedMap<RoomPosition, Nothing>()
+    /// The visible rooms that `indexed` lacks.
+    private var others = OrderedMap<RoomPosition, Nothing>()
+    /// How many rooms were examined.
+    package private(set) var cost = 0
+
+    package var count: Int { indexed.count + others.count }
+
+    package init(_ rooms: Rooms, named name: String?, _ visibility: RoomVisibility, user: String?) {
+        if let name {
+            guard let room = rooms.room(named: name).flatMap({ rooms.table[$0] }),
+                visibility.includes(name, isPrivate: room.isPrivate) || room.lists(user)
+            else { return }
+            others[room.position] = Nothing()
+            cost = 1
+        } else if visibility.moderated.contains(.all) {
+            indexed = rooms.positions
+        } else {
+            let readsAll = visibility.readable.contains(.all)
+            if readsAll { indexed = rooms.publicPositions }
+            for pattern in visibility.readable where !readsAll {
+                add(matching: pattern, of: rooms) { isPrivate in !isPrivate }
+            }
+            for pattern in visibility.moderated {
+                add(matching: pattern, of: rooms) { isPrivate in isPrivate || !readsAll }
+            }
+            for position in user.map(rooms.privateRooms) ?? [] {
+                cost += 1
+                others[position] = Nothing()
+            }
+        }
+    }
+
+    private mutating func add(
+        matching pattern: RoomVisibility.Pattern, of rooms: Rooms, where isAdded: (Bool) -> Bool
+    ) {
+        for (name, id) in rooms.names.elements(from: pattern.name) {
+            guard pattern.matches(name.text) else { return }
+            cost += 1
+            guard let (position, isPrivate) = rooms.table.read(id, { ($0.position, $0.isPrivate) }),
+                isAdded(isPrivate)
+            else { continue }
+            others[position] = Nothing()
+        }
+    }
+
+    /// Calls `body` for each room after `start`, until it returns false. Returns false if it did.
+    package func forEach(after start: RoomPosition, _ body: (RoomPosition) -> Bool) -> Bool {
+        var rest = others.elements(from: start)
+        var other = rest.next()?.key
+        for (position, _) in indexed.elements(from: start) {
+            while let earlier = other, earlier < position {
+                guard earlier == start || body(earlier) else { return false }
+                other = rest.next()?.key
+            }
+            guard position == start || body(position) else { return false }
+        }
+        while let position = other {
+            guard position == start || body(position) else { return false }
+            other = rest.next()?.key
+        }
+        return true
+    }
+}

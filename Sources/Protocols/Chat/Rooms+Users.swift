@@ -1,0 +1,83 @@
+// Private rooms and their lists of users.
+
+extension Room {
+    /// True if the room is private and the user is on its list.
+    public func lists(_ user: String?) -> Bool {
+        guard let user else { return false }
+        return users?.contains(TextKey(user)) ?? false
+    }
+
+    /// Why the requester cannot use this room without joining it, if at all.
+    public func failure(for requester: RoomRequester) -> RoomFailure? {
+        guard requester.role != .nobody else { return .roomNotFound }
+        guard host == nil else { return .invalidState }
+        let isAllowed = !isPrivate || requester.role == .moderator || lists(requester.user)
+        return isAllowed ? nil : .unauthorized
+    }
+}
+
+extension Rooms {
+    /// Why the requester cannot use the room without joining it, if at all.
+    package func failure(for requester: RoomRequester, in room: UniqueID) -> RoomFailure? {
+        guard let failure = table.read(room, { $0.failure(for: requester) }) else {
+            return .roomNotFound
+        }
+        return failure
+    }
+
+    package func isPrivate(_ room: UniqueID) -> Bool { table.read(room) { $0.isPrivate } ?? false }
+
+    /// The room with this name, unless it is private and does not list the user.
+    package func room(named name: String, visibleTo requester: RoomRequester) -> UniqueID? {
+        room(named: name).flatMap { failure(for: requester, in: $0) == .unauthorized ? nil : $0 }
+    }
+
+    /// The private rooms that list a user, in order of creation.
+    func privateRooms(of user: String) -> [RoomPosition] {
+        privateRoomsByUser.secondKeys(of: TextKey(user), from: RoomPosition(.zero, .minimum))
+    }
+
+    /// Gives a new room an empty list.
+    mutating func makePrivate(_ id: UniqueID) {
+        let position = table.update(id) { room -> RoomPosition in
+            room.users = OrderedMap()
+            return room.position
+        }
+        if let position { publicPositions[position] = nil }
+    }
+
+    mutating func addUser(_ name: String, to id: UniqueID) {
+        let user = TextKey(name)
+        let position = change(id) { room -> RoomPosition in
+            if !room.lists(name) { room.userBytes += Room.bytes(ofListed: user) }
+            room.users?[user] = Nothing()
+            return room.position
+        }
+        if let position { privateRoomsByUser[Pair(user, position)] = Nothing() }
+    }
+
+    /// Removes a user from the list, along with the user's read position and memberships.
+    mutating func removeUser(
+        _ name: String, from id: UniqueID, at: WallTime, _ entry: inout AppliedEntry
+    ) {
+        let user = TextKey(name)
+        guard table.read(id, { $0.lists(name) }) == true else { return }
+        let result = change(id) { room -> (RoomPosition, Int) in
+            room.users?[user] = nil
+            room.userBytes -= Room.bytes(ofListed: user)
+            if room.readPositions.removeValue(forKey: user) != nil {
+                room.userBytes -= Room.bytes(ofReader: user)
+            }
+            return (room.position, room.memberCount - (room.members.contains(user) ? 1 : 0))
+        }
+        guard let (position, memberCount) = result else { return }
+        privateRoomsByUser[Pair(user, position)] = nil
+        let connections = keys(in: id).map(\.member).filter { isMember(name, of: id, via: $0) }
+        let event = MemberEvent(
+            kind: .left, user: name, memberCount: memberCount, reason: .removed, at: at)
+        entry.emit(.userRemoved(room: id, event, connections: connections))
+        for connection in connections {
+            _ = try? leave(id, user: name, via: connection, reason: .removed, at: at, &entry)
+        }
+    }
+}

@@ -1,0 +1,227 @@
+/// Requests that need no membership: edits, deletions, read positions, history pages and watches.
+extension ChatAgent {
+    /// Such a request, while it waits for its outcome or for a linearizable read.
+    struct RoomRequest: Equatable, Sendable {
+        let connection: ConnectionID
+        let request: ChatRequest
+        /// For a watch: how many `unwatchRoom`s followed it. They are answered after it.
+        var unwatchCount = 0
+    }
+
+    /// The maximum number of rooms that one connection may be in when it asks to watch another.
+    static let maxWatchedRooms = 1_000
+
+    // MARK: Commands
+
+    mutating func submitRoomCommand(
+        of request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
+    ) {
+        guard let (key, command) = request.roomCommand else {
+            preconditionFailure("\(request) is not a room command")
+        }
+        let message = ServiceMessage.room(key, node.resolve(command, for: key, from: connection))
+        roomCommands[node.submit(.service(message))] =
+            RoomRequest(connection: connection, request: request)
+    }
+
+    func onRoomOutcome(_ outcome: Outcome, of pending: RoomRequest, _ node: inout NodeCore) {
+        guard node.clients.touch(pending.connection, node.now) else { return }
+        let reply: ChatReply
+        switch (pending.request, outcome.ofChat) {
+        case (_, .failure(let refusal)): return fail(pending, RequestError(refusal), &node)
+        case (_, .success(.room(.failed(.nameTaken(let room))))):
+            reply = .createFailed(.nameTaken, room: room)
+        case (_, .success(.room(.failed(let failure)))):
+            return fail(pending, RequestError(failure), &node)
+        case (_, .success(.room(.room(let room)))):
+            reply = .roomCreated(RoomSummary(room), createdAt: room.creation.at, members: [])
+        case (.editMessage(let room, _, _, _), .success(.room(.changed(let receipt)))),
+            (.deleteMessage(let room, _, _), .success(.room(.changed(let receipt)))):
+            reply = .changeDone(room: room, receipt)
+        case (.markRead(let room, _, _), .success(.room(.readPosition(let position)))):
+            reply = .readPosition(room: room, position)
+        case (_, .success(let answer)):
+            preconditionFailure("\(answer) is not an answer to \(pending.request)")
+        }
+        node.reply(pending.connection, reply)
+    }
+
+    func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout NodeCore) {
+        guard node.clients.isOpen(pending.connection) else { return }
+        node.emit(.reply(pending.connection, pending.request.failure(error)))
+    }
+
+    // MARK: Reads
+
+    /// Continues with the request once everything committed before it is applied.
+    mutating func catchUp(
+        before request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
+    ) {
+        roomReads[node.submitRead()] = RoomRequest(connection: connection, request: request)
+    }
+
+    /// Continues after `catchUp`, which failed unless `isCaughtUp`.
+    mutating func onRoomRead(_ pending: RoomRequest, isCaughtUp: Bool, _ node: inout NodeCore) {
+        let connection = pending.connection
+        guard node.clients.touch(connection, node.now) else { return }
+        let error: RequestError?
+        switch pending.request {
+        case _ where !isCaughtUp: error = .unavailable
+        case _ where node.hasLostAccess(connection): error = .unauthenticated
+        case .getHistory(let room, let user, let range):
+            error = sendPage(range, of: room, as: user, to: connection, &node)
+        case .watchRoom(let room, let user, let start):
+            error = watch(room, as: user, from: start, for: connection, &node)
+        default: return send(pending, after: node.state.applied.index, &node)
+        }
+        if let error { fail(pending, error, &node) }
+        guard case .watchRoom(let room, _, _) = pending.request else { return }
+        for _ in 0..<pending.unwatchCount { confirmUnwatch(room, for: connection, &node) }
+    }
+
+    private func sendPage(
+        _ range: HistoryRange, of room: UniqueID, as user: String?, to connection: ConnectionID,
+        _ node: inout NodeCore
+    ) -> RequestError? {
+        let requester = node.requester(.read, of: room, as: user, connection)
+        if let failure = node.state.rooms.failure(for: requester, in: room) {
+            return RequestError(failure)
+        }
+        guard let page = node.state.rooms.table.read(room, { $0.history.page(range) }) else {
+            return .roomNotFound
+        }
+        let reply = ServerMessage.chat(.history(room: room, page))
+        node.answeredBytes += reply.estimatedSize
+        node.emit(.reply(connection, reply))
+        return nil
+    }
+
+    // MARK: Watches
+
+    private mutating func watch(
+        _ room: UniqueID, as user: String?, from start: DeliveryStart, for connection: ConnectionID,
+        _ node: inout NodeCore
+    ) -> RequestError? {
+        let requester = node.requester(.read, of: room, as: user, connection)
+        if let failure = node.state.rooms.failure(for: requester, in: room) {
+            return RequestError(failure)
+        }
+        let rooms = fanOut.members.read(connection) { $0.rooms } ?? []
+        guard rooms.count < ChatAgent.maxWatchedRooms || rooms.contains(room) else {
+            return .overloaded
+        }
+        fanOut.followers.setWatcher(requester, connection, of: room)
+        beginDelivery(
+            of: room, from: start, wantsUpdates: true, to: connection, ChatReply.watching, &node)
+        return nil
+    }
+
+    mutating func unwatch(_ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore) {
+        var lastWatch: UInt64?
+        for (number, pending) in roomReads where pending.connection == connection {
+            if case .watchRoom(room, _, _) = pending.request { lastWatch = number }
+        }
+        guard let lastWatch else { return confirmUnwatch(room, for: connection, &node) }
+        let isQueued = roomReads.update(lastWatch) { pending -> Bool in
+            guard pending.unwatchCount < ChatAgent.maxPendingLists else { return false }
+            pending.unwatchCount += 1
+            return true
+        }
+        if isQueued != true {
+            node.reply(connection, .requestFailed(.watch(room: room), .overloaded))
+        }
+    }
+
+    private mutating func confirmUnwatch(
+        _ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore
+    ) {
+        if fanOut.isWatching(connection, room) { fanOut.endWatch(of: connection, in: room) }
+        node.reply(connection, .unwatched(room: room))
+    }
+
+    // MARK: Removal from a private room
+
+    /// Ends the delivery to a removed user, before any later event of the same entry.
+    mutating func onUserRemoved(
+        _ event: MemberEvent, from room: UniqueID, _ connections: [MemberConnection],
+        _ node: inout NodeCore
+    ) {
+        endWatches(in: room, &node) { $0.utf8.elementsEqual(event.user.utf8) }
+        for member in connections where member.session == node.session {
+            // A connection that stays in the room is notified along with the other members.
+            if endDelivery(to: event.user, via: member.connection, in: room, &node) {
+                node.reply(member.connection, ChatReply(event, in: room))
+            }
+        }
+    }
+
+    /// Ends the delivery to the users whom an installed snapshot has removed. It must come before
+    /// anything else of that snapshot reaches the clients.
+    mutating func notifyRemovals(before old: ReplicatedState, _ node: inout NodeCore) {
+        for id in fanOut.subscribedRooms {
+            guard let room = node.state.room(id), room.isPrivate else { continue }
+            endWatches(in: id, &node) { !room.lists($0) }
+            guard let session = node.session else { continue }
+            for connection in fanOut.receivers(in: id) {
+                let member = MemberConnection(session: session, connection: connection)
+                for ended in old.rooms.memberships(of: member)
+                where ended.room == id && !room.lists(ended.user)
+                    && old.room(id)?.lists(ended.user) == true
+                    && !node.state.rooms.isMember(ended.user, of: id, via: member)
+                {
+                    guard endDelivery(to: ended.user, via: connection, in: id, &node) else {
+                        continue
+                    }
+                    node.reply(
+                        connection,
+                        .memberLeft(
+                            room: id, user: ended.user, memberCount: room.memberCount,
+                            reason: .removed, at: node.wallTime))
+                }
+            }
+        }
+    }
+
+    /// Ends the watches that depend on the list entry of a removed user.
+    private mutating func endWatches(
+        in room: UniqueID, _ node: inout NodeCore, where isRemoved: (String) -> Bool
+    ) {
+        for connection in fanOut.followers.connections(in: room) {
+            guard let watcher = fanOut.followers.watcher(connection, of: room),
+                watcher.role != .moderator, watcher.user.map(isRemoved) ?? true
+            else { continue }
+            fanOut.endWatch(of: connection, in: room)
+            node.reply(connection, .watchEnded(room: room))
+        }
+    }
+
+    /// Returns true if this has unsubscribed the connection.
+    private mutating func endDelivery(
+        to user: String, via connection: ConnectionID, in room: UniqueID, _ node: inout NodeCore
+    ) -> Bool {
+        fanOut.followers.setUpdates(false, for: user, connection, in: room)
+        guard fanOut.hasJoined(connection, room), !node.hasMembership(connection, in: room) else {
+            return false
+        }
+        fanOut.endMembership(of: connection, in: room)
+        return !fanOut.isWatching(connection, room)
+    }
+}
+
+extension NodeCore {
+    /// On whose behalf an admitted request uses a room.
+    @inline(__always)  // A call would copy the node.
+    func requester(
+        _ use: RoomAuthorizer.Use, of room: UniqueID, as user: String?, _ connection: ConnectionID
+    ) -> RoomRequester {
+        authorizer(of: connection).decide(use, of: room, as: user, in: state.rooms).requester
+    }
+
+    /// True when any user is in the room through this connection of this node.
+    @inline(__always)
+    func hasMembership(_ connection: ConnectionID, in room: UniqueID) -> Bool {
+        guard let session else { return false }
+        return state.rooms.hasMembership(
+            MemberConnection(session: session, connection: connection), in: room)
+    }
+}

@@ -1,0 +1,113 @@
+/// Signals go from node to node directly, and never through the log.
+///
+/// A signal to a private room must not reach a user who was removed before it was sent. So the
+/// sending node first catches up with the leader, and the receiving nodes hold the signal until
+/// they have applied as much.
+extension ChatAgent {
+    /// A signal that waits until this node has applied the log up to `index`.
+    struct HeldSignal: Equatable, Sendable {
+        let signal: Signal
+        let index: LogIndex
+        /// It is dropped after this time.
+        let deadline: Instant
+    }
+
+    /// The maximum number of users as whom one connection may listen.
+    static let maxListenedUsers = 100
+    /// Further signals are dropped while this many are held.
+    private static let maxHeldSignals = 256
+    /// Signals share the links between nodes with Raft. So a node sends at most 8 MB of them per
+    /// second, and a quarter of that at once.
+    private static let timePerSignalByte = Interval(nanoseconds: 125)
+    private static let signalBurst = Interval.milliseconds(250)
+
+    mutating func onSignal(
+        _ signal: Signal, of request: ChatRequest, from connection: ConnectionID,
+        _ node: inout NodeCore
+    ) {
+        if case .room(let room) = signal.target,
+            node.state.rooms.table.read(room, { $0.isPrivate }) != false
+        {
+            return catchUp(before: request, for: connection, &node)
+        }
+        send(RoomRequest(connection: connection, request: request), after: .zero, &node)
+    }
+
+    /// Sends the signal of a request to the receivers at all nodes.
+    mutating func send(_ pending: RoomRequest, after index: LogIndex, _ node: inout NodeCore) {
+        guard let requested = pending.request.carriedSignal else {
+            preconditionFailure("\(pending.request) is not a signal")
+        }
+        let connection = pending.connection
+        let authorizer = node.authorizer(of: connection)
+        let requester = authorizer.decide(requested, in: node.state.rooms).requester
+        var signal = requested
+        signal.user = requester.user
+        var answer = RoomAnswer.done
+        if case .room(let room) = signal.target,
+            let failure = node.state.rooms.failure(for: requester, in: room)
+        {
+            answer = .failed(failure)
+        } else {
+            let start = max(signalsSentUntil, node.now)
+            guard start - node.now < Self.signalBurst else {
+                return fail(pending, .overloaded, &node)
+            }
+            signalsSentUntil =
+                start + Self.timePerSignalByte * Int64(128 + (signal.data?.count ?? 0))
+            for peer in node.peering.accepted {
+                node.emit(.send(peer, .signal(signal, after: index)))
+            }
+            deliver(signal, from: connection, &node)
+        }
+        if case .postSignal = pending.request {
+            let message = ServiceMessage(requested).answered(ChatAnswer.room(answer).encoded())
+            node.emit(.reply(connection, .answered(message)))
+        } else if case .failed(let failure) = answer {
+            fail(pending, RequestError(failure), &node)
+        }
+    }
+
+    mutating func onPeerSignal(_ signal: Signal, after index: LogIndex, _ node: inout NodeCore) {
+        deliverHeldSignals(&node)
+        guard node.state.applied.index < index else { return deliver(signal, from: nil, &node) }
+        guard heldSignals.count < Self.maxHeldSignals else { return }
+        let deadline = node.now + node.configuration.limits.requestTimeout
+        heldSignals.append(HeldSignal(signal: signal, index: index, deadline: deadline))
+    }
+
+    /// Delivers the held signals for which the node has caught up, and drops those that are stale.
+    mutating func deliverHeldSignals(_ node: inout NodeCore) {
+        for held in exchange(&heldSignals, with: []) where held.deadline > node.now {
+            if held.index <= node.state.applied.index {
+                deliver(held.signal, from: nil, &node)
+            } else {
+                heldSignals.append(held)
+            }
+        }
+    }
+
+    private func deliver(_ signal: Signal, from sender: ConnectionID?, _ node: inout NodeCore) {
+        let candidates =
+            switch signal.target {
+            case .room(let room): fanOut.followers.connections(in: room).filter { $0 != sender }
+            case .user(let user): fanOut.followers.connections(of: user)
+            }
+        // A signal is not worth disconnecting a slow reader for.
+        let maxBacklog = node.configuration.limits.clientBacklog / 16
+        let receivers = candidates.filter { connection in
+            node.clients.table.read(connection) { $0.backlog <= maxBacklog } ?? false
+        }
+        node.deliver(.signal(signal), to: receivers)
+    }
+}
+
+extension ChatRequest {
+    /// The signal of `signal` or `postSignal`.
+    var carriedSignal: Signal? {
+        switch self {
+        case .signal(let signal), .postSignal(let signal): signal
+        default: nil
+        }
+    }
+}

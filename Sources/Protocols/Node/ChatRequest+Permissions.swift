@@ -1,0 +1,81 @@
+extension ChatRequest {
+    func requirements(_ rooms: Rooms, _ authorizer: RoomAuthorizer) -> ClientRequest.Requirements {
+        typealias Requirements = ClientRequest.Requirements
+        switch self {
+        // The answer only includes the rooms that the caller may read.
+        case .listRooms, .discoverRooms, .findRooms:
+            return Requirements(permissions: authorizer.permissions(toActAs: roomQuery?.user))
+        case .createRoom(let name, let creator, let description):
+            let command = RoomCommand(.create(description: description, users: nil), by: creator)
+            return Requirements(authorizer.decide(command, for: name, in: rooms))
+        case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
+            return Requirements(
+                authorizer.decide(.read, of: room, as: user, in: rooms, mayBeForeign: true))
+        case .deleteRoom(let room, let user):
+            return Requirements(
+                authorizer.decide(.write, of: room, as: user, in: rooms, mayBeForeign: true))
+        case .sendMessage(let room, let user, _, _),
+            .sendMessageWithData(let room, let user, _, _, _):
+            // A membership proves that the user is listed, unless a moderator has joined.
+            let isUnlistedModerator =
+                rooms.table.read(room) { $0.isPrivate && !$0.lists(user) } == true
+                && authorizer.decide(.read, of: room, as: user, in: rooms).requester.role
+                    == .moderator
+            let use: RoomAuthorizer.Use = isUnlistedModerator ? .moderate : .write
+            return Requirements(
+                authorizer.decide(use, of: room, as: user, in: rooms, mayBeForeign: true))
+        case .leaveRoom(_, let user), .listen(let user):
+            return Requirements(permissions: authorizer.permissions(toActAs: user))
+        case .unwatchRoom, .unlisten: return Requirements()
+        case .watchRoom(let room, let user, _), .getHistory(let room, let user, _):
+            return Requirements(authorizer.decide(.read, of: room, as: user, in: rooms))
+        case .createPrivateRoom, .editMessage, .deleteMessage, .markRead:
+            guard let (key, command) = roomCommand else {
+                preconditionFailure("\(self) is not a room command")
+            }
+            return Requirements(authorizer.decide(command, for: key, in: rooms))
+        case .signal(let signal), .postSignal(let signal):
+            return Requirements(authorizer.decide(signal, in: rooms))
+        case .call(let call, let context):
+            let names = Set([context.caller, call.sender].compactMap { $0?.text }).sorted()
+            let callers: [String?] = names.isEmpty ? [nil] : names
+            return Requirements(
+                permissions: callers.map { Permission(Permission.peer, $0, isWrite: true) })
+        }
+    }
+}
+
+extension ClientRequest.Requirements {
+    fileprivate init(_ decision: RoomAuthorizer.Decision) {
+        self.init(permissions: decision.permissions, hasUnknownRoom: decision.hasUnknownRoom)
+    }
+
+    /// Replaces the permission for everything that each chat message starts with by those for its
+    /// room. The agent's own commands keep it, and are then refused as invalid.
+    mutating func narrow(toRoomsOf info: RequestInfo, _ rooms: Rooms, _ authorizer: RoomAuthorizer)
+    {
+        for (index, message) in info.messages.enumerated().reversed()
+        where message.service == Chat.number {
+            let decision =
+                message.roomCommand.map { authorizer.decide($0, for: message.key, in: rooms) }
+                ?? message.chatQuery.map { authorizer.decide($0, for: message.key, in: rooms) }
+            guard let decision else { continue }
+            permissions.replaceSubrange(index...index, with: decision.permissions)
+            if decision.hasUnknownRoom { hasUnknownRoom = true }
+        }
+    }
+}
+
+extension Node {
+    /// Completes the chat commands or the chat query of an authorized request.
+    mutating func resolveChat(
+        in request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID
+    ) {
+        guard info.messages.contains(where: { $0.service == Chat.number }),
+            info.validationError == nil, case .service(let message, let numbering) = request
+        else { return }
+        info.messages = info.messages.map { core.resolve(chat: $0, from: connection) }
+        let batch = message.batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
+        request = .service(batch ?? info.messages[0], request: numbering)
+    }
+}
