@@ -4,7 +4,10 @@ import Protocols
 /// Benchmarks of state machines.
 enum MicroMachines {
     static var factories: [() -> [Micro.Row]] {
-        [{ [outbox(), apply(), propose(batch: 1), propose(batch: 64), edge()] }]
+        [
+            { [outbox(), apply(), propose(batch: 1), propose(batch: 64), edge()] },
+            { [historyPage(of: 1_000, "1,000"), historyPage(of: 1_000_000, "1,000,000")] },
+        ]
     }
 
     private static func outbox() -> Micro.Row {
@@ -127,6 +130,44 @@ enum MicroMachines {
             // Each entry yields an outcome and a message, unless it was rejected.
             precondition(fixture.effects.count == 2 * operations, "every message is new")
             return end - start
+        }
+    }
+
+    /// A room that keeps this many short messages.
+    private static func state(withMessages count: Int) -> ReplicatedState {
+        var fixture = StateFixture()
+        var limits = StateLimits().history
+        (limits.count, limits.bytes) = (count, 1 << 30)
+        fixture.apply(.setHistoryLimits(limits))
+        for number in 0..<UInt64(count) {
+            let submission = MessageSubmission(
+                room: MicroCodecs.room, user: "alice", connection: fixture.connection,
+                id: UniqueID(high: number, low: 1),
+                content: "a message of forty bytes, or thereabouts",
+                clientMessageID: nil, at: WallTime(milliseconds: 0))
+            fixture.apply(.send(submission))
+            fixture.effects.removeAll(keepingCapacity: true)
+        }
+        return fixture.state
+    }
+
+    /// Reads pages at random positions. The room is filled only if the row is selected.
+    private static func historyPage(of count: Int, _ label: String) -> Micro.Row {
+        var filled: ReplicatedState?
+        var prng = Prng(seed: 1)
+        let (key, operations) = (MicroCodecs.room.description, 100)
+        return Micro.Row(name: "state: a page of 50 of \(label) messages", operations: operations) {
+            let state = filled ?? state(withMessages: count)
+            filled = state
+            let start = monotonicNanoseconds()
+            for _ in 0..<operations {
+                let range = HistoryRange(before: 51 + prng.below(UInt64(count - 50)))
+                let answer = state.answer(ChatQuery(.history(range), by: nil), of: key)
+                guard case .history(let page) = answer, page.messages.count == 50 else {
+                    preconditionFailure("every page is full")
+                }
+            }
+            return monotonicNanoseconds() - start
         }
     }
 
