@@ -57,5 +57,25 @@ extension Live {
                 "Origin: https://other.example\r\n")
             #expect(foreign.status == 403)
         }
+
+        @Test("messages can be published and read, but rooms are created separately")
+        func chat() throws {
+            let cluster = try Cluster(1)
+            let node = cluster.nodes[0]
+            let creation = #"{"room_name": "team", "creator_id": "ann"}"#
+            let id = try #require(
+                try sendRequest("POST", node, "/rooms", creation).json["room_id"] as? String)
+            let publish = #"""
+                {"method": "POST", "path": "/rooms/\#(id)/messages", "idempotency_key": "k",
+                 "body": {"username": "ann", "content": "hello"}}
+                """#
+            let changes = try bulk(
+                node, publish, publish,
+                #"{"method": "POST", "path": "/rooms", "body": \#(creation)}"#,
+                #"{"method": "DELETE", "path": "/rooms/\#(id)"}"#)
+            #expect(changes.statuses == [201, 201, 400, 400])
+            let reads = try bulk(node, #"{"method": "GET", "path": "/rooms/\#(id)/messages"}"#)
+            #expect((reads.bodies.first?["messages"] as? [Any])?.count == 1)
+        }
     }
 }

@@ -146,6 +146,7 @@ extension NodeCore {
 
     /// Answers a query from the local state; nil if no service can decode it.
     package func localAnswer(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
+        if query.service == Bulk.service { return localAnswer(bulk: query, at: now) }
         if let chatQuery = query.chatQuery {
             return query.answered(ChatAnswer.room(state.answer(chatQuery, of: query.key)).encoded())
         }

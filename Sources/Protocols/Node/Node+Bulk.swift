@@ -125,13 +125,22 @@ extension Node {
 extension Bulk {
     /// False for a command or query that must be a separate request.
     ///
-    /// A proxy that blocks the routes of operators would not block a bulk, and the quota of images
-    /// does not count the other operations.
+    /// A proxy that blocks the routes of operators would not block a bulk, and the limits of images
+    /// and rooms do not count the other operations.
     public static func accepts(_ message: ServiceMessage) -> Bool {
         switch message.service {
         case Members.number, Revocations.number, Bulk.service: false
         case Images.number: message.command(to: Images.self) == .remove
+        case Chat.number: accepts(chat: message)
         default: true
+        }
+    }
+
+    private static func accepts(chat message: ServiceMessage) -> Bool {
+        if case .signal? = message.chatQuery?.subject { return false }
+        switch message.roomCommand?.action {
+        case .create?, .deleteRoom?: return false
+        default: return true
         }
     }
 }

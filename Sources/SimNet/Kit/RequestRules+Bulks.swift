@@ -21,7 +21,10 @@ extension RequestRules {
     }
 
     private static func belongsInBulk(_ message: ServiceMessage) -> Bool {
-        [Locks.number, Queues.number, Cache.number, Registers.number, Chat.number]
+        if case .signal? = message.chatQuery?.subject { return false }
+        if case .create? = message.roomCommand?.action { return false }
+        if case .deleteRoom? = message.roomCommand?.action { return false }
+        return [Locks.number, Queues.number, Cache.number, Registers.number, Chat.number]
             .contains(message.service) || message.command(to: Images.self) == .remove
     }
 

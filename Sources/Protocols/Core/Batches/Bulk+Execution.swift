@@ -37,14 +37,17 @@ extension ReplicatedState {
     }
 }
 
-extension ServiceTable {
+extension NodeCore {
     /// Answers all queries of a bulk from the same state.
-    func answer(bulk message: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
-        message.bulk?.answer { query in
-            answer(query, at: time).map(Outcome.answered) ?? .refused(.malformed)
-        }.encoded()
+    func localAnswer(bulk message: ServiceMessage, at now: Instant) -> ServiceMessage? {
+        let answer = message.bulk?.answer { query in
+            localAnswer(query, at: now).map { .answered($0.body) } ?? .refused(.malformed)
+        }
+        return answer.map { message.answered($0.encoded()) }
     }
+}
 
+extension ServiceTable {
     /// Applies `finalized` to the answer of each operation.
     func finalized(bulk answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         guard case .results(var results)? = answer.bulkAnswer else { return answer }

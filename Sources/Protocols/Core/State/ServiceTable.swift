@@ -82,7 +82,6 @@ public struct ServiceTable: Sendable {
     /// Nil if no service can decode the query.
     public func answer(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
         if query.service == Chat.number { return chat.answer(encoded: query, at: time) }
-        if query.service == Bulk.service { return answer(bulk: query, at: time) }
         return index(of: query.service).flatMap { others[$0].answer(encoded: query, at: time) }
     }
 
