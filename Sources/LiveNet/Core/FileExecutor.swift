@@ -7,7 +7,7 @@ package final class FileExecutor {
     /// The maximum number of files kept open for writing; the oldest is closed first.
     private static let maximumOpenFiles = 4
 
-    private let path: String
+    package let path: String
     private let directory: Int32
     private let lock: Int32
     private var isClosed = false
@@ -201,6 +201,13 @@ package final class FileExecutor {
             }
             if name != "." && name != ".." { names.append(name) }
         }
+    }
+
+    /// Fails if the file cannot be opened for reading.
+    package func checkReadable(_ name: String) throws(StorageFailure) {
+        let file = openat(directory, name, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { throw failure("read", name) }
+        Glibc.close(file)
     }
 
     /// The `errno` of the last failure to open a file for reading.

@@ -6,6 +6,8 @@ package struct StorageReport {
     package var logJobs = 0
     /// The number of completed background jobs.
     package var backgroundJobs = 0
+    /// The results of the completed reads, oldest first.
+    package var reads: [StoredRead.Content] = []
     /// The failure that stopped the thread's work, if any.
     package var failure: StorageFailure?
     /// Total since the directory was opened.
@@ -21,10 +23,11 @@ package struct StorageReport {
 /// There are two FIFO queues: log jobs, and background jobs such as snapshots and deletions. A log
 /// job runs before the next *operation* of a background job, so that a large snapshot does not
 /// delay the log. The two never touch the same file. Anything that depends on a durable snapshot is
-/// requested only after the snapshot has completed.
+/// requested only after the snapshot has completed. Reads have a third queue, which comes between the
+/// two. So a read always precedes a deletion that was requested later.
 ///
 /// ## Function
-/// After a failure the thread does no more work. `stop` returns when both queues are empty.
+/// After a failure the thread does no more work. `stop` returns when all queues are empty.
 package final class StorageThread: @unchecked Sendable {
     // All variables but `executor` are guarded by the monitor. The executor belongs to the thread
     // from `start` to `stop`, and to the caller before and after.
@@ -37,6 +40,7 @@ package final class StorageThread: @unchecked Sendable {
     private let monitor = Monitor()
     private var thread = pthread_t()
     private var logQueue: [[FileOperation]] = []
+    private var readQueue: [StoredRead] = []
     private var backgroundQueue: [any BackgroundJob] = []
     /// The remaining operations of the current background job. Used only on the storage thread.
     private var currentJob: (any BackgroundJob)?
@@ -66,6 +70,12 @@ package final class StorageThread: @unchecked Sendable {
         monitor.signal()
     }
 
+    /// Queues a read.
+    package func perform(_ read: StoredRead) {
+        monitor.locked { readQueue.append(read) }
+        monitor.signal()
+    }
+
     /// Queues a background job.
     package func perform(_ job: any BackgroundJob) {
         monitor.locked { backgroundQueue.append(job) }
@@ -78,11 +88,12 @@ package final class StorageThread: @unchecked Sendable {
             let taken = report
             report.logJobs = 0
             report.backgroundJobs = 0
+            report.reads = []
             return taken
         }
     }
 
-    /// Lets the thread finish both queues, then joins it.
+    /// Lets the thread finish all queues, then joins it.
     package func stop() {
         monitor.locked { isStopping = true }
         monitor.signal()
@@ -100,12 +111,17 @@ package final class StorageThread: @unchecked Sendable {
         while true {
             if report.failure != nil {
                 logQueue = []
+                readQueue = []
                 backgroundQueue = []
                 currentJob = nil
             }
             if !logQueue.isEmpty {
                 let operations = logQueue.removeFirst()
                 return { self.performLogJob(operations) }
+            }
+            if !readQueue.isEmpty {
+                let read = readQueue.removeFirst()
+                return { self.performRead(read) }
             }
             if currentJob != nil { return { self.performStep() } }
             // Between jobs all deletions are durable, because a job that deletes files ends with a
@@ -134,6 +150,17 @@ package final class StorageThread: @unchecked Sendable {
         updateReport(failure) {
             $0.logJobs += 1
             $0.lastLogJobDuration = Interval(nanoseconds: elapsed)
+        }
+    }
+
+    private func performRead(_ read: StoredRead) {
+        do throws(RecoveryError) {
+            let content = try read.perform(on: DirectoryReader(path: executor.path))
+            updateReport(nil) { $0.reads.append(content) }
+        } catch {
+            let failure = StorageFailure(
+                step: "a read (\(error))", directory: executor.path, code: EIO)
+            updateReport(failure) { _ in }
         }
     }
 

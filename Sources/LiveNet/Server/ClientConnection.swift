@@ -126,7 +126,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     /// state.
     private func fetchBackup(for answer: ServerMessage) {
         isBackingUp = false
-        server.queryNode(for: id, { $0.withNode { $0.backup } }) { [self] in
+        server.queryNode(for: id, { $0.backup() }) { [self] in
             fetchedBackup = [$0]
             step(.answer(answer))
             fetchedBackup = []

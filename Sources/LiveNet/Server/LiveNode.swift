@@ -40,6 +40,8 @@ public final class LiveNode: PeerLinkOwner {
     private var timeZones = TimeZoneMonitor()
     /// Log writes that are not durable yet, with their start times.
     private var pendingWrites: [(token: PersistToken, since: Instant)] = []
+    var deferredSends: [NodeID: DeferredSends] = [:]
+    private var trimmer = HeapTrimmer()
     private var recorder: Recorder?
     private var images: ImageStore!
     /// Copies the queues to Redis, if configured.
@@ -59,6 +61,8 @@ public final class LiveNode: PeerLinkOwner {
         case needsOperator(String)
         /// The node must restart under this ID, because its data directory is new.
         case renamed(NodeID)
+        /// The node must start again, to load the leader's snapshot in place of its state.
+        case reloading
     }
 
     /// Opens the data directory, recovers the node from it, and starts listening.
@@ -68,11 +72,14 @@ public final class LiveNode: PeerLinkOwner {
         admission = Admission(threads: settings.threads)
         let starting = StartupServer(settings)
         defer { starting.stop() }
-        let opened: OpenedStorage
+        // A recording begins with everything that the directory holds.
+        let isRecording = settings.recordDirectory != nil
+        var opened: OpenedStorage
         do {
             opened = try Storage.open(
                 loop: loop, path: settings.dataDirectory, node: settings.node,
-                lostTail: settings.lostTail)
+                lostTail: settings.lostTail,
+                evictsPayloads: settings.limits.logTailBytes > 0 && !isRecording)
         } catch {
             throw StartError("\(error)")
         }
@@ -96,8 +103,9 @@ public final class LiveNode: PeerLinkOwner {
         configuration.federation.heartbeatInterval = settings.federation.heartbeatInterval
         configuration.federation.heartbeatTimeout = settings.federation.heartbeatTimeout
         let now = loop.now
+        let recorded = isRecording ? opened.durable : DurableState()
         do {
-            node = try Node(configuration, durable: opened.durable, now: now)
+            node = try Node(configuration, taking: &opened.durable, now: now)
             certificate = try settings.loadCertificate()
             images = try ImageStore(
                 loop: loop, path: settings.imageDirectory,
@@ -117,7 +125,7 @@ public final class LiveNode: PeerLinkOwner {
         federation = FederationLinks(
             loop: loop, log: log, peers: settings.federation.peers,
             onResult: { [unowned self] in step(.called($0, $1)) })
-        recorder = Recorder.begin(settings, log: log, node, opened.durable, now: now)
+        recorder = Recorder.begin(settings, log: log, node, recorded, now: now)
         attach()
         starting.stop()
         do { try listen() } catch {
@@ -171,7 +179,11 @@ public final class LiveNode: PeerLinkOwner {
             recordWriteLatency($0)
             step(.persisted($0))
         }
-        storage.onSnapshotSaved = { [unowned self] in step(.snapshotSaved($0)) }
+        storage.onSnapshotSaved = { [unowned self] in
+            step(.snapshotSaved($0))
+            trimmer.invalidate()
+        }
+        storage.onResult = { [unowned self] in step(.storage($0)) }
         storage.onFailure = { [unowned self] in end(.failed("\($0)")) }
         loop.onDeadline = { [unowned self] in onDeadline($0) }
     }
@@ -261,7 +273,10 @@ public final class LiveNode: PeerLinkOwner {
         updateDeadline()
     }
 
-    package func linkUp(_ peer: NodeID) { step(.peerUp(peer)) }
+    package func linkUp(_ peer: NodeID) {
+        deferredSends[peer] = nil
+        step(.peerUp(peer))
+    }
 
     package func linkDown(_ peer: NodeID) { step(.peerDown(peer)) }
 
@@ -318,6 +333,7 @@ public final class LiveNode: PeerLinkOwner {
             // A leader sends the new entry in this iteration, together with its other messages.
             if proposes, let next = node.deadline, next <= loop.now { step(.tick) }
             checkPools(now)
+            if trimmer.isDue(now) { trimmer.check(stateBytes: withNode { $0.state.byteCount }) }
         }
         links.onDeadline(now)
         if let recorder, recorder.deadline <= now { recorder.flush(node, now) }
@@ -333,12 +349,13 @@ public final class LiveNode: PeerLinkOwner {
 
     private func perform(_ effect: NodeEffect) {
         switch effect {
-        case .send(let peer, let message): links.send(message.encoded(), to: peer)
+        case .send(let peer, let message): send(message, to: peer)
         case .persist(let write, let token):
             pendingWrites.append((token, loop.now))
             storage.persist(write, token)
         case .saveSnapshot(let snapshot, let token): storage.saveSnapshot(snapshot, token)
         case .compactLog(let index): storage.compact(through: index)
+        case .storage(let request): storage.perform(request)
         case .reply(let id, let message): reply(id, message)
         case .deliver(let receivers, let message):
             counters.deliveries += UInt64(receivers.count)
@@ -392,6 +409,7 @@ public final class LiveNode: PeerLinkOwner {
         let line: String
         switch reason {
         case .drained: return end(.stopped)
+        case .reloading: return isDraining ? end(.stopped) : reload()
         case .renamed(let id):
             log.warning(
                 "the cluster knows \(node) with another data directory: this one is new, so the node continues "
@@ -451,7 +469,7 @@ public final class LiveNode: PeerLinkOwner {
         exitReason = reason
         switch reason {
         case .failed(let line), .needsOperator(let line): log.error("\(line)")
-        case .stopped, .renamed: break
+        case .stopped, .renamed, .reloading: break
         }
         loop.stop()
     }
@@ -472,6 +490,15 @@ public final class LiveNode: PeerLinkOwner {
             log.error("\(failure)")
         }
         recorder?.close(node)
+    }
+
+    /// Frees the replicated state, whatever else still refers to this object. Call it after
+    /// `shutDown`, before another node starts in the process.
+    public func releaseState() {
+        if let empty = try? Node(node.configuration, durable: DurableState(), now: .zero) {
+            node = empty
+        }
+        HeapTrimmer.trim()
     }
 }
 

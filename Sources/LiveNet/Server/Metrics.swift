@@ -45,7 +45,7 @@ extension LiveNode {
             Metric("log_syncs_total", storage.syncs, "Syncs of files and directories."),
             Metric("log_batches_total", storage.batches, "Batches of the log that are durable."),
             Metric("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),
-            Metric("log_memory_bytes", node.raft.log.byteCount, "Entries held in memory."),
+            Metric("log_memory_bytes", node.raft.log.residentBytes, "Entries held in memory."),
             Metric("state_bytes", node.state.byteCount, "An estimate of the replicated state."),
             Metric(
                 "state_limit_bytes", settings.limits.stateBytes,
@@ -78,7 +78,7 @@ extension LiveNode {
         [
             Metric(
                 "log_bytes_written_total", storage.bytesWritten, "See log_written_bytes_total."),
-            Metric("log_bytes_in_memory", node.raft.log.byteCount, "See log_memory_bytes."),
+            Metric("log_bytes_in_memory", node.raft.log.residentBytes, "See log_memory_bytes."),
             Metric(
                 "log_last_batch_microseconds", storage.lastBatch.nanoseconds / 1_000,
                 "See log_sync_seconds."),

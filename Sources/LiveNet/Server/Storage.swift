@@ -4,7 +4,7 @@ import Glibc
 public struct OpenedStorage {
     public let storage: Storage
     /// The recovered state that the node starts from.
-    public let durable: DurableState
+    public var durable: DurableState
     /// The identity of the directory, with the current boot.
     public let identity: DirectoryIdentity
     /// True if an incomplete batch at the end of the log was truncated. It was never acknowledged,
@@ -36,6 +36,9 @@ public final class Storage {
     private var inFlight: (end: LogPosition, token: PersistToken)?
     /// One completion for each unfinished background job of the storage thread, oldest first.
     private var completions: [() -> Void] = []
+    /// One completion for each unfinished read, oldest first.
+    private var readCompletions: [(StoredRead.Content) -> Void] = []
+    private var backups = BackupPins()
     private var failure: StorageFailure?
     private var isClosed = false
 
@@ -43,7 +46,9 @@ public final class Storage {
     public var onPersisted: ((PersistToken) -> Void)?
     /// The snapshot of this token is durable.
     public var onSnapshotSaved: ((PersistToken) -> Void)?
-    /// A write or sync failed, and the node must stop. Called once.
+    /// A `StorageRequest` has completed.
+    public var onResult: ((StorageResult) -> Void)?
+    /// A write, sync or read failed, and the node must stop. Called once.
     public var onFailure: ((StorageFailure) -> Void)?
 
     /// Syncs since the directory was opened, for metrics.
@@ -57,11 +62,12 @@ public final class Storage {
 
     /// Opens and locks the data directory at `path`, creating it if necessary, then recovers its
     /// content and makes that durable. The I/O is synchronous. `observer` is called after each file
-    /// operation, on the thread that performed it.
+    /// operation, on the thread that performed it. With `evictsPayloads`, the payloads of commands
+    /// are left on disk.
     public static func open(
         loop: Loop, path: String, node: NodeID,
         segmentLimit: Int = LogWriter.defaultSegmentLimit,
-        lostTail: LostTailPolicy = .repairFromPeers,
+        lostTail: LostTailPolicy = .repairFromPeers, evictsPayloads: Bool = false,
         incarnation: Incarnation? = nil, observer: (@Sendable (FileOperation) -> Void)? = nil
     ) throws(StorageError) -> OpenedStorage {
         let executor = try FileExecutor(path: path)
@@ -76,19 +82,23 @@ public final class Storage {
         if let last {
             do { try executor.rewrite(last) } catch { throw .failed(error) }
         }
-        var recovered = try recover(executor, path, node, segmentLimit, lostTail)
+        func recover(_ lostTail: LostTailPolicy) throws(StorageError) -> RecoveryResult? {
+            try Self.recover(executor, node, segmentLimit, lostTail, evictsPayloads: evictsPayloads)
+        }
+        var recovered = try recover(lostTail)
         let isNew = recovered == nil
         if isNew {
             let incarnation = incarnation ?? Incarnation(randomNumber())
             try perform(DataDirectory.format(incarnation: incarnation, node: node), executor)
-            recovered = try recover(executor, path, node, segmentLimit, lostTail)
+            recovered = try recover(lostTail)
         }
-        if lostTail == .repairFromPeers, let found = recovered, found.durable.mayLackTail,
-            isSoleVoter(found)
+        if lostTail == .repairFromPeers, recovered?.durable.mayLackTail == true,
+            recovered.map(isSoleVoter) == true
         {
             // The settings list other members but the log has none, so no peer can resend the lost
-            // tail.
-            recovered = try recover(executor, path, node, segmentLimit, .refuse)
+            // tail. Free the first result before the second is read.
+            recovered = nil
+            recovered = try recover(.refuse)
         }
         guard let recovered else {
             preconditionFailure("a formatted directory must be recoverable")
@@ -132,19 +142,20 @@ public final class Storage {
     }
 
     private static func recover(
-        _ executor: FileExecutor, _ path: String, _ node: NodeID, _ segmentLimit: Int,
-        _ lostTail: LostTailPolicy
+        _ executor: FileExecutor, _ node: NodeID, _ segmentLimit: Int, _ lostTail: LostTailPolicy,
+        evictsPayloads: Bool
     ) throws(StorageError) -> RecoveryResult? {
         let names = try executor.names()
         do {
             return try DataDirectory.recover(
                 names: names, node: node, segmentLimit: segmentLimit, machine: machineBoot(),
-                lostTail: lostTail, read: { executor.content(of: $0) })
+                lostTail: lostTail, evictsPayloads: evictsPayloads,
+                files: DirectoryReader(path: executor.path), read: { executor.content(of: $0) })
         } catch {
-            if case .unreadable(let file) = error, let code = executor.readError {
-                throw .failed(StorageFailure(step: "read \(file)", directory: path, code: code))
+            if case .unreadable(let file) = error {
+                do { try executor.checkReadable(file) } catch { throw .failed(error) }
             }
-            throw .refused(path: path, error)
+            throw .refused(path: executor.path, error)
         }
     }
 
@@ -154,8 +165,7 @@ public final class Storage {
         let configuration = NodeConfiguration(
             id: id, members: [id], incarnation: found.identity.incarnation, boot: found.boot,
             seed: 0)
-        let node = try? Node(configuration, durable: found.durable, now: .zero)
-        return node?.raft.quorum.voters == [id]
+        return NodeCore.voters(in: found.durable, Services.empty, configuration) == [id]
     }
 
     /// Identifies the machine's current boot by the kernel's random boot ID; nil if that cannot be
@@ -188,7 +198,10 @@ public final class Storage {
         syncs = executor.syncs
         bytesWritten = executor.bytesWritten
         let waker = loop.addWaker { [weak self] in self?.onReport() }
-        loop.onIterationEnd { [weak self] in self?.beginBatch() }
+        loop.onIterationEnd { [weak self] in
+            self?.beginBatch()
+            self?.deleteUnpinnedFiles()
+        }
         thread.start(waker: waker)
     }
 
@@ -210,16 +223,64 @@ public final class Storage {
             writer.saved(index)
             onSnapshotSaved?(token)
         }
-        thread.perform(writer.save(snapshot))
+        guard snapshot.stored != nil else { return thread.perform(writer.save(snapshot)) }
+        thread.perform(writer.finish(snapshot).makeIterator())
     }
 
     /// Deletes the log files that a durable snapshot covers.
-    public func compact(through index: LogIndex) {
+    public func compact(through index: LogIndex, keeping snapshots: [LogIndex] = []) {
         precondition(!isClosed)
         guard failure == nil else { return }
-        let operations = writer.compact(through: index)
+        enqueue(backups.postponing(writer.compact(through: index, keeping: snapshots)))
+    }
+
+    /// Performs a request of a node that keeps old entries and snapshots only on disk. `onResult`
+    /// may be called before this returns.
+    public func perform(_ request: StorageRequest) {
+        precondition(!isClosed)
+        guard failure == nil else { return }
+        switch request {
+        case .readEntries(let entries):
+            guard let read = writer.files.read(entries) else {
+                preconditionFailure("entries that are not applied have been deleted")
+            }
+            readCompletions.append { [unowned self] in onResult?(.entries($0.entries)) }
+            thread.perform(read)
+        case .writeSnapshot(let part):
+            enqueue(writer.write(part), result: .snapshotWritten(part.source, bytes: part.size))
+        case .replaceFirstChunk(let chunk): writer.replaceFirstChunk(with: chunk)
+        case .discardSnapshot(let source): enqueue(writer.discard(source))
+        case .closeSegment:
+            let highest = writer.closeSegment()
+            onResult?(.segmentClosed(highest: highest))
+        case .compact(let index, let snapshots): compact(through: index, keeping: snapshots)
+        }
+    }
+
+    /// Reads what an append or a chunk lacks, and passes the complete message to `completion`, after
+    /// those of earlier calls. Returns false if a compaction has deleted it.
+    public func load(_ message: RaftMessage, completion: @escaping (RaftMessage) -> Void) -> Bool {
+        precondition(!isClosed)
+        guard failure == nil, let read = writer.files.read(for: message) else { return false }
+        readCompletions.append { completion($0.filling(message)) }
+        thread.perform(read)
+        return true
+    }
+
+    /// A backup of what the node has applied. The files that it needs stay for as long as it exists.
+    func backup(of node: inout Node) -> Backup {
+        let files = backups.pin(writer.files.fileNames, in: DirectoryReader(path: executor.path))
+        return node.backup(writer.files, in: files)
+    }
+
+    private func deleteUnpinnedFiles() {
+        guard backups.hasPostponed, failure == nil, !isClosed else { return }
+        enqueue(backups.postponing([]))
+    }
+
+    private func enqueue(_ operations: [FileOperation], result: StorageResult? = nil) {
         guard !operations.isEmpty else { return }
-        completions.append {}
+        completions.append { [unowned self] in if let result { onResult?(result) } }
         thread.perform(operations.makeIterator())
     }
 
@@ -231,7 +292,9 @@ public final class Storage {
         isClosed = true
         onPersisted = nil
         onSnapshotSaved = nil
+        onResult = nil
         onFailure = nil
+        readCompletions = []
         thread.stop()
         loop.retireWaker()
         onReport()
@@ -299,6 +362,7 @@ public final class Storage {
         bytesWritten = report.bytesWritten
         // Jobs that completed before a failure still count.
         for _ in 0..<report.backgroundJobs { completions.removeFirst()() }
+        for content in report.reads where !isClosed { readCompletions.removeFirst()(content) }
         if report.logJobs > 0 {
             precondition(report.logJobs == 1, "only one batch may be in flight")
             lastBatch = report.lastLogJobDuration

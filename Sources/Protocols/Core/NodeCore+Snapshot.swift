@@ -19,7 +19,7 @@ extension NodeCore {
             mark(.restoredInParts)
             resumeRestoring()
         }
-        if !encoder.isEmpty {
+        if isTakingSnapshot {
             mark(.encodedInParts)
             resumeEncoding()
         }
@@ -27,23 +27,29 @@ extension NodeCore {
 
     // MARK: Taking
 
+    /// True while a snapshot is being encoded, or handed to the disk part by part.
+    package var isTakingSnapshot: Bool { !encoder.isEmpty || !storage.draft.isEmpty }
+
     /// Starts a snapshot once the log is larger than the last one. Over time, snapshots then write
-    /// at most about twice as much as the log.
+    /// at most about twice as much as the log. A purge also needs one.
     package mutating func takeSnapshotIfDue() {
         // This runs after every event, and the first condition is usually false.
         guard
             maintenance.logBytes
-                >= max(configuration.limits.snapshotLogBytes, maintenance.snapshotBytes),
-            encoder.isEmpty, restoration.isEmpty, raft.canTakeSnapshot
+                >= max(configuration.limits.snapshotLogBytes, maintenance.snapshotBytes)
+                || encodedSnapshot != nil || storage.purge.needsSnapshot && canCoverPurge(),
+            !isTakingSnapshot, restoration.isEmpty, raft.canTakeSnapshot
         else { return }
         guard encodedSnapshot == nil else { return saveEncoded() }
         encoder = [StateEncoder(state)]
         maintenance.encodedLogBytes = maintenance.logBytes
         maintenance.partLogBytes = maintenance.logBytes
+        if configuration.limits.logTailBytes > 0 { beginDraft() }
         resumeEncoding()
     }
 
     private mutating func resumeEncoding() {
+        guard storage.draft.isEmpty else { return resumeDraft() }
         // Keep pace with the log, which stays in memory until the snapshot is done.
         let grown = min(maintenance.logBytes - maintenance.partLogBytes, NodeCore.maxPartBytes)
         maintenance.partLogBytes = maintenance.logBytes
@@ -56,6 +62,23 @@ extension NodeCore {
         saveEncoded()
     }
 
+    /// Writes the next part to disk, unless too many are waiting for it.
+    private mutating func resumeDraft() {
+        guard storage.writingBytes < configuration.limits.logTailBytes else { return }
+        let growth =
+            (maintenance.logBytes - maintenance.partLogBytes) * SnapshotDraft.pace
+            + storage.changedKeys * SnapshotDraft.bytesPerChange
+        storage.changedKeys = 0
+        maintenance.partLogBytes = maintenance.logBytes
+        let work = max(configuration.limits.snapshotPartBytes, min(growth, NodeCore.maxPartBytes))
+        guard let written = writeDraft(for: work) else {
+            maintenance.snapshotAt = now + NodeCore.snapshotPause
+            return
+        }
+        encodedSnapshot = written
+        saveEncoded()
+    }
+
     /// Saves the encoded snapshot once the local log is durable up to its index. If the local disk
     /// is the slowest, the commit index is always ahead of it.
     private mutating func saveEncoded() {
@@ -65,7 +88,11 @@ extension NodeCore {
         encodedSnapshot = nil
         // A snapshot from the leader may be being saved. The log's size then decides again
         // afterwards.
-        guard raft.canTakeSnapshot else { return }
+        guard raft.canTakeSnapshot else {
+            if snapshot.stored != nil { emit(.storage(.discardSnapshot(.local))) }
+            return
+        }
+        if snapshot.point.index > raft.purgeThrough { storage.purge.needsSnapshot = false }
         maintenance.logBytes -= maintenance.encodedLogBytes
         maintenance.snapshotBytes = snapshot.size
         emit(.note(.snapshotTaken(snapshot.point, bytes: maintenance.snapshotBytes)))
@@ -77,10 +104,16 @@ extension NodeCore {
     /// Starts restoring a snapshot from the leader, which has replaced the log. Until that is
     /// complete the node keeps its old state, as if it had received nothing newer.
     mutating func restore(_ snapshot: Snapshot) {
+        discardDraft()
         encoder = []
         encodedSnapshot = nil
+        guard snapshot.stored == nil || !snapshot.chunks.isEmpty && mayKeep(state.byteCount) else {
+            return halt(.reloading)
+        }
         do throws(DecodeError) {
-            let decoder = try NodeCore.decoder(of: snapshot, state.services, configuration)
+            var chunks = snapshot.chunks
+            let decoder = try NodeCore.decoder(
+                taking: &chunks, at: snapshot.point, state.services, configuration)
             // The node may become leader before the state is restored.
             raft.restored(
                 stamp: decoder.state.stamp, members: decoder.state.members,

@@ -24,6 +24,7 @@ public struct NodeCore: Equatable, Sendable {
     /// The node's exactly-once session, once it is open.
     package var session: SessionID?
     package var maintenance: Maintenance
+    package var storage = NodeStorage()
     // Large values that are rarely present are stored as arrays of at most one, to keep a node
     // small.
 
@@ -51,17 +52,23 @@ public struct NodeCore: Equatable, Sendable {
     /// Scratch space, empty between steps; kept for its storage.
     private var raftOut = Outbox<Raft.Effect>()
 
-    /// Throws if the durable state is unreadable or belongs to another incarnation.
+    /// Throws if the durable state is unreadable or belongs to another incarnation. May free the
+    /// chunks of its snapshot.
     package init(
-        _ configuration: NodeConfiguration, services: ServiceTable, durable: DurableState,
+        _ configuration: NodeConfiguration, services: ServiceTable, durable: inout DurableState,
         now: Instant
     ) throws(StartRefusal) {
         precondition(
             configuration.members.contains(configuration.id),
             "a node must be among its configured members")
         self.configuration = configuration
-        let durable = try FirstVersion.open(durable)
-        state = try NodeCore.state(of: durable, services, configuration)
+        let tailBytes = configuration.limits.logTailBytes
+        // A snapshot of version 1 is translated in memory, so its file cannot be sent to a follower.
+        let keepsChunks =
+            tailBytes == 0 || FirstVersionSnapshot.matches(durable.snapshot?.chunks ?? [])
+        durable = try FirstVersion.open(durable)
+        state = try NodeCore.state(
+            of: &durable.snapshot, keepsChunks: keepsChunks, services, configuration)
         let founders = try NodeCore.founders(state, durable)
         // A member that is not a founder was added later.
         if let founder = founders.first(where: { $0.id == configuration.id }),
@@ -76,6 +83,7 @@ public struct NodeCore: Equatable, Sendable {
             learners: state.learners.map(\.id), durable: durable, configuration: configuration.raft,
             stampFloor: state.stamp,
             seed: prng.next(), now: now)
+        if tailBytes > 0 { raft.keepOnDisk(tailBytes: tailBytes) }
         self.prng = prng
         peering = Peering(configuration, founders: founders)
         maintenance = Maintenance(now, snapshotBytes: durable.snapshot?.size ?? 0)
@@ -91,6 +99,7 @@ public struct NodeCore: Equatable, Sendable {
     package mutating func begin(_ now: Instant, _ out: inout Outbox<NodeEffect>) {
         self.now = now
         swap(&self.out, &out)
+        raft.evictPayloads(applied: state.applied.index)
     }
 
     package mutating func end(_ out: inout Outbox<NodeEffect>) {
@@ -143,6 +152,7 @@ public struct NodeCore: Equatable, Sendable {
             case .saveSnapshot(let snapshot, let token): emit(.saveSnapshot(snapshot, token))
             case .compactLog(let index): emit(.compactLog(through: index))
             case .restore(let snapshot): restore(snapshot)
+            case .storage(let request): forward(request)
             case .readReady(let read, let index): requests.confirm(read.sequence, at: index)
             case .readFailed:
                 // Retried when a leader is known, or after a delay; see `readsToRetry`.

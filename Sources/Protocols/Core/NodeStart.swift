@@ -11,13 +11,21 @@ public enum StartRefusal: Error, Equatable, Sendable {
 }
 
 extension NodeCore {
-    /// The state that the snapshot holds, or the empty one.
+    /// The state that the snapshot holds, or the empty one. Unless `keepsChunks`, they are freed as
+    /// they are decoded, and the snapshot then refers to its file.
     static func state(
-        of durable: DurableState, _ services: ServiceTable, _ configuration: NodeConfiguration
+        of snapshot: inout Snapshot?, keepsChunks: Bool, _ services: ServiceTable,
+        _ configuration: NodeConfiguration
     ) throws(StartRefusal) -> ReplicatedState {
-        guard let snapshot = durable.snapshot else { return emptyState(services, configuration) }
+        guard let point = snapshot?.point else { return emptyState(services, configuration) }
+        var chunks = snapshot?.chunks ?? []
+        if !keepsChunks {
+            let stored = StoredSnapshot(
+                source: .local, chunkCount: chunks.count, size: snapshot?.size ?? 0)
+            snapshot = Snapshot(point: point, stored: stored)
+        }
         do throws(DecodeError) {
-            var decoder = try decoder(of: snapshot, services, configuration)
+            var decoder = try decoder(taking: &chunks, at: point, services, configuration)
             _ = try decoder.decode(for: .max)
             return decoder.state
         } catch {
@@ -28,11 +36,27 @@ extension NodeCore {
     /// Starts decoding a snapshot. Its state must be at the snapshot's point, because the log
     /// continues from there.
     static func decoder(
-        of snapshot: Snapshot, _ services: ServiceTable, _ configuration: NodeConfiguration
+        taking chunks: inout [[UInt8]], at point: SnapshotPoint, _ services: ServiceTable,
+        _ configuration: NodeConfiguration
     ) throws(DecodeError) -> StateDecoder {
-        let decoder = try StateDecoder(snapshot.chunks, into: emptyState(services, configuration))
-        guard decoder.state.applied == snapshot.point else { throw .malformed }
+        let decoder = try StateDecoder(taking: &chunks, into: emptyState(services, configuration))
+        guard decoder.state.applied == point else { throw .malformed }
         return decoder
+    }
+
+    /// The voters with which a node would start, found without restoring its state; nil if the
+    /// snapshot is unreadable.
+    package static func voters(
+        in durable: DurableState, _ services: ServiceTable, _ configuration: NodeConfiguration
+    ) -> [NodeID]? {
+        for entry in durable.entries.reversed() where entry.kind == .membership {
+            guard let membership = try? MembershipPayload(decoding: entry.payload) else { continue }
+            return membership.members.map(\.id)
+        }
+        guard var snapshot = (try? FirstVersion.open(durable))?.snapshot else { return nil }
+        let point = snapshot.point
+        let header = try? decoder(taking: &snapshot.chunks, at: point, services, configuration)
+        return header?.state.members.map(\.id)
     }
 
     private static func emptyState(

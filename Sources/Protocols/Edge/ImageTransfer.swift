@@ -141,7 +141,7 @@ struct ImageTransfer: Equatable, Sendable {
         if case .backup(var sections, let head) = task {
             guard let section = sections.next() else {
                 isFinished = true
-                return []
+                return sections.hasFailed ? [.abort] : []
             }
             task = .backup(sections, head: nil)
             guard var head else { return [.send(section)] }

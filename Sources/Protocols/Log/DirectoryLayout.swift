@@ -72,7 +72,7 @@ public enum DataFile: Equatable, Sendable {
 enum FileHeader {
     static let version: UInt32 = 1
     static let overhead = 20
-    private static let maximumLength = 4096
+    static let maximumLength = 4096
 
     enum Failure: Error, Equatable {
         case damaged

@@ -107,12 +107,15 @@ extension DataDirectory {
     /// - `segmentLimit`: the size at which the log starts a new segment, in bytes.
     /// - `machine`: the machine's current boot, if known.
     /// - `lostTail`: what to do if damage may have affected acknowledged entries.
+    /// - `evictsPayloads`: leave the payloads of commands on disk, for a node that can read them.
+    /// - `files`: reads the snapshot in parts, instead of `read`.
     /// - `read`: returns a file's content, or nil if it is unreadable. It is called for one file at
     ///   a time, so only one has to be in memory.
     public static func recover(
         names: [String], incarnation: Incarnation? = nil, node: NodeID? = nil,
         segmentLimit: Int = LogWriter.defaultSegmentLimit, machine: MachineBoot? = nil,
-        lostTail: LostTailPolicy = .repairFromPeers, read: (String) -> [UInt8]?
+        lostTail: LostTailPolicy = .repairFromPeers, evictsPayloads: Bool = false,
+        files: (any FileSource)? = nil, read: (String) -> [UInt8]?
     ) throws(RecoveryError) -> RecoveryResult? {
         let listing = Listing(names)
         guard listing.hasIdentity else {
@@ -129,16 +132,27 @@ extension DataDirectory {
         }
         if let node, identity.node.number != node.number { throw .foreignNode(identity.node) }
 
+        func readSnapshot(_ file: String) throws(RecoveryError) -> Snapshot {
+            let incarnation = identity.incarnation
+            guard let files else {
+                return try Snapshot(
+                    decoding: try content(file), file: file, incarnation: incarnation)
+            }
+            guard let length = files.length(of: file) else { throw .unreadable(file: file) }
+            return try Snapshot(file: file, length: length, incarnation: incarnation) {
+                files.read(file, $0)
+            }
+        }
         var snapshot: Snapshot?
         if let newest = listing.snapshots.last {
-            let file = DataFile.snapshotName(newest)
-            snapshot = try Snapshot(
-                decoding: try content(file), file: file, incarnation: identity.incarnation)
+            snapshot = try readSnapshot(DataFile.snapshotName(newest))
         }
         var recovery = DirectoryRecovery(
             listing: listing, identity: identity, snapshot: snapshot, segmentLimit: segmentLimit,
             machine: machine, lostTail: lostTail,
-            replay: LogReplay(identity: identity, snapshotIndex: snapshot?.point.index ?? .zero))
+            replay: LogReplay(
+                identity: identity, snapshotIndex: snapshot?.point.index ?? .zero,
+                segmentLimit: segmentLimit, evictsPayloads: evictsPayloads))
         if listing.hasSyncMark {
             recovery.setSyncMark(SyncMark(decoding: try content(DataFile.syncMarkName)))
         }
@@ -278,7 +292,7 @@ private struct DirectoryRecovery {
         var entries: [Entry] = []
         var pendingStart: SnapshotPoint?
         if try matches(point) {
-            entries = Array(replay.entries.dropFirst(point.index - replay.base))
+            entries = replay.takeEntries(after: point.index)
         } else {
             // The dropped entries are still on disk. A start record in the first batch discards
             // them.
@@ -296,6 +310,7 @@ private struct DirectoryRecovery {
             identity: nextIdentity, mark: mark, segmentLimit: segmentLimit, segments: segments,
             guarded: replay.recordedSyncOffset, replay: replay, pendingStart: pendingStart,
             snapshots: listing.snapshots)
+        if let snapshot { writer.saved(snapshot) }
         // This comes last, because the identity file must record the new boot before the log does.
         operations += writer.open()
         return RecoveryResult(

@@ -17,14 +17,28 @@ struct LogReplay: Equatable {
     private(set) var recordedSyncOffset = 0
     /// The highest index ever written to the last segment read.
     private(set) var highestIndex = LogIndex.zero
+    /// Where the surviving entries are.
+    private(set) var files: FileIndex
 
+    /// The segment that is being read, and the CRC seed of its current batch.
+    private var segment: UInt64 = 0
+    private var batchSeed: UInt32 = 0
     private var boot = Boot(0)
     private var previousLength: Int?
     private let identity: DirectoryIdentity
     /// The snapshot covers the entries through this index, so their payloads are not kept.
     private let snapshotIndex: LogIndex
+    private let evictsPayloads: Bool
 
-    init(identity: DirectoryIdentity, snapshotIndex: LogIndex) {
+    /// The first byte of a command of cluster version 1. A node inspects those when it starts.
+    private static let firstVersionCommand: UInt8 = 1
+
+    init(
+        identity: DirectoryIdentity, snapshotIndex: LogIndex, segmentLimit: Int,
+        evictsPayloads: Bool
+    ) {
+        files = FileIndex(incarnation: identity.incarnation, segmentLimit: segmentLimit)
+        self.evictsPayloads = evictsPayloads
         self.identity = identity
         self.snapshotIndex = snapshotIndex
     }
@@ -62,6 +76,7 @@ struct LogReplay: Equatable {
         try applyHeader(header, file: file, number: number)
         recordedSyncOffset = 0
         highestIndex = .zero
+        segment = number
         var offset = SegmentHeader.size
         while offset < bytes.count {
             guard let batch = try nextBatch(file, bytes, at: offset, seed: seed) else {
@@ -71,6 +86,7 @@ struct LogReplay: Equatable {
                 else { throw .corrupt(file: file, offset: offset, reason: .batch) }
                 break
             }
+            batchSeed = LogFormat.seed(seed, boot: batch.boot, batch: batch.number)
             try apply(batch, file, bytes, at: offset)
             offset += LogFormat.batchSize + batch.length
         }
@@ -156,6 +172,12 @@ struct LogReplay: Equatable {
         return nil
     }
 
+    /// Returns the entries after `index`, without copying them. The replay keeps none.
+    mutating func takeEntries(after index: LogIndex) -> [Entry] {
+        entries.removeFirst(index - base)
+        return exchange(&entries, with: [])
+    }
+
     // MARK: Records
 
     private mutating func apply(
@@ -204,6 +226,7 @@ struct LogReplay: Equatable {
             base = point.index
             baseTerm = point.term
             entries.removeAll()
+            files.removeEntries()
         case .entry:
             guard content.count >= LogFormat.entryHeaderSize,
                 let kind = EntryKind(rawValue: bytes[start + 24])
@@ -212,15 +235,17 @@ struct LogReplay: Equatable {
             let index = LogIndex(bytes.load64(at: start))
             let term = Term(bytes.load64(at: start + 8))
             guard term.rawValue < LogFormat.numberLimit else { return .malformed }
-            let payload =
-                index > snapshotIndex
-                ? Array(bytes[start + LogFormat.entryHeaderSize..<content.upperBound]) : []
-            return append(
-                Entry(
-                    index: index, term: term,
-                    stamp: ClusterTime(
-                        nanoseconds: Int64(bitPattern: bytes.load64(at: start + 16))),
-                    kind: kind, payload: payload))
+            let payload = bytes[start + LogFormat.entryHeaderSize..<content.upperBound]
+            let isKept =
+                !evictsPayloads || kind != .command || payload.first == Self.firstVersionCommand
+            var entry = Entry(
+                index: index, term: term,
+                stamp: ClusterTime(nanoseconds: Int64(bitPattern: bytes.load64(at: start + 16))),
+                kind: kind, payload: index > snapshotIndex && isKept ? Array(payload) : [])
+            if !isKept { entry = entry.evicted(payloadSize: payload.count) }
+            if let damage = append(entry) { return damage }
+            let record = start - LogFormat.recordHeaderSize..<content.upperBound
+            files.add(index, segment: segment, record: record, seed: batchSeed)
         case .batch, nil:
             return .malformed
         }

@@ -38,6 +38,8 @@ public struct LogWriter: Equatable, Sendable {
     /// durable batch records that it was synced. If the simulator corrupts bytes before it, the
     /// next recovery must fail.
     public var guarded: LogPosition { LogPosition(segment: segment, offset: guardedOffset) }
+    /// Where the entries and snapshots are that have been written, whether durable or not.
+    public private(set) var files: FileIndex
 
     /// A segment's number and the highest index ever written to it.
     struct Segment: Equatable, Sendable {
@@ -65,6 +67,10 @@ public struct LogWriter: Equatable, Sendable {
     private var pendingStart: SnapshotPoint?
     /// The indexes of the durable snapshot files, in ascending order.
     private var snapshots: [LogIndex]
+    /// The snapshots that are being written part by part.
+    private var unfinished: [SnapshotFileWriter] = []
+    /// The next batch starts a new segment, however small the current one is.
+    private var isSegmentClosed = false
     /// The machine's current boot.
     private let machine: MachineBoot
     /// The log may lack entries that the node acknowledged.
@@ -95,6 +101,7 @@ public struct LogWriter: Equatable, Sendable {
         recordedOffset = guarded
         contentEnd = length
         tail = replay.tail
+        files = replay.files
         self.pendingStart = pendingStart
         self.snapshots = snapshots
     }
@@ -160,12 +167,63 @@ public struct LogWriter: Equatable, Sendable {
         snapshots.insert(index, at: position)
     }
 
+    /// Like `saved(_:)` with its index, for a snapshot whose chunks will be read back.
+    public mutating func saved(_ snapshot: Snapshot) {
+        if snapshot.stored == nil { files.add(snapshot) }
+        saved(snapshot.point.index)
+    }
+
+    /// The operations that append a part to an unfinished snapshot.
+    public mutating func write(_ part: SnapshotPart) -> [FileOperation] {
+        if part.number == 0 {
+            unfinished.removeAll { $0.source == part.source }
+            unfinished.append(SnapshotFileWriter(part.source, part.point, incarnation: incarnation))
+        }
+        let position = position(of: part.source)
+        return unfinished[position].write(part)
+    }
+
+    /// Replaces the first chunk of the unfinished local snapshot when that is finished.
+    public mutating func replaceFirstChunk(with chunk: [UInt8]) {
+        let position = position(of: .local)
+        unfinished[position].replaceFirstChunk(with: chunk)
+    }
+
+    /// The operations that save a snapshot whose parts are all written. Call `saved` when they
+    /// complete.
+    public mutating func finish(_ snapshot: Snapshot) -> [FileOperation] {
+        let file = unfinished.remove(at: position(of: snapshot.stored?.source))
+        files.add(file.layout)
+        return file.finish(snapshot)
+    }
+
+    /// The operations that delete an unfinished snapshot.
+    public mutating func discard(_ source: SnapshotSource) -> [FileOperation] {
+        [.delete(unfinished.remove(at: position(of: source)).name), .syncDirectory]
+    }
+
+    private func position(of source: SnapshotSource?) -> Int {
+        guard let position = unfinished.firstIndex(where: { $0.source == source }) else {
+            preconditionFailure("no such snapshot is being written")
+        }
+        return position
+    }
+
+    /// Makes the next batch start a new segment, so that a compaction can delete all entries so far.
+    /// Returns the index through which it must compact.
+    public mutating func closeSegment() -> LogIndex {
+        isSegmentClosed = true
+        return segments.map(\.highestIndex).max() ?? .zero
+    }
+
     /// The operations that delete the oldest segments that have no entry after `index`, and all
-    /// snapshots but the latest. A snapshot at or after `index` must be durable.
+    /// snapshots but the latest and those in `kept`. A snapshot at or after `index` must be durable.
     ///
     /// A segment is judged by the highest index ever written to it, even if that entry was later
     /// replaced, because the replacement may not be durable yet.
-    public mutating func compact(through index: LogIndex) -> [FileOperation] {
+    public mutating func compact(through index: LogIndex, keeping kept: [LogIndex] = [])
+        -> [FileOperation]
+    {
         guard let newest = snapshots.last, newest >= index else {
             preconditionFailure("only a durable snapshot allows compaction through \(index)")
         }
@@ -174,10 +232,12 @@ public struct LogWriter: Equatable, Sendable {
         var operations = segments.prefix(covered).map {
             FileOperation.delete(DataFile.logName($0.number))
         }
-        operations += snapshots.dropLast().map { .delete(DataFile.snapshotName($0)) }
+        let deleted = snapshots.dropLast().filter { !kept.contains($0) }
+        operations += deleted.map { .delete(DataFile.snapshotName($0)) }
         operations.append(.syncDirectory)
         segments.removeFirst(covered)
-        snapshots = [newest]
+        snapshots.removeAll { deleted.contains($0) }
+        files.remove(segmentsBefore: segments[0].number, snapshots: deleted)
         return operations
     }
 
@@ -231,7 +291,7 @@ public struct LogWriter: Equatable, Sendable {
     private mutating func appendBatch(
         _ writes: [LogWrite], afterSync: Bool = false
     ) -> [FileOperation] {
-        var operations = offset >= segmentLimit ? beginSegment() : []
+        var operations = offset >= segmentLimit || isSegmentClosed ? beginSegment() : []
         var (count, length) = LogWriter.measure(writes)
         if pendingStart != nil {
             count += 1
@@ -266,18 +326,36 @@ public struct LogWriter: Equatable, Sendable {
         return operations
     }
 
-    /// Updates `tail` to the state that a replay would reach after these writes.
+    /// Updates `tail` and `files` to the state that a replay would reach after the batch at `offset`.
     private mutating func updateTail(_ writes: [LogWrite]) {
-        if let point = pendingStart { resetTail(after: point) }
+        let seed = LogFormat.seed(segmentSeed, boot: boot, batch: tail.nextBatch)
+        let segment = segment
+        var record = offset + LogFormat.batchSize
+        if let point = pendingStart {
+            resetTail(after: point)
+            record += LogFormat.recordHeaderSize + LogFormat.startSize
+        }
         pendingStart = nil
         for write in writes {
-            if let hardState = write.hardState { tail.hardState = hardState }
-            if let point = write.startAfter { resetTail(after: point) }
+            if let hardState = write.hardState {
+                tail.hardState = hardState
+                record += LogFormat.recordHeaderSize + LogFormat.hardStateSize
+            }
+            if let point = write.startAfter {
+                resetTail(after: point)
+                record += LogFormat.recordHeaderSize + LogFormat.startSize
+            }
             for entry in write.entries {
                 precondition(
                     entry.index <= tail.end.index.next && entry.index > tail.start.index,
                     "entry \(entry.index) does not fit a log of \(tail.start.index)...\(tail.end.index)"
                 )
+                precondition(
+                    !entry.isEvicted, "entry \(entry.index) is written without its payload")
+                let start = record
+                record +=
+                    LogFormat.recordHeaderSize + LogFormat.entryHeaderSize + entry.payload.count
+                files.add(entry.index, segment: segment, record: start..<record, seed: seed)
                 tail.end = SnapshotPoint(index: entry.index, term: entry.term)
                 let current = segments.count - 1
                 segments[current].highestIndex = max(segments[current].highestIndex, entry.index)
@@ -289,6 +367,7 @@ public struct LogWriter: Equatable, Sendable {
         precondition(point.index >= tail.start.index, "the log's start must not decrease")
         tail.start = point
         tail.end = point
+        files.removeEntries()
     }
 
     /// Syncs the current segment and starts the next.
@@ -307,6 +386,7 @@ public struct LogWriter: Equatable, Sendable {
         guardedOffset = 0
         recordedOffset = 0
         contentEnd = 0
+        isSegmentClosed = false
         return operations + LogWriter.createOperations(header)
     }
 

@@ -23,6 +23,31 @@ enum SnapshotFormat {
             CRC32C.extend(
                 CRC32C.extend(0, incarnation.rawValue), point.index.rawValue), point.term.rawValue)
     }
+
+    static func header(
+        _ incarnation: Incarnation, _ point: SnapshotPoint, size: Int, chunkCount: Int
+    ) -> [UInt8] {
+        var fields = ByteWriter(capacity: fieldBytes)
+        fields.write(fixed64: incarnation.rawValue)
+        fields.write(fixed64: point.index.rawValue)
+        fields.write(fixed64: point.term.rawValue)
+        fields.write(fixed64: UInt64(size))
+        fields.write(fixed32: UInt32(chunkCount))
+        return FileHeader.seal(magic, fields.bytes)
+    }
+
+    /// The CRC and the length that precede a chunk.
+    static func header(of chunk: [UInt8], number: Int, seed: UInt32) -> [UInt8] {
+        precondition(chunk.count <= Snapshot.maximumChunk, "a snapshot chunk exceeds the limit")
+        let length = UInt32(chunk.count)
+        let crc = withUnsafeBytes(of: length.littleEndian) {
+            CRC32C.extend(seed ^ UInt32(number), $0)
+        }
+        var head = ByteWriter(capacity: chunkHeaderSize)
+        head.write(fixed32: CRC32C.extend(crc, chunk, in: chunk.indices))
+        head.write(fixed32: length)
+        return head.bytes
+    }
 }
 
 /// The operations that save a snapshot: write it under a temporary name, sync it, then rename it.
@@ -42,7 +67,8 @@ public struct SnapshotOperations: Sequence, IteratorProtocol, Sendable {
         self.snapshot = snapshot
         seed = SnapshotFormat.seed(incarnation, snapshot.point)
         temporary = DataFile.temporaryName(DataFile.snapshotName(snapshot.point.index))
-        let header = snapshot.encodedHeader(incarnation: incarnation)
+        let header = SnapshotFormat.header(
+            incarnation, snapshot.point, size: snapshot.size, chunkCount: snapshot.chunks.count)
         trailer = CRC32C.extend(0, header, in: header.count - 4..<header.count)
         ready = [.create(temporary), .append(temporary, header)]
     }
@@ -57,16 +83,9 @@ public struct SnapshotOperations: Sequence, IteratorProtocol, Sendable {
 
     private mutating func addChunk() {
         let chunk = snapshot.chunks[number]
-        precondition(chunk.count <= Snapshot.maximumChunk, "a snapshot chunk exceeds the limit")
-        let length = UInt32(chunk.count)
-        let crc = withUnsafeBytes(of: length.littleEndian) {
-            CRC32C.extend(seed ^ UInt32(number), $0)
-        }
-        var head = ByteWriter(capacity: SnapshotFormat.chunkHeaderSize)
-        head.write(fixed32: CRC32C.extend(crc, chunk, in: chunk.indices))
-        head.write(fixed32: length)
-        trailer = CRC32C.extend(trailer, head.bytes, in: 0..<4)
-        ready = [.append(temporary, head.bytes)]
+        let head = SnapshotFormat.header(of: chunk, number: number, seed: seed)
+        trailer = CRC32C.extend(trailer, head, in: 0..<4)
+        ready = [.append(temporary, head)]
         if !chunk.isEmpty { ready.append(.append(temporary, chunk)) }
     }
 
@@ -83,21 +102,22 @@ public struct SnapshotOperations: Sequence, IteratorProtocol, Sendable {
 }
 
 extension Snapshot {
-    fileprivate func encodedHeader(incarnation: Incarnation) -> [UInt8] {
-        var fields = ByteWriter(capacity: SnapshotFormat.fieldBytes)
-        fields.write(fixed64: incarnation.rawValue)
-        fields.write(fixed64: point.index.rawValue)
-        fields.write(fixed64: point.term.rawValue)
-        fields.write(fixed64: UInt64(size))
-        fields.write(fixed32: UInt32(chunks.count))
-        return FileHeader.seal(SnapshotFormat.magic, fields.bytes)
-    }
-
     /// Decodes a snapshot file, which must be complete, be named after its index and belong to this
     /// incarnation.
     public init(
         decoding bytes: [UInt8], file: String, incarnation expected: Incarnation
     ) throws(RecoveryError) {
+        try self.init(file: file, length: bytes.count, incarnation: expected) { Array(bytes[$0]) }
+    }
+
+    /// Reads a snapshot file one chunk at a time, so that it is in memory only once.
+    init(
+        file: String, length fileLength: Int, incarnation expected: Incarnation,
+        read: (Range<Int>) -> [UInt8]?
+    ) throws(RecoveryError) {
+        guard let bytes = read(0..<min(fileLength, FileHeader.maximumLength)) else {
+            throw .unreadable(file: file)
+        }
         var fields: ByteReader
         let found: Incarnation
         let point: SnapshotPoint
@@ -123,10 +143,10 @@ extension Snapshot {
         guard DataFile(name: file) == .snapshot(point.index) else {
             throw .snapshotCorrupt(file: file, offset: 0, reason: .misplaced)
         }
-        let bodySize = bytes.count - SnapshotFormat.headerSize - SnapshotFormat.trailerSize
+        let bodySize = fileLength - SnapshotFormat.headerSize - SnapshotFormat.trailerSize
         guard bodySize >= 0, count <= bodySize / SnapshotFormat.chunkHeaderSize,
             size == UInt64(bodySize - count * SnapshotFormat.chunkHeaderSize)
-        else { throw .snapshotCorrupt(file: file, offset: bytes.count, reason: .length) }
+        else { throw .snapshotCorrupt(file: file, offset: fileLength, reason: .length) }
 
         let seed = SnapshotFormat.seed(expected, point)
         let afterHeader = SnapshotFormat.headerSize
@@ -134,23 +154,26 @@ extension Snapshot {
         var offset = afterHeader
         var chunks: [[UInt8]] = []
         chunks.reserveCapacity(count)
+        let bodyEnd = fileLength - SnapshotFormat.trailerSize
         for number in 0..<count {
             let content = offset + SnapshotFormat.chunkHeaderSize
-            guard content <= bytes.count - SnapshotFormat.trailerSize,
-                case let length = Int(bytes.load32(at: offset + 4)),
-                length <= Snapshot.maximumChunk,
-                content + length <= bytes.count - SnapshotFormat.trailerSize,
-                CRC32C.extend(
-                    seed ^ UInt32(number), bytes, in: offset + 4..<content + length)
-                    == bytes.load32(at: offset)
-            else { throw .snapshotCorrupt(file: file, offset: offset, reason: .chunk) }
-            trailer = CRC32C.extend(trailer, bytes, in: offset..<offset + 4)
-            chunks.append(Array(bytes[content..<content + length]))
+            let damage = RecoveryError.snapshotCorrupt(file: file, offset: offset, reason: .chunk)
+            guard content <= bodyEnd else { throw damage }
+            guard let head = read(offset..<content) else { throw .unreadable(file: file) }
+            let length = Int(head.load32(at: 4))
+            guard length <= Snapshot.maximumChunk, content + length <= bodyEnd else { throw damage }
             offset = content + length
+            guard let chunk = read(content..<offset) else { throw .unreadable(file: file) }
+            guard head == SnapshotFormat.header(of: chunk, number: number, seed: seed) else {
+                throw damage
+            }
+            trailer = CRC32C.extend(trailer, head, in: 0..<4)
+            chunks.append(chunk)
         }
-        guard offset + SnapshotFormat.trailerSize == bytes.count,
-            trailer == bytes.load32(at: offset)
-        else { throw .snapshotCorrupt(file: file, offset: offset, reason: .trailer) }
+        guard let tail = read(bodyEnd..<fileLength) else { throw .unreadable(file: file) }
+        guard offset == bodyEnd, trailer == tail.load32(at: 0) else {
+            throw .snapshotCorrupt(file: file, offset: offset, reason: .trailer)
+        }
         self.init(point: point, chunks: chunks)
     }
 }

@@ -12,6 +12,17 @@ public struct Backup: Equatable, Sendable {
     private var point = SnapshotPoint.zero
     private var chunks: [[UInt8]] = []
     private var entries: [Entry] = []
+    /// Set if the chunks are only on disk.
+    private var stored: StoredSnapshot?
+    /// Where to read the chunks and the evicted entries.
+    fileprivate var disk: Disk?
+
+    fileprivate struct Disk: Equatable, Sendable {
+        let index: FileIndex
+        let files: any FileSource
+
+        static func == (a: Disk, b: Disk) -> Bool { a.index == b.index }
+    }
 
     /// The content of a section.
     public enum Kind: UInt8, Sendable {
@@ -54,6 +65,7 @@ public struct Backup: Equatable, Sendable {
     init(_ raft: Raft, through applied: LogIndex) {
         point = raft.snapshot?.point ?? .zero
         chunks = raft.snapshot?.chunks ?? []
+        stored = raft.snapshot?.stored
         entries = raft.log.slice(
             from: max(point.index.next, raft.log.firstIndex), maximumBytes: .max)
         let extra = raft.log.lastIndex - max(applied, point.index)
@@ -75,26 +87,55 @@ public struct Backup: Equatable, Sendable {
         private let backup: Backup
         private var chunk = 0
         private var entry = 0
+        /// True if the sequence has ended early, because a file is unreadable or damaged.
+        public private(set) var hasFailed = false
 
         fileprivate init(_ backup: Backup) { self.backup = backup }
 
         public mutating func next() -> [UInt8]? {
-            if chunk < backup.chunks.count {
-                var writer = ByteWriter(capacity: 16)
-                writer.write(fixed64: backup.point.index.rawValue)
-                writer.write(fixed64: backup.point.term.rawValue)
-                chunk += 1
-                return Backup.section(.chunk, writer.bytes + backup.chunks[chunk - 1])
-            }
-            guard entry < backup.entries.count else { return nil }
-            var writer = ByteWriter(capacity: Backup.sectionBytes)
-            while entry < backup.entries.count, writer.bytes.count < Backup.sectionBytes {
-                writer.write(backupEntry: backup.entries[entry])
+            guard !hasFailed else { return nil }
+            if chunk < backup.chunkCount { return nextChunk() }
+            return entry < backup.entries.count ? nextEntries() : nil
+        }
+
+        private mutating func nextChunk() -> [UInt8]? {
+            let (point, number) = (backup.point, chunk)
+            chunk += 1
+            let bytes =
+                backup.stored == nil
+                ? backup.chunks[number] : read { $0.read(chunk: number, of: point) }?.chunk
+            guard let bytes else { return nil }
+            var writer = ByteWriter(capacity: 16)
+            writer.write(fixed64: point.index.rawValue)
+            writer.write(fixed64: point.term.rawValue)
+            return Backup.section(.chunk, writer.bytes + bytes)
+        }
+
+        private mutating func nextEntries() -> [UInt8]? {
+            let first = entry
+            var length = 0
+            while entry < backup.entries.count, length < Backup.sectionBytes {
+                length += ByteWriter.backupLength(backup.entries[entry])
                 entry += 1
             }
+            var entries = Array(backup.entries[first..<entry])
+            if entries.contains(where: \.isEvicted) {
+                guard let loaded = read({ $0.read(entries) })?.entries else { return nil }
+                entries = loaded
+            }
+            var writer = ByteWriter(capacity: length)
+            for entry in entries { writer.write(backupEntry: entry) }
             return Backup.section(.entries, writer.bytes)
         }
+
+        private mutating func read(_ plan: (FileIndex) -> StoredRead?) -> StoredRead.Content? {
+            let content = backup.disk.flatMap { try? plan($0.index)?.perform(on: $0.files) }
+            hasFailed = content == nil
+            return content
+        }
     }
+
+    private var chunkCount: Int { stored?.chunkCount ?? chunks.count }
 
     private static let sectionBytes = 256 << 10
 
@@ -103,7 +144,8 @@ public struct Backup: Equatable, Sendable {
 
     /// The total size of `sections`.
     public var length: Int {
-        var length = chunks.reduce(0) { $0 + $1.count + 16 + Header.length }
+        var length = stored?.size ?? chunks.reduce(0) { $0 + $1.count }
+        length += chunkCount * (16 + Header.length)
         var filled = 0
         for entry in entries {
             if filled == 0 { length += Header.length }
@@ -162,7 +204,9 @@ public struct Backup: Equatable, Sendable {
         guard state.applied == point else { throw .malformed }
         var effects: [StateEffect] = []
         for entry in entries {
-            guard entry.index == state.applied.index.next else { throw .malformed }
+            guard entry.index == state.applied.index.next, !entry.isEvicted else {
+                throw .malformed
+            }
             state.apply(entry, into: &effects)
             effects.removeAll(keepingCapacity: true)
         }
@@ -173,8 +217,16 @@ public struct Backup: Equatable, Sendable {
 }
 
 extension Node {
-    /// What this node has applied.
+    /// What this node has applied. A node with `logTailBytes` needs `backup(_:in:)` instead.
     public var backup: Backup { Backup(raft, through: state.applied.index) }
+
+    /// What this node has applied. The sections are read from the files in `index` as they are
+    /// requested, so those must stay until then.
+    public func backup(_ index: FileIndex, in files: any FileSource) -> Backup {
+        var backup = backup
+        backup.disk = Backup.Disk(index: index, files: files)
+        return backup
+    }
 }
 
 extension ReplicatedState {
@@ -218,7 +270,7 @@ extension ReplicatedState {
 }
 
 extension ByteWriter {
-    fileprivate static func backupLength(_ entry: Entry) -> Int { entry.payload.count + 29 }
+    fileprivate static func backupLength(_ entry: Entry) -> Int { entry.payloadSize + 29 }
 
     fileprivate mutating func write(backupEntry entry: Entry) {
         write(fixed64: entry.index.rawValue)

@@ -2,6 +2,7 @@ extension Node {
     mutating func onTick() {
         core.maintenance.didResume(core.now)
         core.answeredBytes = 0
+        core.purgeIfDue()
         core.stepRaft(.tick)
         core.checkDisk()
         core.resumeSnapshot()

@@ -22,7 +22,17 @@ public struct Node: Machine {
     public init(
         _ configuration: NodeConfiguration, durable: DurableState, now: Instant
     ) throws(StartRefusal) {
-        core = try NodeCore(configuration, services: Services.empty, durable: durable, now: now)
+        var durable = durable
+        try self.init(configuration, taking: &durable, now: now)
+    }
+
+    /// Like `init(_:durable:now:)`, but leaves `durable` empty. With `logTailBytes`, the snapshot
+    /// is freed as the state is restored, so that the two are never in memory together.
+    public init(
+        _ configuration: NodeConfiguration, taking durable: inout DurableState, now: Instant
+    ) throws(StartRefusal) {
+        defer { durable = DurableState() }
+        core = try NodeCore(configuration, services: Services.empty, durable: &durable, now: now)
         agents = Agents(configuration, now)
         updateDeadline()
     }
@@ -65,6 +75,7 @@ public struct Node: Machine {
         case .peer(let peer, _): if core.peering.accepts(peer) { agents.onEvent(event, &core) }
         case .persisted(let token): core.stepRaft(.persisted(token))
         case .snapshotSaved(let token): core.stepRaft(.snapshotSaved(token))
+        case .storage(let result): core.onStorage(result)
         case .connected(let connection): onConnected(connection)
         case .access(let connection, let access, let lasts):
             onAccess(access, of: connection, lasts: lasts)
@@ -122,7 +133,6 @@ public struct Node: Machine {
         guard core.restoration.isEmpty, core.state.applied.index < core.raft.commitIndex else {
             return
         }
-        core.appliedAt = core.now
         var budget = core.configuration.limits.applyBatch
         while core.state.applied.index < core.raft.commitIndex {
             guard budget > 0, !core.isReplyBudgetSpent else {
@@ -132,6 +142,8 @@ public struct Node: Machine {
             guard let entry = core.raft.log.entry(at: index) else {
                 preconditionFailure("\(core.configuration.id) holds no entry \(index) to apply")
             }
+            guard core.prepareToApply(entry) else { break }
+            core.appliedAt = core.now
             // Large entries, such as batches, use more of the budget.
             budget -= 1 + entry.payload.count >> 9
             core.maintenance.logBytes += entry.size
@@ -145,6 +157,7 @@ public struct Node: Machine {
                 core.maintenance.forceSnapshot(
                     atLeast: core.configuration.limits.snapshotLogBytes)
             }
+            core.storage.changedKeys += report.changed.count
             core.merge(report.marks)
             if let index = report.mismatch { return core.halt(.diverged(at: index)) }
             if entry.kind == .clusterVersion {

@@ -20,7 +20,9 @@ public struct Entry: Equatable, Sendable {
     /// The cluster time at which the leader created the entry. Never decreases along the log.
     public let stamp: ClusterTime
     public let kind: EntryKind
-    /// The encoded content; its format depends on `kind`.
+    /// The size of the payload if it is only on disk, and 0 otherwise.
+    private var evictedBytes: UInt32 = 0
+    /// The encoded content; its format depends on `kind`. Empty if the entry `isEvicted`.
     public let payload: [UInt8]
 
     public init(
@@ -34,7 +36,23 @@ public struct Entry: Equatable, Sendable {
     }
 
     /// The size that counts against byte limits: the payload plus a fixed overhead.
-    public var size: Int { payload.count + 48 }
+    public var size: Int { payloadSize + 48 }
+
+    /// True if the payload is only on disk. That happens only with `NodeLimits.logTailBytes`.
+    public var isEvicted: Bool { evictedBytes > 0 }
+
+    /// The size of the payload, wherever it is.
+    public var payloadSize: Int { payload.count + Int(evictedBytes) }
+
+    /// The size that counts against the in-memory tail. Only commands are ever evicted.
+    public var residentSize: Int { kind == .command && !payload.isEmpty ? size : 0 }
+
+    /// The entry without its payload, which has this size on disk.
+    public func evicted(payloadSize: Int) -> Entry {
+        var entry = Entry(index: index, term: term, stamp: stamp, kind: kind, payload: [])
+        entry.evictedBytes = UInt32(payloadSize)
+        return entry
+    }
 }
 
 /// The election state that must be durable before a node sends any message that depends on it (Raft
@@ -79,6 +97,8 @@ public struct Snapshot: Equatable, Sendable {
     /// The encoded state. History blocks are shared with the live state, so holding a snapshot is
     /// cheap. No chunk exceeds `maximumChunk`.
     public var chunks: [[UInt8]]
+    /// Set if the chunks are in a file. `chunks` is then empty, except for a snapshot to restore.
+    public var stored: StoredSnapshot?
 
     /// The maximum size of a chunk, in bytes.
     public static let maximumChunk = maximumSnapshotChunk
@@ -88,8 +108,19 @@ public struct Snapshot: Equatable, Sendable {
         self.chunks = chunks
     }
 
+    /// Creates a snapshot whose chunks are only on disk.
+    public init(point: SnapshotPoint, stored: StoredSnapshot) {
+        self.init(point: point, chunks: [])
+        self.stored = stored
+    }
+
     /// The total size of the chunks, in bytes.
-    public var size: Int { chunks.reduce(0) { $0 + $1.count } }
+    public var size: Int { stored?.size ?? chunks.reduce(0) { $0 + $1.count } }
+
+    public var chunkCount: Int { stored?.chunkCount ?? chunks.count }
+
+    /// The snapshot without the chunks that are also in a file.
+    var evicted: Snapshot { stored.map { Snapshot(point: point, stored: $0) } ?? self }
 }
 
 /// Changes that must be persisted together, in this order: hard state, then entries.

@@ -5,6 +5,10 @@ package struct IncomingSnapshot: Equatable, Sendable {
     var point: SnapshotPoint
     var count: Int
     package var chunks: [[UInt8]] = []
+    /// The total size of the chunks so far.
+    var size = 0
+    /// The chunks are only on disk, and those in `chunks` are empty.
+    var isEvicted = false
     /// All chunks have arrived, and the snapshot is being written to disk.
     var isSaving = false
 }
@@ -39,8 +43,8 @@ extension Raft {
         durability.issuedSnapshots += 1
         savingSnapshots.append(
             SavingSnapshot(sequence: durability.issuedSnapshots, snapshot: saving, sender: sender))
-        step.emit(
-            .saveSnapshot(saving, PersistToken(boot: boot, sequence: durability.issuedSnapshots)))
+        let token = PersistToken(boot: boot, sequence: durability.issuedSnapshots)
+        step.emit(.saveSnapshot(saving.evicted, token))
     }
 
     mutating func onSnapshotSaved(_ token: PersistToken, _ step: inout Step) {
@@ -72,9 +76,14 @@ extension Raft {
                 keep = next
             }
         }
+        if let storage {
+            // The files through the last target are gone, even if its entries are still in memory.
+            keep = max(keep, compactionTarget)
+            if durable.point.index > storage.purgeThrough { keep = max(keep, storage.purgeThrough) }
+        }
         if keep > log.start.index { step.mark(.logCompacted) }
         compactionTarget = keep
-        step.emit(.compactLog(through: durable.point.index))
+        compactFiles(for: durable, &step)
     }
 
     /// While a follower is receiving a snapshot, the log may retain up to `2 *
@@ -120,13 +129,11 @@ extension Raft {
     ) {
         follower.state = .snapshot(
             SnapshotTransfer(snapshot: snapshot, number: number, sentAt: now))
-        send(
-            peer,
-            .snapshotChunk(
-                SnapshotChunk(
-                    point: snapshot.point, number: number, count: snapshot.chunks.count,
-                    bytes: snapshot.chunks[number])),
-            after: .nothing)
+        var chunk = SnapshotChunk(
+            point: snapshot.point, number: number, count: snapshot.chunkCount, bytes: [])
+        chunk.isEvicted = snapshot.stored != nil
+        if !chunk.isEvicted { chunk.bytes = snapshot.chunks[number] }
+        send(peer, .snapshotChunk(chunk), after: .nothing)
     }
 
     /// Resends the last chunk if its response is overdue.
@@ -154,7 +161,7 @@ extension Raft {
             // lost, the timer resends it.
             if case .snapshot(let transfer) = follower.state,
                 index == transfer.snapshot.point.index, number != transfer.number,
-                transfer.snapshot.chunks.indices.contains(number)
+                (0..<transfer.snapshot.chunkCount).contains(number)
             {
                 sendChunk(number, of: transfer.snapshot, to: sender, &follower, step.now)
             }
@@ -201,12 +208,12 @@ extension Raft {
             ? incoming! : IncomingSnapshot(point: chunk.point, count: chunk.count)
         guard !arriving.isSaving else { return }
         incoming = nil
-        if chunk.number == arriving.chunks.count { arriving.chunks.append(chunk.bytes) }
+        if chunk.number == arriving.chunks.count { accept(chunk, into: &arriving, &step) }
         if arriving.chunks.count == arriving.count {
             arriving.isSaving = true
-            save(Snapshot(point: arriving.point, chunks: arriving.chunks), from: sender, &step)
+            save(complete(arriving), from: sender, &step)
             arriving.chunks = []
-        } else {
+        } else if storage?.isCongested != true {
             send(
                 sender,
                 .snapshotResponse(.wants(number: arriving.chunks.count, of: arriving.point.index)),
@@ -231,9 +238,9 @@ extension Raft {
             log.reset(to: point)
             durability.restarted(after: point)
             commitIndex = point.index
-            snapshot = saved.snapshot
+            snapshot = saved.snapshot.evicted
             step.emit(.restore(saved.snapshot))
-            step.emit(.compactLog(through: point.index))
+            compactFiles(for: saved.snapshot, &step)
         }
         if let leader, role == .follower {
             send(leader, .snapshotResponse(.installed(commitIndex)), after: .everything)

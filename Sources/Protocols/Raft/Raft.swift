@@ -44,6 +44,8 @@ public struct Raft: Machine {
         case changeMembers(MembershipPayload)
         /// The entry at this index was proposed for this node after its restart, and is committed.
         case rejoined(at: LogIndex)
+        /// The answer to a `storage` effect.
+        indirect case storage(StorageResult)
     }
 
     /// The output of the machine.
@@ -71,6 +73,8 @@ public struct Raft: Machine {
         case entriesLost(after: LogIndex, through: LogIndex)
         /// The peer sent a message that violates the protocol. The message was ignored.
         case peerFaulty(NodeID, PeerFault)
+        /// Emitted only inside a `Node` that keeps old entries and snapshots on disk.
+        indirect case storage(StorageRequest)
     }
 
     /// The time and output of the current step.
@@ -121,6 +125,8 @@ public struct Raft: Machine {
     // Durability
     package var durability: Durability
     package var savingSnapshots: [SavingSnapshot] = []
+    /// Set if old entries and snapshots are only on disk.
+    var storage: RaftStorage?
     /// Set while the log may lack entries that the node acknowledged.
     @usableFromInline var repair: Repair?
     // Candidates
@@ -246,7 +252,9 @@ public struct Raft: Machine {
         case .transfer(let target): onTransfer(to: target, &step)
         case .changeMembers(let payload): onChangeMembers(payload, &step)
         case .rejoined(let index): onRejoined(at: index)
+        case .storage(let result): onStorage(result, &step)
         }
+        discardAbandonedSnapshot(&step)
         compactIncrementally()
         finishStep(&step)
     }

@@ -3,11 +3,16 @@
 /// Indexes are consecutive and terms never decrease. `Raft` tracks which entries are durable and
 /// committed. Entries are stored in fixed-length blocks, so that a log with millions of entries can
 /// grow and be compacted without moving the rest.
+///
+/// The payload of a durable entry may be evicted. The entry keeps its other fields and its size, so
+/// Raft decides the same either way.
 public struct RaftLog: Equatable, Sendable {
     /// The entry before the first one in memory. It and all earlier entries are in a snapshot.
     public private(set) var start: SnapshotPoint
     /// The sum of the entries' sizes.
     public private(set) var byteCount = 0
+    /// The sum of the sizes of the commands whose payloads are in memory.
+    public private(set) var residentBytes = 0
     private var count = 0
     /// All blocks but the last are full.
     private var blocks: [[Entry]] = []
@@ -96,6 +101,7 @@ public struct RaftLog: Equatable, Sendable {
             entry.index == lastIndex.next && entry.term >= lastTerm,
             "entry \(entry.index) of \(entry.term) does not follow \(last)")
         byteCount += entry.size
+        residentBytes += entry.residentSize
         count += 1
         if blocks.last?.count ?? RaftLog.blockLength == RaftLog.blockLength { blocks.append([]) }
         blocks[blocks.count - 1].append(entry)
@@ -110,6 +116,7 @@ public struct RaftLog: Equatable, Sendable {
                 preconditionFailure("a log's last block is empty")
             }
             byteCount -= entry.size
+            residentBytes -= entry.residentSize
             count -= 1
             if count == 0 || blocks[blocks.count - 1].isEmpty { blocks.removeLast() }
         }
@@ -120,7 +127,11 @@ public struct RaftLog: Equatable, Sendable {
     public mutating func compact(through index: LogIndex) {
         guard index > start.index, let term = term(at: index) else { return }
         let drop = index - start.index
-        for position in 0..<drop { byteCount -= storedEntry(position).size }
+        for position in 0..<drop {
+            byteCount -= storedEntry(position).size
+            // The block may stay, but must not keep the payload alive.
+            evict(at: firstIndex + position)
+        }
         count -= drop
         skipped += drop
         start = SnapshotPoint(index: index, term: term)
@@ -130,6 +141,31 @@ public struct RaftLog: Equatable, Sendable {
             blocks.removeFirst(skipped / RaftLog.blockLength)
             skipped %= RaftLog.blockLength
         }
+    }
+
+    /// Frees the payload of the entry at `index`, which must be in the log, if it is a command.
+    mutating func evict(at index: LogIndex) {
+        let entry = storedEntry(index - firstIndex)
+        if entry.residentSize > 0 {
+            replace(entry, with: entry.evicted(payloadSize: entry.payloadSize))
+        }
+    }
+
+    /// Puts back the payloads of entries that were read from disk, if they are still in the log.
+    mutating func load(_ entries: [Entry]) {
+        for loaded in entries {
+            guard let entry = entry(at: loaded.index), entry.isEvicted,
+                entry == loaded.evicted(payloadSize: loaded.payloadSize)
+            else { continue }
+            replace(entry, with: loaded)
+        }
+    }
+
+    @inline(__always)
+    private mutating func replace(_ old: Entry, with new: Entry) {
+        residentBytes += new.residentSize - old.residentSize
+        let offset = skipped + (old.index - firstIndex)
+        blocks[offset / RaftLog.blockLength][offset % RaftLog.blockLength] = new
     }
 
     /// Drops all entries and restarts the log after `point`.

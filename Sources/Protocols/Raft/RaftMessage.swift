@@ -132,6 +132,8 @@ public struct SnapshotChunk: Equatable, Sendable {
     /// The total number of chunks, at least 1.
     public var count: Int
     public var bytes: [UInt8]
+    /// True if the driver must read `bytes` from the snapshot's file before it sends the chunk.
+    public var isEvicted = false
 
     public init(point: SnapshotPoint, number: Int, count: Int, bytes: [UInt8]) {
         self.point = point

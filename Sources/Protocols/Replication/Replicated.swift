@@ -286,7 +286,9 @@ public struct Replicated<State: StateMachine>: HostMachine {
             case .saveSnapshot(let snapshot, let token): store.save(snapshot, token)
             case .compactLog(let index): store.compact(through: index)
             case .restore(let snapshot): try restore(snapshot, &out)
-            case .readReady, .readFailed, .repaired, .contradicted, .entriesLost, .peerFaulty: break
+            case .readReady, .readFailed, .repaired, .contradicted, .entriesLost, .peerFaulty,
+                .storage:
+                break
             }
         }
     }

@@ -7,9 +7,9 @@ package enum ScheduledKind: UInt8, Sendable {
     // Events of a host
     case tick, peerUp, peerDown, peerMessage, peerBytes, persisted, snapshotSaved
     case clientConnect, clientRequest, clientBytes, clientGone, backlog, edgeTick, wallClock, drain
-    case remoteCall, imageFile, messageBatch, transfer
+    case remoteCall, imageFile, messageBatch, storageResult, transfer
     // Events of the world
-    case wake, linkConnect, peerFlush, logWritten, snapshotWritten, wallSecond
+    case wake, linkConnect, peerFlush, logWritten, snapshotWritten, filesRead, wallSecond
     case clientOpened, clientMessage, serverBytes, clientClosed, clientWake, clientDrain
     case nemesis, restart, heal, ambush, liveness, checkConverged
 

@@ -154,7 +154,7 @@ struct LocalNode: Sendable {
         case .entriesLost(let last, let through):
             outcome.report(
                 .durableClaims, "\(raft.id) lost entries \(last.rawValue) to \(through.rawValue)")
-        case .readReady, .readFailed, .repaired: break
+        case .readReady, .readFailed, .repaired, .storage: break
         }
     }
 

@@ -63,7 +63,7 @@ extension NodeEffect {
         switch self {
         case .reply, .deliver, .close: true
         case .send, .persist, .saveSnapshot, .compactLog, .call, .abandonCall, .imageFile,
-            .note, .halt:
+            .note, .halt, .storage:
             false
         }
     }

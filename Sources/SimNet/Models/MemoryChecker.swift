@@ -69,6 +69,23 @@ package struct MemoryChecker: Checker {
         try checkState(id, node)
     }
 
+    /// A node that can read its log from disk keeps no snapshot in memory, and only a tail of the
+    /// entries that were applied and durable before the step.
+    package mutating func checkTail(
+        _ id: NodeID, _ node: UnsafePointer<Node>, before: ReplicaSummary
+    ) throws(Violation) {
+        let tail = node.pointee.configuration.limits.logTailBytes
+        guard tail > 0 else { return }
+        let log = node.pointee.raft.log
+        var (bytes, index) = (log.residentBytes, log.lastIndex)
+        while index > min(before.applied, before.durable), let entry = log.entry(at: index) {
+            bytes -= entry.residentSize
+            index = index.previous
+        }
+        try compare(id, "a tail", bytes, limit: tail)
+        try compare(id, "chunks", node.pointee.raft.snapshot?.chunks.count ?? 0, limit: 0)
+    }
+
     private mutating func checkState(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
         let limits = node.pointee.configuration.state
         let sessions = node.pointee.state.sessions

@@ -52,7 +52,7 @@ package struct PresenceChecker: Checker {
                 for receiver in receivers { try checkDelivery(id, receiver, room) }
             case .close(let connection, _): clients.remove(id, connection)
             case .deliver, .send, .persist, .saveSnapshot, .compactLog, .note, .halt, .call,
-                .abandonCall, .imageFile:
+                .abandonCall, .imageFile, .storage:
                 break
             }
         }

@@ -6,6 +6,8 @@
 public struct Checkers: Sendable {
     private var committed = CommittedLog()
     private var summaries = PerNode<ReplicaSummary?>(nil)
+    /// What each node that evicts entries has recovered or written since it started.
+    private var written = PerNode(RaftLog())
 
     private var electionSafety = ElectionSafetyChecker()
     private var termAndVote = TermAndVoteChecker()
@@ -132,7 +134,12 @@ public struct Checkers: Sendable {
         localTime: Instant, at worldTime: Instant
     ) throws(Violation) {
         let before = summaries[id]
-        try checkStep(of: node, id, effects)
+        if node.pointer.pointee.configuration.limits.logTailBytes > 0 {
+            for case .persist(let write, _) in effects { record(write, of: id) }
+            try checkStep(of: StoredReplica(node, written: written[id]), id, effects)
+        } else {
+            try checkStep(of: node, id, effects)
+        }
         try muted.filter(
             calm.stepped(
                 id, node, event, effects, before: before, localTime: localTime, at: worldTime))
@@ -164,7 +171,9 @@ public struct Checkers: Sendable {
         try muted.filter(
             imageAgents.stepped(
                 id, node.pointer, event, effects, didApply: applied != before?.applied))
-        if memory.isDue() { try muted.filter(memory.check(id, node.pointer)) }
+        guard memory.isDue() else { return }
+        try muted.filter(memory.check(id, node.pointer))
+        if let before { try muted.filter(memory.checkTail(id, node.pointer, before: before)) }
     }
 
     /// Steps a node and compares the step with its models. Returns a violation, which the caller
@@ -185,6 +194,16 @@ public struct Checkers: Sendable {
         _ node: NodeRef, from durable: DurableState, at localTime: Instant
     ) {
         steps.started(node.pointer, from: durable, at: localTime)
+        let log = RaftLog(start: durable.snapshot?.point ?? .zero, entries: durable.entries)
+        setWrittenLog(log, of: node.pointer.pointee.configuration.id)
+    }
+
+    func writtenLog(of id: NodeID) -> RaftLog { written[id] }
+
+    package mutating func setWrittenLog(_ log: RaftLog, of id: NodeID) { written[id] = log }
+
+    package mutating func record(_ write: LogWrite, of id: NodeID) {
+        written.update(id) { $0.apply(write) }
     }
 
     /// Checks a node that has just applied entries up to `applied`.
@@ -260,7 +279,7 @@ public struct Checkers: Sendable {
     mutating func restarted(_ id: NodeID, _ node: NodeRef) throws(Violation) {
         calm.started(id)
         failover.restarted(id)
-        try checkRestart(id, node)
+        try checkRestart(id, StoredReplica(node, written: written[id]))
         let applied = node.pointer.pointee.state.applied.index
         modelChecker?.restarted(id, applied)
         if applied > .zero {
@@ -367,7 +386,7 @@ public struct Checkers: Sendable {
                 try muted.filter(logMatching.willWrite(id, write.entries, node))
             case .send(_, .hello), .send(_, .images), .send(_, .assignID), .send(_, .removed),
                 .saveSnapshot, .compactLog, .reply, .deliver,
-                .close, .note, .halt, .call, .abandonCall, .imageFile:
+                .close, .note, .halt, .call, .abandonCall, .imageFile, .storage:
                 break
             case .send(_, .signal): break
             }

@@ -33,6 +33,7 @@ extension Digest {
         case .transfer(let target): combine(13, target ?? NodeID(0))
         case .found: combine(94)
         case .timeZone(let name, _): combine(name)
+        case .storage(let result): result.digest(into: &self)
         case .access(let connection, let access, let lasts):
             combine(95, connection)
             combine(access?.caller ?? "")
@@ -51,7 +52,8 @@ extension Digest {
         case .saveSnapshot(let snapshot, let token):
             combine(23, token)
             combine(snapshot.point)
-            combine(snapshot.chunks.count)
+            combine(snapshot.chunkCount)
+        case .storage(let request): request.digest(into: &self)
         case .compactLog(let index):
             combine(24)
             combine(index.rawValue)

@@ -83,7 +83,7 @@ extension StepKind {
                 case .snapshot: if write.startAfter != nil { return true }
                 case .any, .answer: break
                 }
-            case .saveSnapshot, .compactLog: if self == .snapshot { return true }
+            case .saveSnapshot, .compactLog, .storage: if self == .snapshot { return true }
             case .reply, .deliver: if self == .answer { return true }
             case .send, .close, .note, .halt, .call, .abandonCall, .imageFile: break
             }
@@ -118,6 +118,15 @@ package struct HostStorage: Sendable {
     /// Background jobs, in order. The first one is in progress if `isBackgroundBusy`.
     var backgroundJobs: [BackgroundJob] = []
 
+    /// Reads in progress. They complete together, and then wait in `completed`.
+    var reads: [StorageCompletion] = []
+    /// What the process has yet to take from its storage thread, oldest first.
+    var completed: [StorageCompletion] = []
+    /// The highest index through which the node has asked to delete its log.
+    var compactedThrough = LogIndex.zero
+    /// The newest segment that the node has closed, and its highest index.
+    var closed: (segment: UInt64, highest: LogIndex)?
+
     /// Segments that were begun in this boot, each with a bound on the indexes in all earlier ones.
     var segmentBounds: [(segment: UInt64, bound: LogIndex)] = []
 
@@ -128,7 +137,10 @@ package struct HostStorage: Sendable {
 
     /// True while a snapshot is being written.
     var isSavingSnapshot: Bool {
-        if case .save? = backgroundJobs.first { isBackgroundBusy } else { false }
+        switch backgroundJobs.first {
+        case .save?, .finish?, .write?: isBackgroundBusy
+        case .removal?, nil: false
+        }
     }
 
     /// The directory was closed cleanly, so recovery detects damage to any byte of the log.
@@ -152,6 +164,10 @@ package struct HostStorage: Sendable {
 enum BackgroundJob: Sendable {
     /// Save a snapshot, and report it with the token.
     case save(Snapshot, token: UInt64)
+    /// Write or delete an unfinished snapshot, and report the result if there is one.
+    case write([FileOperation], StorageResult?)
+    /// Complete a snapshot that was written in parts, and report it with the token.
+    case finish([FileOperation], LogIndex, token: UInt64)
     /// Remove files that a snapshot has replaced.
     case removal([FileOperation])
 }

@@ -115,7 +115,16 @@ extension World {
         if snapshots > 3 { found.append(("snapshots", snapshots)) }
         // The headers of batches may double the size of the applied entries, and a file of the log
         // stays until a snapshot covers all of it.
-        let limit = 4 * snapshotBytes + 2 * options.segmentBytes + 256 << 10
+        var limit = 4 * snapshotBytes + 2 * options.segmentBytes + 256 << 10
+        if options.limits.logTailBytes > 0 {
+            // The entries before the snapshot that a follower may need are on disk too.
+            let raft = nodes[host].raft
+            let start = raft.snapshot?.point.index ?? .zero
+            limit +=
+                2
+                * raft.log.slice(from: raft.log.firstIndex, maximumBytes: .max)
+                .reduce(0) { $0 + ($1.index <= start ? $1.size : 0) }
+        }
         if logBytes > limit { found.append(("bytes of log", logBytes)) }
         return found
     }

@@ -193,6 +193,8 @@ public struct Options: Equatable, Sendable {
         options.load.tokens = mix != .clusters && access.chance(1, in: 6)
         options.drawGreedyCaller(from: &access)
         options.drawCallerLimits(from: &minimalLimits)
+        var storage = Stream.storage.prng(seed)
+        options.drawStorage(from: &storage)
         options.shorten()
         return options
     }
@@ -492,7 +494,8 @@ extension Options: CustomStringConvertible {
         }
         add(
             "drift", "inflight", "inflight-bytes", "append-bytes", "uncommitted", "trailing",
-            "snapshot-log", "snapshot-part", "history", "client-sessions", "outcomes",
+            "snapshot-log", "snapshot-part", "log-tail", "restore-bytes", "erasure-delay",
+            "history", "client-sessions", "outcomes",
             "message-keys", "pending", "pending-bytes", "backlog", "apply-batch")
         if limits.inactivityTimeout.milliseconds != 0 {
             parts.append("inactivityMilliseconds=\(limits.inactivityTimeout.milliseconds)")

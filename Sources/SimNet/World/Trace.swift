@@ -9,6 +9,8 @@ package enum Trace {
         case .request(let connection, let request): "client \(connection.slot): \(request)"
         case .persisted(let token): "persisted \(token.sequence)"
         case .snapshotSaved(let token): "snapshotSaved \(token.sequence)"
+        case .storage(.entries(let entries)): "read \(text(LogWrite(entries: entries)))"
+        case .storage(let result): "\(result)"
         case .tick: "tick"
         case .access(let connection, let access, _):
             "client \(connection.slot) shows a token: \(access?.caller ?? "none")"
@@ -35,6 +37,11 @@ package enum Trace {
         case .persist(let write, let token): "persist \(token.sequence): \(text(write))"
         case .saveSnapshot(let snapshot, let token):
             "saveSnapshot \(token.sequence): \(text(snapshot.point)), \(snapshot.size) bytes"
+        case .storage(.readEntries(let entries)): "read \(text(LogWrite(entries: entries)))"
+        case .storage(.writeSnapshot(let part)):
+            "write \(part.source) snapshot \(text(part.point)) from chunk \(part.number): \(part.size) bytes"
+        case .storage(.replaceFirstChunk): "replaceFirstChunk"
+        case .storage(let request): "\(request)"
         case .compactLog(let index): "compactLog through \(index.rawValue)"
         case .reply(let connection, let message): "reply to \(connection.slot): \(message)"
         case .deliver(let connections, let message):

@@ -108,17 +108,27 @@ extension World {
         }
     }
 
-    /// A compaction must remove all snapshots but one, and the segments that `index` covers.
+    /// A compaction must remove all snapshots but the newest and those that are `kept`, and the
+    /// segments that `index` covers.
     mutating func checkCompaction(
-        through index: LogIndex, _ operations: [FileOperation], _ host: Int
+        through index: LogIndex, keeping kept: [LogIndex], _ operations: [FileOperation],
+        _ host: Int
     ) {
         var removals = operations
         for case .removal(let queued) in hosts[host].storage.backgroundJobs { removals += queued }
         var names = environment.hosts[host].disk.listing
         for case .delete(let name) in removals { names.removeAll { $0 == name } }
-        let snapshots = names.filter { $0.hasPrefix("snapshot-") }
-        if snapshots.count > 1 {
+        let snapshots = names.filter { $0.hasPrefix("snapshot-") && !$0.hasSuffix(".tmp") }.sorted()
+        if !snapshots.dropLast().allSatisfy(kept.map(DataFile.snapshotName).contains) {
             fail(World.leftovers, "\(hosts[host].id) compacts its log and keeps \(snapshots)")
+        }
+        // An installed snapshot is compacted before the write that starts the next segment.
+        if let closed = hosts[host].storage.closed, closed.highest <= index,
+            nodes[host].raft.log.start.index < nodes[host].state.applied.index,
+            nodes[host].raft.snapshot?.point.index ?? .zero > closed.highest,
+            case let name = DataFile.logName(closed.segment), names.contains(name)
+        {
+            fail(World.leftovers, "\(hosts[host].id) purges its log and keeps \(name)")
         }
         guard let needed = hosts[host].storage.segmentBounds.last(where: { $0.bound <= index }),
             case let covered = DataFile.logName(needed.segment - 1), names.contains(covered)

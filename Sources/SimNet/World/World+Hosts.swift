@@ -200,6 +200,7 @@ extension World: Driver {
         case .peerFlush: flushPeer(host, Int(event.other), event.epoch)
         case .logWritten: onLogWritten(host, event)
         case .snapshotWritten: onSnapshotWritten(host, event)
+        case .filesRead: onFilesRead(host, event)
         case .wallSecond: onWallSecond(host, event)
         case .clientOpened, .clientMessage, .serverBytes, .clientClosed, .clientWake, .clientDrain:
             onClientEvent(event)
@@ -209,7 +210,7 @@ extension World: Driver {
         case .checkConverged: checkConverged()
         case .peerMessage, .peerBytes, .persisted, .snapshotSaved, .clientConnect, .clientRequest,
             .clientBytes, .clientGone, .backlog, .edgeTick, .wallClock, .drain, .transfer,
-            .remoteCall, .imageFile, .messageBatch:
+            .remoteCall, .imageFile, .messageBatch, .storageResult:
             handle(event, host)
         case .tick, .peerUp, .peerDown, .wake, .linkConnect, .nemesis, .restart, .heal, .ambush:
             preconditionFailure("\(event.kind) is for the environment")
@@ -265,7 +266,9 @@ extension World: Driver {
         case .imageFile where event.epoch == environment.hosts[host].processEpoch: onImageFile(host)
         case .messageBatch where event.epoch == environment.hosts[host].processEpoch:
             onMessageBatch(host)
-        case .imageFile, .messageBatch: break
+        case .storageResult where event.epoch == environment.hosts[host].processEpoch:
+            onStorageResult(host)
+        case .imageFile, .messageBatch, .storageResult: break
         default: preconditionFailure("\(event.kind) is not for a host")
         }
     }

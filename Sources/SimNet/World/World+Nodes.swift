@@ -99,11 +99,12 @@ extension World {
             let other = Int(peer.number) - 1
             // Messages to an earlier directory of the host are lost.
             if !hosts.indices.contains(other) || hosts[other].id == peer {
-                send(message, host, other)
+                if !defersUntilRead(message, host, other) { send(message, host, other) }
             }
         case .persist(let write, let token): persist(write, token, host)
         case .saveSnapshot(let snapshot, let token): save(snapshot, token, host)
         case .compactLog(let index): compact(index, host)
+        case .storage(let request): perform(request, host)
         case .reply(_, .chat(.answer)): sendToCluster(effect, host)
         case .reply(let connection, let message): deliver(connection, message, host)
         case .deliver(let connections, let message):
@@ -164,6 +165,10 @@ extension World {
             default: closeStorage(host)
             }
             crashAndRestart(host, .nothing)
+        case .reloading:
+            closeStorage(host)
+            environment.hosts[host].downtime = .milliseconds(5)
+            crashAndRestart(host, .nothing)
         case .renamed(let id):
             guard hosts[host].isWiped else {
                 return fail("halt", "\(hosts[host].id) is renamed but was never wiped")
@@ -208,7 +213,7 @@ extension World {
 
     // MARK: Peers
 
-    private mutating func send(_ message: PeerMessage, _ from: Int, _ to: Int) {
+    mutating func send(_ message: PeerMessage, _ from: Int, _ to: Int) {
         guard to != from, hosts.indices.contains(to) else {
             fail("addressing", "\(hosts[from].id) sends to number \(to + 1)")
             return
@@ -262,7 +267,7 @@ extension World {
 extension NodeEffect {
     fileprivate var isWrite: Bool {
         switch self {
-        case .persist, .saveSnapshot, .compactLog: true
+        case .persist, .saveSnapshot, .compactLog, .storage: true
         case .send, .reply, .deliver, .close, .note, .halt, .call, .abandonCall, .imageFile: false
         }
     }

@@ -108,18 +108,26 @@ extension World {
             moments.snapshotsOverSuffix += 1
             moments.host = host
         }
-        hosts[host].storage.backgroundJobs.append(.save(snapshot, token: token.sequence))
+        guard snapshot.stored != nil else {
+            return enqueue(.save(snapshot, token: token.sequence), host)
+        }
+        guard let operations = hosts[host].storage.writer?.finish(snapshot) else { return }
+        enqueue(.finish(operations, snapshot.point.index, token: token.sequence), host)
+    }
+
+    mutating func enqueue(_ job: BackgroundJob, _ host: Int) {
+        hosts[host].storage.backgroundJobs.append(job)
         if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
     }
 
     /// Removes the log's files up to an index. The removal queues behind snapshots and runs
     /// concurrently with log writes, so a crash may leave any of the files.
-    mutating func compact(_ index: LogIndex, _ host: Int) {
-        guard let operations = hosts[host].storage.writer?.compact(through: index) else { return }
-        checkCompaction(through: index, operations, host)
-        guard !operations.isEmpty else { return }
-        hosts[host].storage.backgroundJobs.append(.removal(operations))
-        if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
+    mutating func compact(_ index: LogIndex, keeping kept: [LogIndex] = [], _ host: Int) {
+        guard let operations = hosts[host].storage.writer?.compact(through: index, keeping: kept)
+        else { return }
+        hosts[host].storage.compactedThrough = max(hosts[host].storage.compactedThrough, index)
+        checkCompaction(through: index, keeping: kept, operations, host)
+        if !operations.isEmpty { enqueue(.removal(operations), host) }
     }
 
     private mutating func beginBackgroundJob(_ host: Int) {
@@ -140,7 +148,8 @@ extension World {
         switch job {
         case .save(let snapshot, _):
             hosts[host].storage.writer.map { Array($0.save(snapshot)) } ?? []
-        case .removal(let operations): operations
+        case .removal(let operations), .write(let operations, _), .finish(let operations, _, _):
+            operations
         }
     }
 
@@ -148,8 +157,11 @@ extension World {
         guard environment.isWriteDue(event) else { return }
         let job: FallibleStep = hosts[host].storage.isSavingSnapshot ? .snapshotSave : .compaction
         if stops(host, during: job) { return }
+        let finished = hosts[host].storage.backgroundJobs.first
         if let token = finishBackgroundJob(host) {
             arrive(.snapshotSaved, host, payload: UInt32(truncatingIfNeeded: token))
+        } else if case .write(_, let result?)? = finished {
+            complete(.result(result), host)
         }
         guard environment.hosts[host].status == .up, !hosts[host].storage.isBackgroundBusy else {
             return
@@ -164,9 +176,12 @@ extension World {
         hosts[host].storage.isBackgroundBusy = false
         for operation in operations { environment.hosts[host].disk.perform(operation) }
         switch hosts[host].storage.backgroundJobs.removeFirst() {
-        case .removal: return nil
+        case .removal, .write: return nil
+        case .finish(_, let index, let token):
+            hosts[host].storage.writer?.saved(index)
+            return token
         case .save(let snapshot, let token):
-            hosts[host].storage.writer?.saved(snapshot.point.index)
+            hosts[host].storage.writer?.saved(snapshot)
             return token
         }
     }

@@ -116,7 +116,8 @@ final class DiskRun {
             case .persist(let write, let token): storage.persist(write, token)
             case .saveSnapshot(let snapshot, let token): storage.saveSnapshot(snapshot, token)
             case .compactLog(let index): storage.compact(through: index)
-            case .send, .reply, .deliver, .close, .note, .halt, .call, .abandonCall, .imageFile:
+            case .send, .reply, .deliver, .close, .note, .halt, .call, .abandonCall, .imageFile,
+                .storage:
                 break
             }
         }

@@ -268,7 +268,7 @@ struct RaftFixture {
             case .saveSnapshot(_, let token): events.append((index, .snapshotSaved(token)))
             case .compactLog, .restore, .readReady, .readFailed, .contradicted, .entriesLost,
                 .repaired,
-                .peerFaulty:
+                .peerFaulty, .storage:
                 break
             }
         }

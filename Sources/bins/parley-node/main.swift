@@ -27,9 +27,12 @@ do {
     printError("\(error)")
     exit(2)
 }
-exit(run(settings))
+while true {
+    if let status = run(settings) { exit(status) }
+}
 
-func run(_ settings: NodeSettings) -> Int32 {
+/// Returns the exit status, or nil if the node must start again.
+func run(_ settings: NodeSettings) -> Int32? {
     let log: Log
     do {
         if let path = settings.logFile {
@@ -53,6 +56,7 @@ func run(_ settings: NodeSettings) -> Int32 {
     for key in settings.ignoredKeys {
         log.warning("CONFIG_FILE: unknown setting \"\(key)\"; it is ignored", [:])
     }
+    if let warning = settings.memoryWarning { log.warning(warning, [:]) }
     // systemd ignores lines that start with `export` or a byte order mark, so the list of members
     // can go missing unnoticed.
     if settings.address.isEmpty, settings.members.count == 1, settings.node != NodeID(1) {
@@ -117,7 +121,10 @@ func run(_ settings: NodeSettings) -> Int32 {
             log.error("cannot start: \(error)", [:])
             return 1
         }
-        return run(settings)
+        return nil
+    case .reloading:
+        node.releaseState()
+        return nil
     }
 }
 

@@ -95,7 +95,7 @@ struct RecordedNet {
             disks[index].entries.removeAll { $0.index <= snapshot.point.index }
             step(index, .snapshotSaved(token))
         case .reply(_, .chat(.roomCreated(let room, _, _))): rooms.append(room.id)
-        case .compactLog, .reply, .deliver, .close, .note, .halt, .call, .abandonCall,
+        case .compactLog, .storage, .reply, .deliver, .close, .note, .halt, .call, .abandonCall,
             .imageFile:
             break
         }

@@ -243,7 +243,9 @@ struct RaftNet {
                 disks[slot].entries.removeAll { $0.index <= snapshot.point.index }
                 step(id, .snapshotSaved(token))
             case .readReady, .readFailed: reads[slot].append(effect)
-            case .compactLog, .restore, .contradicted, .entriesLost, .repaired, .peerFaulty: break
+            case .compactLog, .restore, .contradicted, .entriesLost, .repaired, .peerFaulty,
+                .storage:
+                break
             }
         }
     }

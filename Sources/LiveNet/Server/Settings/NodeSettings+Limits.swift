@@ -1,9 +1,11 @@
 /// The settings that limit what clients may do and store.
 extension NodeSettings {
     mutating func readLimits(_ source: SettingSource) throws(SettingError) {
-        limits.stateBytes =
-            try source.size("STATE_LIMIT", from: 1 << 20, "a size of at least 1M, as 512M or 2G")
-            ?? limits.stateBytes
+        setStateLimit(
+            try source.size("STATE_LIMIT", from: 1 << 20, "a size of at least 1M, as 512M or 2G"),
+            memoryLimit: ControlGroups.memoryLimit(read: ControlGroups.readFile))
+        limits.logTailBytes = 8 << 20
+        limits.erasureDelay = .seconds(3_600)
         clientMemory =
             try source.size(
                 "CLIENT_MEMORY", from: 16 << 20, "a size of at least 16M, as 256M or 1G")
@@ -49,6 +51,19 @@ extension NodeSettings {
         limits.history = history
         edge.pingInterval = try source.seconds("PING_INTERVAL", in: 1...3_600) ?? .seconds(25)
         edge.pongTimeout = try source.seconds("PING_TIMEOUT", in: 1...3_600) ?? .seconds(20)
+    }
+
+    /// By default, the state gets a third of the memory that the program and its buffers leave. Its
+    /// peak is up to twice that, and the rest is for clients.
+    mutating func setStateLimit(_ explicit: Int?, memoryLimit: Int?) {
+        let share = memoryLimit.map { max(($0 >> 20 - 128) / 3, 16) << 20 } ?? .max
+        limits.stateBytes = explicit ?? min(share, NodeLimits().stateBytes)
+        limits.restoreBytes = max(limits.stateBytes / 4, 64 << 20)
+        memoryWarning = nil
+        guard let explicit, let memoryLimit, explicit > memoryLimit / 2 else { return }
+        memoryWarning =
+            "STATE_LIMIT is \(explicit >> 20)M, and a node may need twice that, but its memory is limited to "
+            + "\(memoryLimit >> 20)M: it may be killed before it refuses writes"
     }
 
     /// Leaves one core for the node's state machine. With two cores, a separate client thread would

@@ -38,6 +38,8 @@ public struct NodeSettings: Sendable {
     public var certificate: (certificate: String, key: String)?
     public var raft = RaftConfiguration()
     public var limits = NodeLimits()
+    /// Says that `STATE_LIMIT` is too high for the container's memory limit, if it is.
+    public internal(set) var memoryWarning: String?
     /// Per-connection limits and timeouts.
     public var edge = EdgeLimits()
     /// The memory limit for all clients together, in bytes.

@@ -70,7 +70,9 @@ extension Setting {
         .init("raft_heartbeat_ms", "100", "the leader's heartbeat interval"),
         .init("raft_election_ms", "400-800", "the election timeout"),
         .init("threads", "number", "how many threads serve clients (one less than cores, up to 8)"),
-        .init("state_limit", "512M", "maximum memory for the replicated state"),
+        .init(
+            "state_limit", "512M",
+            "maximum memory for the replicated state; by default less in a small container"),
         .init(
             "client_memory", "256M",
             "maximum memory for connections, unfinished requests and unread responses"),

@@ -98,6 +98,16 @@ public struct NodeLimits: Equatable, Sendable {
     public var snapshotLogBytes = 32 << 20
     /// About how many bytes of a snapshot are encoded or decoded in one step.
     public var snapshotPartBytes = 64 << 10
+    /// If not 0, the node keeps only about this many bytes of applied entries in memory, and no
+    /// snapshot. Its driver must then perform `storage` effects, and complete the messages that are
+    /// `isEvicted`.
+    public var logTailBytes = 0
+    /// With `logTailBytes`: the size of the largest state that the node keeps while it restores a
+    /// leader's snapshot. With a larger one, it halts with `reloading`. 0 means no limit.
+    public var restoreBytes = 0
+    /// With `logTailBytes`: how long an erased chat message may stay in the log and in snapshots. 0
+    /// means until they are compacted anyway.
+    public var erasureDelay = Interval.zero
     /// The maximum size of the replicated state. Beyond it, requests that would grow it are
     /// refused.
     public var stateBytes = 512 << 20

@@ -89,6 +89,7 @@ extension NodeLimits: FieldGroup {
             \.drainSpan, \.rateLimit, \.rateBurst, \.roomLimit, \.memberLimit, \.imageBytes,
             \.imageQuota, \.callerRate, \.callerConnections, \.historyBatch, \.historyPerTick,
             \.imageStallTimeout, \.uploadsPerCaller, \.imageCopies, \.imageBatch,
+            \.logTailBytes, \.restoreBytes, \.erasureDelay,
             \.commandsPerEntry,
         ]
     }

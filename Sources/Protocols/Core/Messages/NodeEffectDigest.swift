@@ -22,7 +22,7 @@ extension NodeEffect {
             digest.combine(token.sequence)
             return write.digest(into: &digest)
         case .send, .saveSnapshot, .compactLog, .reply, .deliver, .close, .call, .abandonCall,
-            .imageFile, .note, .halt:
+            .imageFile, .note, .halt, .storage:
             break
         }
         var writer = ByteWriter(capacity: 256)
@@ -51,6 +51,7 @@ extension NodeEffect: Writable {
         case .note(let note): writer.write(kind: 10, note)
         case .halt(let reason): writer.write(kind: 11, reason)
         case .imageFile(let number, let step): writer.write(kind: 12, number, step)
+        case .storage(let request): writer.write(kind: 16, request)
         }
     }
 }
@@ -146,6 +147,7 @@ extension HaltReason: Writable {
         case .renamed(let id): writer.write(kind: 6, id)
         case .removed: writer.write(kind: 7)
         case .hasImages: writer.write(kind: 8)
+        case .reloading: writer.write(kind: 9)
         }
     }
 }

@@ -12,6 +12,8 @@ public enum NodeEvent: Equatable, Sendable {
     case persisted(PersistToken)
     /// The snapshot of this token is durable.
     case snapshotSaved(PersistToken)
+    /// The answer to a `storage` effect.
+    indirect case storage(StorageResult)
     case connected(ConnectionID)
     /// The permissions of the client's token; nil if it has none. They apply to all requests until
     /// the next such event. A connection that `lasts` is closed when its token expires. Drivers
@@ -55,6 +57,8 @@ public enum NodeEffect: Equatable, Sendable {
     case saveSnapshot(Snapshot, PersistToken)
     /// The log up to this index is in a durable snapshot, so its files may be deleted.
     case compactLog(through: LogIndex)
+    /// Read or write files, for a node with `NodeLimits.logTailBytes`. It replaces `compactLog`.
+    indirect case storage(StorageRequest)
     /// Answer one client.
     case reply(ConnectionID, ServerMessage)
     /// Send the same message to many clients.
@@ -109,6 +113,9 @@ public enum HaltReason: Equatable, Sendable {
     case snapshotUnreadable(at: LogIndex)
     /// The cluster runs this version, which is newer than the program.
     case outdated(UInt32)
+    /// The leader's snapshot is durable, but does not fit into memory beside the current state
+    /// (`NodeLimits.restoreBytes`). Start the node again from its directory.
+    case reloading
     /// The drain is complete.
     case drained
 }

@@ -44,6 +44,7 @@ extension NodeEvent: Wire {
         case .access(let connection, let access, let lasts):
             writer.write(kind: 17, connection, access, lasts)
         case .timeZone(let name, let file): writer.write(kind: 18, name, file)
+        case .storage(let result): writer.write(kind: 24, result)
         }
     }
 
@@ -71,6 +72,7 @@ extension NodeEvent: Wire {
             self = .access(
                 try reader.read(), try reader.read(), lasts: try reader.read())
         case 18: self = .timeZone(try reader.read(), tzif: try reader.read())
+        case 24: self = .storage(try reader.read())
         default: throw .malformed
         }
     }

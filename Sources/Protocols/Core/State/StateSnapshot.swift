@@ -35,53 +35,112 @@ package struct StateEncoder: Sendable {
         return false
     }
 
+    /// See `SnapshotWriter.takeChunks`.
+    mutating func takeChunks() -> [[UInt8]] { writer.takeChunks() }
+
     /// The chunks, once everything is written.
     consuming func finish() -> [[UInt8]] { writer.finish() }
 }
 
 /// Restores the state from a snapshot incrementally. Throws on anything that `StateEncoder` does
 /// not write.
+///
+/// It reads the stream through a window, and frees the chunks behind it as the state grows. A part
+/// of a service does not state its length, so it may turn out to extend beyond the window. The
+/// decoder then returns to the start of the window, and tries again with a larger one.
 package struct StateDecoder: Sendable {
-    /// What was restored so far.
-    package private(set) var state: ReplicatedState
-    private var reader: SnapshotReader
-    /// The number of sessions left to read.
-    private var sessions: Int
-    /// The service whose parts are being read; 0 between services.
-    private var service: UInt8 = 0
-
-    package init(_ chunks: [[UInt8]], into empty: ReplicatedState) throws(DecodeError) {
-        state = empty
-        reader = try SnapshotReader(chunks)
-        try state.readHeader(from: &reader)
-        sessions = try reader.count()
+    /// Everything that decoding changes.
+    private struct Position: Sendable {
+        var state: ReplicatedState
+        var reader: SnapshotReader
+        /// The number of sessions left to read; nil before the header.
+        var sessions: Int?
+        /// The service whose parts are being read; 0 between services.
+        var service: UInt8 = 0
     }
 
+    private var position: Position
+    /// The position at the start of the window, unless that extends to the end of the stream.
+    private var windowStart: [Position] = []
+    /// The number of chunks by which the window advances.
+    private let window: Int
+
+    package init(_ chunks: [[UInt8]], into empty: ReplicatedState) throws(DecodeError) {
+        var chunks = chunks
+        try self.init(taking: &chunks, into: empty)
+    }
+
+    /// Reads the header, and leaves `chunks` empty.
+    package init(
+        taking chunks: inout [[UInt8]], into empty: ReplicatedState, window: Int = 32
+    ) throws(DecodeError) {
+        self.window = window
+        position = Position(
+            state: empty, reader: try SnapshotReader(taking: &chunks, window: window))
+        advanceWindow(by: 0)
+        while position.sessions == nil { _ = try decodePart() }
+    }
+
+    /// What was restored so far.
+    package var state: ReplicatedState { _read { yield position.state } }
+
     /// About how much is read so far, in bytes.
-    package var work: Int { reader.work }
+    package var work: Int { position.reader.work }
 
     /// Decodes about `work` bytes. Returns true when everything is read.
     package mutating func decode(for work: Int) throws(DecodeError) -> Bool {
-        let end = work < .max - reader.work ? reader.work + work : .max
-        while reader.work < end {
-            if sessions > 0 {
-                sessions -= 1
-                try state.sessions.read(from: &reader, stamp: state.stamp)
-            } else if service == 0 {
-                service = try reader.stream.byte()
-                guard service > 0 else {
-                    try state.sessions.checkNodes()
-                    try reader.finish()
-                    return true
-                }
-            } else {
-                let kind = try reader.stream.byte()
-                guard kind > 0 else {
-                    service = 0
-                    continue
-                }
-                try state.services.restore(kind, of: service, from: &reader, at: state.stamp)
+        let end = work < .max - self.work ? self.work + work : .max
+        while position.reader.work < end {
+            // A quarter of a window is enough for all but unusual parts.
+            if !windowStart.isEmpty,
+                position.reader.stream.remaining < window * maximumSnapshotChunk / 4
+            {
+                advanceWindow(by: window)
             }
+            if try decodePart() { return true }
+        }
+        return false
+    }
+
+    private mutating func advanceWindow(by count: Int) {
+        windowStart = []
+        if count > 0 { position.reader.advanceWindow(by: count) }
+        if position.reader.unreadBytes > 0 { windowStart = [position] }
+    }
+
+    private mutating func decodePart() throws(DecodeError) -> Bool {
+        do {
+            return try Self.decodePart(at: &position)
+        } catch {
+            guard let start = windowStart.popLast() else { throw error }
+            position = start
+            advanceWindow(by: position.reader.stream.remaining / maximumSnapshotChunk + 1)
+            return false
+        }
+    }
+
+    private static func decodePart(at position: inout Position) throws(DecodeError) -> Bool {
+        guard let sessions = position.sessions else {
+            try position.state.readHeader(from: &position.reader)
+            position.sessions = try position.reader.count()
+            return false
+        }
+        let stamp = position.state.stamp
+        if sessions > 0 {
+            position.sessions = sessions - 1
+            try position.state.sessions.read(from: &position.reader, stamp: stamp)
+        } else if position.service == 0 {
+            position.service = try position.reader.stream.byte()
+            guard position.service > 0 else {
+                try position.state.sessions.checkNodes()
+                try position.reader.finish()
+                return true
+            }
+        } else if case let kind = try position.reader.stream.byte(), kind > 0 {
+            try position.state.services.restore(
+                kind, of: position.service, from: &position.reader, at: stamp)
+        } else {
+            position.service = 0
         }
         return false
     }

@@ -6,6 +6,7 @@ struct NodeModels: Sendable {
     private(set) var upkeep: UpkeepModel
     private var proposals = ProposalModel()
     private var snapshots: SnapshotModel
+    private var storage: StorageModel
     private(set) var drain = DrainModel()
     private var nextPeriodAt: Instant
     /// The last step did the periodic work.
@@ -20,6 +21,7 @@ struct NodeModels: Sendable {
         requests = RequestModel(at: now)
         upkeep = UpkeepModel()
         snapshots = SnapshotModel(lastSize: durable.snapshot?.size ?? 0)
+        storage = StorageModel(node.pointee.configuration.limits)
         nextPeriodAt = now
     }
 
@@ -85,18 +87,22 @@ struct NodeModels: Sendable {
         }
         let linked = peering.willStep(step)
         raft.willStep(step, linked: linked, isDraining: drain.isDraining)
+        storage.willStep(step)
         drain.willStep(step)
     }
 
     private mutating func stepped(_ step: NodeStep) throws(Violation) {
         try peering.stepped(step)
         try drain.stepped(step)
+        if step.node.pointee.core.halted == .reloading { try storage.checkReload() }
         guard step.node.pointee.core.halted == nil else { return }
+        let didInstall = raft.compaction.didInstall
         try raft.stepped(step)
+        try storage.stepped(step, didInstall: didInstall)
         try requests.stepped(
             step, hasLeader: raft.leader != nil, isReleasing: step.isPeriodic && isOutOfService)
         try proposals.stepped(step, raft)
-        try snapshots.stepped(step, isSaving: !raft.saving.isEmpty)
+        try snapshots.stepped(step, raft, storage)
         try upkeep.stepped(step)
         try upkeep.require(
             step.deadline <= nextPeriodAt, "sets no timer for its periodic work")

@@ -12,6 +12,8 @@ struct OperatorChecks: StepModel {
         {
             try MembersModel.check(node.state, session, &prng)
         }
+        // The world checks backups that are read from disk.
+        guard node.configuration.limits.logTailBytes == 0 else { return }
         // Restoring a backup replays its log.
         if prng.chance(1, in: 16 + UInt64(node.raft.log.lastIndex - node.raft.log.start.index)) {
             try checkBackup(node, &prng)

@@ -135,15 +135,25 @@ extension RaftModel {
             incoming = IncomingSnapshot(point: point, count: chunk.count)
         }
         guard incoming?.isSaving == false else { return }
-        if chunk.number == incoming?.chunks.count { incoming?.chunks.append(chunk.bytes) }
+        if chunk.number == incoming?.chunks.count {
+            incoming?.chunks.append(chunk.bytes)
+            write(chunk)
+        }
         let chunks = incoming?.chunks ?? []
         guard chunks.count == chunk.count else {
+            if files?.isCongested == true { return }
             return send(
                 .snapshotResponse(.wants(number: chunks.count, of: point.index)), to: peer,
                 after: .hardState)
         }
         incoming = IncomingSnapshot(point: point, count: chunk.count, isSaving: true)
-        let complete = Snapshot(point: point, chunks: chunks)
+        var complete = Snapshot(point: point, chunks: chunks)
+        if files != nil {
+            files?.hasIncoming = false
+            let stored = StoredSnapshot(
+                source: .leader, chunkCount: chunks.count, size: complete.size)
+            complete = Snapshot(point: point, stored: stored)
+        }
         expected.append(.other(.saveSnapshot(complete, save(complete, isOwn: false))))
     }
 
@@ -173,8 +183,13 @@ extension RaftModel {
         if saved.isOwn {
             guard point.index > snapshot?.point.index ?? .zero else { return }
             snapshot = saved.snapshot
-            compaction.target = compactionTarget(saved.snapshot, log)
-            return expected.append(.other(.compactLog(through: point.index)))
+            var target = compactionTarget(saved.snapshot, log)
+            if let files {
+                let purged = point.index > files.purgeThrough ? files.purgeThrough : .zero
+                target = max(target, compaction.target, purged)
+            }
+            compaction.target = target
+            return compactFiles(through: max(target, log.start.index), for: point.index)
         }
         if incoming?.point == point { incoming = nil }
         if point.index <= commit || log.term(at: point.index) == point.term {
@@ -184,7 +199,7 @@ extension RaftModel {
             (disk.durable, disk.written, disk.startAfter) = (point.index, point.index, point)
             (last, lastStamp, commit, snapshot) = (point, nil, point.index, saved.snapshot)
             (compaction.startBefore, compaction.didInstall) = (point.index, true)
-            expected.append(.other(.compactLog(through: point.index)))
+            compactFiles(through: point.index, for: point.index)
         }
         guard role == .follower, let leader else { return }
         send(.snapshotResponse(.installed(commit)), to: leader, after: .allWrites)

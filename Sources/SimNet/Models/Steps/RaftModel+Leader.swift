@@ -339,9 +339,10 @@ extension RaftModel {
 
     private mutating func sendChunk(_ number: Int, of snapshot: Snapshot, to position: Int) {
         followers[position].sending = (snapshot, number, now)
-        let chunk = SnapshotChunk(
-            point: snapshot.point, number: number, count: snapshot.chunks.count,
-            bytes: snapshot.chunks[number])
+        var chunk = SnapshotChunk(
+            point: snapshot.point, number: number, count: snapshot.chunkCount,
+            bytes: files == nil ? snapshot.chunks[number] : [])
+        chunk.isEvicted = files != nil
         send(.snapshotChunk(chunk), to: followers[position].id)
     }
 
@@ -353,7 +354,7 @@ extension RaftModel {
         switch response {
         case .wants(let number, let index):
             if let sending, index == sending.snapshot.point.index, number != sending.number,
-                number < sending.snapshot.chunks.count
+                number < sending.snapshot.chunkCount
             {
                 sendChunk(number, of: sending.snapshot, to: position)
             }

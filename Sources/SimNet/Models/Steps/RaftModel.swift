@@ -81,6 +81,8 @@ struct RaftModel: StepModel {
     var saving: [SavingSnapshot] = []
     var incoming: IncomingSnapshot?
     var compaction = Compaction()
+    /// Set if old entries and snapshots are only on disk.
+    var files: Files?
 
     init(_ node: UnsafePointer<Node>, _ durable: DurableState, at now: Instant) {
         id = node.pointee.configuration.id
@@ -95,6 +97,8 @@ struct RaftModel: StepModel {
         // The first entry is the same on all nodes, so it needs no quorum.
         commit = max(start.index, min(last.index, LogIndex(1)))
         snapshot = durable.snapshot
+        let tailBytes = node.pointee.configuration.limits.logTailBytes
+        files = tailBytes > 0 ? Files(window: tailBytes) : nil
         disk = Disk(durable: last.index, written: last.index)
         electionWindow = ClosedRange(uncheckedBounds: (now, now))
         let state = node.pointee.state
@@ -122,7 +126,7 @@ struct RaftModel: StepModel {
         guard !voters.isEmpty else { return }
         switch step.event {
         case .tick, .peer(_, .raft), .peer(_, .hello), .persisted, .snapshotSaved, .transfer,
-            .drain:
+            .drain, .storage:
             linked = step.node.pointee.core.peering.accepted
         default: return
         }
@@ -137,11 +141,14 @@ struct RaftModel: StepModel {
             onLinkUp(peer, log)
         case .persisted(let token): onPersisted(token, log)
         case .snapshotSaved(let token): onSnapshotSaved(token, log)
+        case .storage(.snapshotWritten(.local, _)): return
+        case .storage(let result): onStorage(result)
         case .transfer(let target): startTransfer(to: target)
         case .drain where !isDraining: startTransfer(to: nil)
         default: return
         }
         compaction.isRaftStep = true
+        discardAbandonedSnapshot()
         finishStep()
         if step.isTick { reportStall() }
     }
@@ -296,6 +303,9 @@ struct RaftModel: StepModel {
                 endsRepair: write.endsRepair)
         case .saveSnapshot(let taken, let token) where token.sequence > disk.issuedSnapshots:
             return try observeOwnSnapshot(taken, token)
+        case .storage(.writeSnapshot(let part)) where part.source == .leader:
+            output = .other(effect)
+        case .storage(.compact), .storage(.discardSnapshot(.leader)): output = .other(effect)
         case .saveSnapshot, .compactLog, .note(.roleChanged), .note(.repaired),
             .note(.contradicted), .note(.entriesLost), .note(.peerFaulty), .note(.diskStalled),
             .note(.diskRecovered):

@@ -1,24 +1,35 @@
 /// A node applies what is committed without delay, logs what operators must know of it, and takes a
-/// snapshot exactly when its log has grown enough (decision 0006).
+/// snapshot exactly when its log has grown enough (decision 0006), or when a purge needs one.
 struct SnapshotModel: StepModel {
     static let name = UpkeepModel.name
 
     /// The size of the entries applied since the last snapshot.
     private var logBytes = 0
     private var lastSize: Int
+    /// A snapshot above the first index is allowed, and one above the second is required.
+    private var purge: (first: LogIndex, last: LogIndex)?
 
     /// The longest pause between two parts of a snapshot.
     private static let pause = Interval.milliseconds(1)
 
     init(lastSize: Int) { self.lastSize = lastSize }
 
-    /// `isSaving` is true if a snapshot is being written after the step.
-    mutating func stepped(_ step: NodeStep, isSaving: Bool) throws(Violation) {
-        let node = step.node
+    /// The other models must have seen the step.
+    mutating func stepped(
+        _ step: NodeStep, _ raft: RaftModel, _ storage: StorageModel
+    ) throws(Violation) {
+        let (node, isSaving) = (step.node, !raft.saving.isEmpty)
+        if case .storage(.segmentClosed) = step.event, let index = raft.files?.purgeThrough {
+            purge = (purge?.first ?? index, index)
+        }
         let isRestoring = !node.pointee.core.restoration.isEmpty
         if step.didApply { try checkApplied(step) }
         if step.applied < node.pointee.core.raft.commitIndex, !isRestoring {
-            try require(step.deadline <= step.now, "does not apply its committed entries")
+            let isEvicted = node.pointee.core.raft.log.entry(at: step.applied.next)?.isEvicted
+            try require(
+                step.deadline <= step.now || storage.isThrottled
+                    || isEvicted == true && storage.isReading,
+                "does not apply its committed entries")
         }
         let threshold = max(node.pointee.core.configuration.limits.snapshotLogBytes, lastSize)
         if isSaving {
@@ -26,9 +37,13 @@ struct SnapshotModel: StepModel {
                 return try checkTaken(point, bytes, threshold, step)
             }
         }
-        if isRestoring || !node.pointee.core.encoder.isEmpty {
-            try require(step.deadline <= step.now + Self.pause, "does not continue its snapshot")
-        } else if logBytes >= threshold, !isSaving {
+        let isPurgeDue =
+            purge.map { step.applied > max($0.last, raft.snapshot?.point.index ?? .zero) } ?? false
+        if isRestoring || node.withNode({ $0.core.isTakingSnapshot }) {
+            try require(
+                step.deadline <= step.now + Self.pause || storage.isCongested,
+                "does not continue its snapshot")
+        } else if logBytes >= threshold || isPurgeDue, !isSaving {
             // An encoded snapshot waits until the log is durable through its index.
             let index = node.pointee.core.encodedSnapshot?.point.index ?? .zero
             try require(
@@ -42,7 +57,7 @@ struct SnapshotModel: StepModel {
     ) throws(Violation) {
         let later = step.entries(after: point.index).reduce(0) { $0 + $1.size }
         try require(
-            logBytes - later >= threshold,
+            logBytes - later >= threshold || purge.map { point.index > $0.first } == true,
             "takes a snapshot after \(logBytes - later) of \(threshold) bytes of log")
         let isSaved = step.effects.contains {
             guard case .saveSnapshot(let snapshot, _) = $0 else { return false }
@@ -50,6 +65,7 @@ struct SnapshotModel: StepModel {
         }
         try require(isSaved, "logs a snapshot that it does not save")
         (logBytes, lastSize) = (later, bytes)
+        if let last = purge?.last { purge = point.index > last ? nil : (last, last) }
     }
 
     private mutating func checkApplied(_ step: NodeStep) throws(Violation) {

@@ -139,7 +139,7 @@ extension StepFuzzer {
             return .appendResponse(.rejected(previous: index, hint: hint))
         case 6, 7: return .heartbeatResponse(round: pick([0, raft.leadership.round]))
         case 8:
-            let number = prng.int(in: 0..<(sent?.chunks.count ?? 0) + 1)
+            let number = prng.int(in: 0..<(sent?.chunkCount ?? 0) + 1)
             return .snapshotResponse(pick([.installed(index), .wants(number: number, of: index)]))
         case 9:
             // An entry that fills the leader's limit exactly, if that is small.

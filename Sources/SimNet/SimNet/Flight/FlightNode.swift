@@ -15,6 +15,14 @@ public struct FlightNode: Sendable {
     private(set) var writes: [(write: LogWrite, token: PersistToken)] = []
     /// Requested snapshots that are not known to be complete, oldest first.
     private(set) var snapshots: [(snapshot: Snapshot, token: PersistToken)] = []
+    /// Older snapshots that the node may still be sending from disk.
+    private var olderSnapshots: [Snapshot] = []
+    /// The chunks so far of the snapshots that are being written in parts.
+    private(set) var drafts: [SnapshotPart] = []
+    /// The reads and `closeSegment` requests that have no answer yet.
+    private(set) var requests: [StorageRequest] = []
+    /// The answers that the node still expects for parts of `drafts`, or of earlier snapshots.
+    private(set) var partResults: [StorageResult] = []
     /// The open connections of clients.
     private(set) var connections: [ConnectionID] = []
     /// The highest generation of its connections. Later ones have higher generations.
@@ -71,7 +79,14 @@ public struct FlightNode: Sendable {
             writes.removeFirst(count)
         case .snapshotSaved(let token):
             guard let index = snapshots.firstIndex(where: { $0.token == token }) else { return }
+            if let snapshot, replay.node?.configuration.limits.logTailBytes != 0 {
+                olderSnapshots.append(snapshot)
+            }
             snapshot = snapshots.remove(at: index).snapshot
+        case .storage(.entries): requests.removeAll { $0 != .closeSegment }
+        case .storage(.segmentClosed): requests.removeAll { $0 == .closeSegment }
+        case .storage(let result):
+            if let index = partResults.firstIndex(of: result) { partResults.remove(at: index) }
         case .tick, .peer, .request, .backlog, .drain, .transfer, .called, .imageFile, .found,
             .access, .timeZone:
             break
@@ -81,15 +96,48 @@ public struct FlightNode: Sendable {
     private mutating func record(_ effect: NodeEffect) {
         switch effect {
         case .persist(let write, let token): writes.append((write, token))
-        case .saveSnapshot(let snapshot, let token): snapshots.append((snapshot, token))
+        case .saveSnapshot(let snapshot, let token):
+            let chunks = snapshot.stored.flatMap { takeDraft($0.source)?.chunks } ?? snapshot.chunks
+            snapshots.append((Snapshot(point: snapshot.point, chunks: chunks), token))
+        case .storage(let request): record(request)
         case .close(let connection, _): connections.removeAll { $0 == connection }
         case .send, .compactLog, .reply, .deliver, .note, .halt, .call, .abandonCall, .imageFile:
             break
         }
     }
+
+    private mutating func record(_ request: StorageRequest) {
+        switch request {
+        case .readEntries, .closeSegment: requests.append(request)
+        case .writeSnapshot(let part):
+            partResults.append(.snapshotWritten(part.source, bytes: part.size))
+            guard var draft = takeDraft(part.source), part.number > 0 else {
+                return drafts.append(part)
+            }
+            draft.chunks += part.chunks
+            drafts.append(draft)
+        case .replaceFirstChunk(let chunk):
+            guard var draft = takeDraft(.local) else { return }
+            draft.chunks[0] = chunk
+            drafts.append(draft)
+        case .discardSnapshot(let source): _ = takeDraft(source)
+        case .compact(_, let kept): olderSnapshots.removeAll { !kept.contains($0.point.index) }
+        }
+    }
+
+    private mutating func takeDraft(_ source: SnapshotSource) -> SnapshotPart? {
+        drafts.firstIndex { $0.source == source }.map { drafts.remove(at: $0) }
+    }
 }
 
 extension FlightNode {
+    /// The log with all requested writes, complete or not.
+    var writtenLog: RaftLog {
+        var written = RaftLog(start: log.start, entries: log.entries)
+        for (write, _) in writes { written.apply(write) }
+        return written
+    }
+
     /// The directory at that moment, with all completed writes and none of the others, and the
     /// writer that continues it.
     func directory(segmentBytes: Int) -> (disk: Disk, writer: LogWriter) {
@@ -126,15 +174,16 @@ extension FlightNode {
                 ).saveOperations())
             writer = open()
         }
-        if let snapshot {
+        for snapshot in olderSnapshots + [snapshot].compactMap({ $0 }) {
             perform(Array(writer.save(snapshot)))
-            writer.saved(snapshot.point.index)
+            writer.saved(snapshot)
         }
-        let state = log.joined(with: snapshot) ?? DurableState(hardState: log.hardState)
+        for draft in drafts { perform(writer.write(draft)) }
+        // The entries before the snapshot are included, because the node may read them.
         var writes = [
-            LogWrite(hardState: state.hardState, startAfter: state.snapshot?.point)
+            LogWrite(hardState: log.hardState, startAfter: log.start == .zero ? nil : log.start)
         ]
-        writes += state.entries.map { LogWrite(entries: [$0]) }
+        writes += log.entries.map { LogWrite(entries: [$0]) }
         for first in stride(from: 0, to: writes.count, by: 1_000) {
             perform(writer.append(Array(writes[first..<min(first + 1_000, writes.count)])))
         }

@@ -62,6 +62,9 @@ extension World {
         nodes[host] = node
         for (write, token) in recorded.writes { persist(write, token, host) }
         for (snapshot, token) in recorded.snapshots { save(snapshot, token, host) }
+        checkers.setWrittenLog(recorded.writtenLog, of: configuration.id)
+        for request in recorded.requests { perform(request, host) }
+        for result in recorded.partResults { stepWithoutSending(host, .storage(result)) }
         // All connections break. Whatever the nodes send in response is lost.
         for connection in recorded.connections {
             stepWithoutSending(host, .disconnected(connection))
@@ -80,7 +83,10 @@ extension World {
         nodes[host].step(event, at: environment.hosts[host].lastNow, into: &out)
         for effect in out.effects {
             switch effect {
-            case .persist(let write, let token): persist(write, token, host)
+            case .persist(let write, let token):
+                checkers.record(write, of: hosts[host].id)
+                persist(write, token, host)
+            case .storage(let request): perform(request, host)
             case .saveSnapshot(let snapshot, let token): save(snapshot, token, host)
             case .send, .compactLog, .reply, .deliver, .close, .note, .halt, .call,
                 .abandonCall, .imageFile:

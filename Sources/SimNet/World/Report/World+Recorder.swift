@@ -48,7 +48,7 @@ extension World {
             let recipient = target.map { "\($0)" } ?? "the best member"
             recording.record(host, .told, "is to hand over to \(recipient)", at: now)
         case .tick, .peer, .called, .connected, .disconnected, .backlog, .wallClock, .imageFile,
-            .found, .access, .timeZone:
+            .found, .access, .timeZone, .storage:
             break
         }
         for effect in effects {
@@ -74,7 +74,7 @@ extension World {
             case .halt(let reason): recording.record(host, .told, "halts: \(reason)", at: now)
             case .call(_, let cluster, let call, _):
                 recording.record(host, .told, "asks \(cluster): \(call)", at: now)
-            case .send, .compactLog, .abandonCall, .imageFile: break
+            case .send, .compactLog, .abandonCall, .imageFile, .storage: break
             }
         }
     }

@@ -1,0 +1,30 @@
+import Glibc
+
+/// Reads parts of a directory's files on any thread. It keeps no file open.
+package struct DirectoryReader: FileSource {
+    package let path: String
+
+    package init(path: String) { self.path = path }
+
+    package func length(of name: String) -> Int? {
+        var status = stat()
+        guard stat("\(path)/\(name)", &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+            return nil
+        }
+        return Int(status.st_size)
+    }
+
+    package func read(_ name: String, _ range: Range<Int>) -> [UInt8]? {
+        let file = open("\(path)/\(name)", O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        let size = range.count
+        let bytes = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
+            let isComplete = transferAll(size) {
+                pread(file, buffer.baseAddress! + $0, size - $0, off_t(range.lowerBound + $0))
+            }
+            count = isComplete ? size : 0
+        }
+        return bytes.count == size ? bytes : nil
+    }
+}

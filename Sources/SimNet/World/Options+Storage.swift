@@ -1,0 +1,12 @@
+extension Options {
+    /// In two runs of three, nodes keep old entries and snapshots only on disk, as `parley-node` does.
+    mutating func drawStorage(from prng: inout Prng) {
+        guard prng.chance(2, in: 3) else { return }
+        limits.logTailBytes = prng.chance(1, in: 4) ? 1 : 1 << prng.int(in: 8..<16)
+        // A node that reloads disturbs its clients, like one that crashes.
+        if mix != .calm, prng.chance(1, in: 4) { limits.restoreBytes = 1 << prng.int(in: 12..<17) }
+        if prng.chance(1, in: 2) {
+            limits.erasureDelay = .milliseconds(Int64(prng.int(in: 500..<20_000))) * load.stretch
+        }
+    }
+}
