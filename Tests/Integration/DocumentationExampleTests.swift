@@ -49,7 +49,8 @@ extension Live {
         }
 
         @Test(
-            "every example works as written", arguments: ["Locks", "Queues", "Cache", "Images"])
+            "every example works as written",
+            arguments: ["Locks", "Queues", "Cache", "Images", "Chat"])
         func page(name: String) throws {
             let cluster = try Cluster()
             let examples = examples("docs/\(name).md")

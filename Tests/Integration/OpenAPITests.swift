@@ -28,11 +28,13 @@ extension Live {
                 schema = {**next(iter(content.values()))["schema"], "components": api["components"]}
                 return jsonschema.Draft202012Validator(schema).is_valid(value)
 
+            names = {"sequence_number": "1"}
+
             def ask(name, body=None, **query):
                 method, path, call = calls[name]
                 for parameter in call.get("parameters", []):
                     if parameter["in"] == "path":
-                        path = path.replace("{%s}" % parameter["name"], "a")
+                        path = path.replace("{%s}" % parameter["name"], names.get(parameter["name"], "a"))
                     elif parameter["name"] in query:
                         jsonschema.validate(query[parameter["name"]], parameter["schema"])
                 connection = http.client.HTTPConnection("127.0.0.1", int(sys.argv[2]))
@@ -67,6 +69,14 @@ extension Live {
             ask("queue.schedule", {"data": {}, "cron": "@daily"}), ask("queue.unschedule")
             ask("batch", {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]})
             ask("bulk", {"operations": [{"method": "GET", "path": "/cache/a"}]})
+            ask("room.create", {}), ask("room.get")
+            names["room"] = ask("room.create", {"room_name": "r", "creator_id": "a", "private": True})["room_id"]
+            ask("room.addUser"), ask("room.users"), ask("room.members"), ask("room.list", username="a")
+            ask("room.publish", {"username": "a", "content": "x", "data": [1]}), ask("room.get", username="a")
+            ask("room.edit", {"data": None}), ask("room.history", after=0, limit=5), ask("room.deleteMessage")
+            ask("room.markRead", {"username": "a", "sequence_number": 1})
+            ask("room.signal", {"username": "a", "name": "n"}), ask("user.signal", {"username": "a", "name": "n"})
+            ask("room.removeUser"), ask("room.delete")
             ask("access.revoke", issued_before="now"), ask("access.list")
             """#
 

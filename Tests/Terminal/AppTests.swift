@@ -133,7 +133,7 @@ struct RoomsScreenTests {
         run.receive(.globalRoomsList([room(2, "coffee"), tea]))
         #expect(
             run.press(.down, .enter)
-                == [.link(.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100)))])
+                == [.link(.send(joinTea(limit: 100)))])
         #expect(run.rows[0].hasPrefix(" tea "))
     }
 
@@ -221,7 +221,7 @@ struct RoomsScreenTests {
         #expect(run.rows[0].hasPrefix(" tea "))
         #expect(
             run.receive(.globalRoomsList([tea]))
-                == [.link(.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100)))])
+                == [.link(.send(joinTea(limit: 100)))])
     }
 }
 

@@ -5,7 +5,7 @@ import Testing
 @Suite("Room listing in a chat session")
 struct RoomPagingTests {
     private let coffee = room(2, "coffee")
-    private let join = ChatRequest.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100)
+    private let join = joinTea(limit: 100)
 
     private func page(_ rooms: [RoomSummary], next: String) -> ChatReply {
         var reach = Reach()

@@ -11,7 +11,7 @@ struct SessionTests {
         #expect(run.step(.opened) == [.notify(.connected(nodeA))])
         #expect(
             run.step(.join(tea)) == [
-                .send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))
+                .send(joinTea(limit: 100))
             ])
         let reply = joined(tea, ["ann", "ben"], from: 8)
         #expect(
@@ -65,7 +65,7 @@ struct SessionTests {
         #expect(run.step(.opened) == [.notify(.connected(nodeA)), .send(findTea)])
         #expect(
             run.receive(.globalRoomsList([room(2, "x"), tea]))
-                == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
+                == [.send(joinTea(limit: 100))])
     }
 
     @Test("creates a missing room, and looks it up again if another client won the race")
@@ -81,7 +81,7 @@ struct SessionTests {
         #expect(run.receive(.globalRoomsList([])) == [.send(create)])
         #expect(
             run.receive(.roomCreated(tea, createdAt: WallTime(milliseconds: 0), members: []))
-                == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
+                == [.send(joinTea(limit: 100))])
     }
 
     @Test("joins an unlisted room by the ID in the name-taken error")
@@ -93,7 +93,7 @@ struct SessionTests {
         _ = run.receive(.globalRoomsList([]))
         #expect(
             run.receive(.createFailed(.nameTaken, room: tea.id))
-                == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
+                == [.send(joinTea(limit: 100))])
     }
 
     @Test("a missing room that may not be created is refused, and no room is joined")
@@ -153,7 +153,7 @@ struct SessionTests {
         #expect(
             run.step(.opened) == [
                 .notify(.connected(nodeB)),
-                .send(.joinRoom(room: tea.id, user: "ann", since: 1)),
+                .send(joinTea(since: 1)),
             ])
         let reply = joined(tea, ["ann"], from: 2)
         #expect(
@@ -168,6 +168,37 @@ struct SessionTests {
             run.receive(.newMessage(room: tea.id, message(2))) == [.notify(.message(message(2)))])
     }
 
+    @Test("changes of shown messages are reported, and a rejoin asks for the later ones")
+    func changes() {
+        var run = SessionRun()
+        _ = run.step(.connect)
+        _ = run.step(.opened)
+        _ = run.step(.join(tea))
+        var reply = joined(tea, ["ann"], from: 5)
+        reply.revision = 3
+        _ = run.receive(.joined(reply))
+        _ = run.receive(.newMessage(room: tea.id, message(5)))
+        var (shown, older) = (message(5, "ben", "better"), message(4))
+        (shown.revision, older.revision) = (4, 6)
+        #expect(
+            run.receive(.messageChanged(room: tea.id, shown)) == [.notify(.messageChanged(shown))])
+        #expect(run.receive(.messageChanged(room: tea.id, older)) == [])
+        _ = run.step(.ended(reason: "lost"))
+        _ = run.tick()
+        #expect(run.step(.opened).last == .send(joinTea(since: 5, revision: 6)))
+    }
+
+    @Test("a user who is removed from a private room does not rejoin it")
+    func removal() {
+        var run = SessionRun()
+        run.joinTea()
+        let removal = ChatReply.memberLeft(
+            room: tea.id, user: "ann", memberCount: 0, reason: .removed,
+            at: WallTime(milliseconds: 0))
+        #expect(run.receive(removal) == [.notify(.refused(room: "tea", .forbidden))])
+        #expect(run.session.room == nil)
+    }
+
     @Test("reconnecting to an empty room requests all messages, not the last hundred")
     func sinceZero() {
         var run = SessionRun()
@@ -175,7 +206,7 @@ struct SessionTests {
         _ = run.step(.ended(reason: "lost"))
         _ = run.tick()
         #expect(
-            run.step(.opened).last == .send(.joinRoom(room: tea.id, user: "ann", since: 0)))
+            run.step(.opened).last == .send(joinTea(since: 0)))
     }
 
     @Test("gaps and expired messages are reported as missed")
@@ -273,7 +304,7 @@ struct SessionTests {
         _ = run.step(.leaveRoom)
         _ = run.step(.join(tea))
         #expect(run.receive(.joinFailed(room: tea.id, error)) == [.notify(.waiting(error))])
-        #expect(run.tick() == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
+        #expect(run.tick() == [.send(joinTea(limit: 100))])
     }
 
     @Test(
@@ -320,7 +351,7 @@ struct SessionTests {
         _ = run.step(.sendLine("one"))
         #expect(
             run.receive(.messageFailed(room: tea.id, clientMessageID: "ff-1", .notMember))
-                == [.send(.joinRoom(room: tea.id, user: "ann", since: 0))])
+                == [.send(joinTea(since: 0))])
     }
 
     @Test("tracks joins and leaves, and ignores those of the user's own connections")
@@ -354,7 +385,7 @@ struct SessionTests {
         #expect(
             run.receive(
                 .memberLeft(room: tea.id, user: "ann", memberCount: 1, reason: .inactive, at: at))
-                == [.send(.joinRoom(room: tea.id, user: "ann", since: 1))])
+                == [.send(joinTea(since: 1))])
         let reply = joined(tea, ["ann", "ben"], from: 2)
         #expect(
             run.receive(.joined(reply)) == [.notify(.joined(reply, node: nodeA, isRejoin: true))])

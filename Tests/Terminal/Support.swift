@@ -8,6 +8,11 @@ let nodeC = WebSocketURL(address: "c:3")!
 let tea = room(1, "tea")
 let findTea = ChatRequest.findRooms(RoomQuery(name: "tea"))
 
+func joinTea(since: UInt64? = nil, limit: UInt64? = nil, revision: UInt64? = nil) -> ChatRequest {
+    let start = DeliveryStart(since: since, limit: limit, revision: revision)
+    return .joinWithUpdates(room: tea.id, user: "ann", start)
+}
+
 func room(_ number: UInt64, _ name: String, members: Int = 0) -> RoomSummary {
     RoomSummary(
         id: UniqueID(high: 1, low: number), name: name, description: "", memberCount: members,

@@ -63,7 +63,9 @@ extension ChatAgent: ServiceAgent {
         if case .chat(let request) = request { return refusal(of: request, from: connection, node) }
         for message in info.messages where message.service == Chat.number {
             guard let command = message.roomCommand,
-                let error = refusal(of: command, for: message.key, among: info.messages.count, node)
+                let error = refusal(
+                    of: command, for: message.key, among: info.messages.count, from: connection,
+                    node)
             else { continue }
             return error
         }

@@ -117,11 +117,13 @@ extension ChatAgent {
         }
     }
 
-    /// Why a client's resolved command, one of `count` in its request, must be refused, if at all.
+    /// Why a client's command, one of `count` in its request, must be refused, if at all.
     func refusal(
-        of command: RoomCommand, for key: String, among count: Int, _ node: NodeCore
+        of command: RoomCommand, for key: String, among count: Int, from connection: ConnectionID,
+        _ node: NodeCore
     ) -> RequestError? {
-        guard command.requester.user != nil || !command.needsUser else { return .invalidRequest }
+        let user = node.authorizer(of: connection).actingUser(command.requester.user)
+        guard user != nil || !command.needsUser else { return .invalidRequest }
         switch command.action {
         case .create: return count > 1 ? .invalidRequest : refusal(ofRoom: key, isKeyed: true, node)
         case .deleteRoom: return count > 1 ? .invalidRequest : nil

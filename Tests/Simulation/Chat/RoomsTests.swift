@@ -262,9 +262,11 @@ struct RoomsTests {
         _ = driver.run(session, 2, createOperation(2))
         _ = driver.run(session, 3, joinOperation(2, "alice"))
         func room(_ number: UInt64, _ count: Int, _ admin: UInt32) -> RoomSummary {
-            RoomSummary(
+            var summary = RoomSummary(
                 id: roomID(number), name: "room \(number)", description: "about \(number)",
                 creator: "alice", memberCount: count, admin: .node(NodeID(admin)))
+            summary.details = RoomDetails()
+            return summary
         }
         #expect(driver.state.roomSummaries(limit: 10) == [room(1, 0, 1), room(2, 1, 1)])
         #expect(driver.state.roomSummaries(limit: 1) == [room(1, 0, 1)])

@@ -254,10 +254,12 @@ struct NodeChatTests {
         let bob = net.connectClient(b)
         let createdAt = net.wall
         let room = net.createRoom(a, ann, "tea")
-        func summary(_ count: Int) -> RoomSummary {
-            RoomSummary(
+        func summary(_ count: Int, last: UInt64 = 0) -> RoomSummary {
+            var summary = RoomSummary(
                 id: room, name: "tea", description: "", creator: "ann", memberCount: count,
                 admin: .node(node(a)))
+            summary.details = RoomDetails(lastSequence: last)
+            return summary
         }
         #expect(
             net.received(a, ann) == [
@@ -289,7 +291,7 @@ struct NodeChatTests {
                 .chat(
                     .joined(
                         JoinReply(
-                            room: summary(2), members: ["ann", "bob"], historyFrom: 1,
+                            room: summary(2, last: 1), members: ["ann", "bob"], historyFrom: 1,
                             historyComplete: true))),
                 .chat(.newMessage(room: room, hello)),
             ])

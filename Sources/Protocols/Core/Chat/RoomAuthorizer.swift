@@ -77,6 +77,8 @@ package struct RoomAuthorizer {
                 room == nil && !isCaughtUp && actsAsItself(user)
                 && !scopes(of: ChatRequest.moderationScope).isEmpty
             decision.permissions.insert(mayModerate ? moderation : usage, at: 0)
+            // A request that was admitted for an unknown room must not use one that appears later.
+            if room != nil, access?.allows(usage) != true { decision.requester.role = .nobody }
         }
         if !isClosed { decision.requester.role = user == nil ? .moderator : .user }
         return decision

@@ -1,0 +1,89 @@
+import EdgeCodecs
+import Protocols
+import Testing
+
+@Suite("Chat: the JSON of requests without a membership")
+struct RoomJSONTests {
+    private let room = UniqueID(high: 1, low: 2)
+    private let reader = JSONReader()
+    private let data = Array(#"{"a":[1,null]}"#.utf8)
+    private let current = History.sequence(of: 7, in: History.currentEpoch)
+
+    @Test("requests survive JSON")
+    func requests() {
+        let start = DeliveryStart(since: 1 << 40 + 3, limit: 0, revision: 1 << 40 + 2)
+        let requests: [ChatRequest] = [
+            .sendMessageWithData(
+                room: room, user: "u", content: "c", clientMessageID: "k", data: data),
+            .createPrivateRoom(name: "n", creator: "u", description: "", users: []),
+            .findRooms(RoomQuery(user: "u")), .joinWithUpdates(room: room, user: "u", start),
+            .watchRoom(room: room, user: nil, DeliveryStart(revision: current)),
+            .unwatchRoom(room: room),
+            .getHistory(room: room, user: "u", HistoryRange(before: current)),
+            .editMessage(room: room, user: nil, sequence: 7, MessageEdit(data: .set(nil))),
+            .editMessage(room: room, user: "u", sequence: current, MessageEdit(content: "c")),
+            .deleteMessage(room: room, user: "u", sequence: 7),
+            .markRead(room: room, user: "u", sequence: current),
+            .signal(Signal(to: .room(room), from: "u", name: "n", data: data)),
+            .signal(Signal(to: .user("v"), from: nil, name: "n")), .listen(user: "u"),
+            .unlisten(user: "u"),
+        ]
+        for request in requests {
+            var text: [UInt8] = []
+            ChatJSON.encode(request, into: &text)
+            #expect(ChatJSON.request(parsing: text, with: reader) == .success(.chat(request)))
+            #expect((try? ChatRequest(decoding: request.encoded())) == request)
+        }
+    }
+
+    @Test("replies survive JSON")
+    func replies() throws {
+        let at = WallTime(milliseconds: 5_000)
+        var edited = ChatMessage(id: room, sequence: 1 << 40 + 3, user: "u", content: "c", at: at)
+        var deleted = edited
+        (edited.data, edited.revision, edited.editedAt) = (data, 2, at)
+        (deleted.revision, deleted.isDeleted) = (3, true)
+        let page = HistoryPage(
+            messages: [edited, deleted], hasMore: true, firstSequence: 1 << 40 + 1,
+            lastSequence: 1 << 40 + 9, revision: 3)
+        let failures: [FailedRequest] = [
+            .watch(room: room), .history(room: room), .edit(room: room, sequence: current),
+            .delete(room: room, sequence: 7), .markRead(room: room), .signal(.user("v")),
+            .signal(.room(room)), .listen(user: "u"),
+        ]
+        var replies: [ChatReply] = [
+            .newMessage(room: room, edited), .messageChanged(room: room, edited),
+            .messageChanged(room: room, deleted), .history(room: room, page),
+            .unwatched(room: room), .watchEnded(room: room), .listening(user: "u"),
+            .stoppedListening(user: "u"),
+            .readPosition(room: room, ReadPosition(user: "u", readSequence: 1, lastSequence: 4)),
+            .signal(Signal(to: .user("v"), from: "u", name: "n", data: data)),
+            .memberLeft(room: room, user: "u", memberCount: 0, reason: .removed, at: at),
+        ]
+        replies += failures.map { .requestFailed($0, .messageNotFound) }
+        replies += [at, nil].map {
+            .changeDone(
+                room: room,
+                ChangeReceipt(
+                    id: room, sequence: 1, revision: 2, editedAt: $0, hasRemoteCopies: true))
+        }
+        for reply in replies {
+            var text: [UInt8] = []
+            ChatJSON.encode(.chat(reply), in: ChatJSON.Cluster(node: NodeID(1)), into: &text)
+            #expect(try ChatJSON.message(parsing: text, with: reader) == .chat(reply))
+        }
+    }
+
+    @Test("null removes the data of an edit, however the other fields are spelled")
+    func nullData() {
+        let text =
+            #"{"type":"edit_message","data":{"roomId":"\#(room)","sequenceNumber":7,"data":null}}"#
+        let edit = MessageEdit(data: .set(nil))
+        #expect(
+            ChatJSON.request(parsing: Array(text.utf8), with: reader)
+                == .success(.chat(.editMessage(room: room, user: nil, sequence: current, edit))))
+    }
+
+    @Test("another cluster cannot report a reason that older members do not know")
+    func leaveReason() { #expect(LeaveReason(text: "Removed") == .disconnected) }
+}
