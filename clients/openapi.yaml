@@ -2,7 +2,7 @@ openapi: 3.1.0
 info:
   title: Parley
   version: "1"
-  description: Locks, queues, cache, registers and images. Any node answers any request.
+  description: Chat, locks, queues, cache, registers and images. Any node answers any request.
 # An open node needs no token.
 security: [{bearer: []}, {}]
 paths:
@@ -1205,6 +1205,22 @@ paths:
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
+  /bulk:
+    post:
+      operationId: bulk
+      summary: "Do several independent operations"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [operations], properties: {operations: {type: array, items: {type: object, required: [method, path], properties: {method: {type: string}, path: {type: string}, body: {type: object}}}}}}, example: {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}}}}
+      responses:
+        "200": {description: "the response to each operation, in order", content: {application/json: {schema: {type: object, required: [responses], properties: {responses: {type: array, items: {type: object}}}}, example: {"responses": [{"status": 200, "body": {}}]}}}}
+        "429": {description: "the rate limit is exceeded; nothing was done", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "501": {description: "not all members support bulks yet; nothing was done", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
   /images:
     post:
       operationId: image.begin
@@ -1544,6 +1560,484 @@ paths:
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
+  /rooms:
+    post:
+      operationId: room.create
+      summary: "Create a room"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [room_name], properties: {room_name: {type: string}, creator_id: {type: string}, description: {type: string}, private: {type: boolean}, users: {type: array, items: {type: string}}}}, example: {"room_name": "tea", "creator_id": "ann", "description": "", "private": true, "users": ["ann"]}}}}
+      parameters:
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "201": {description: "the new room", headers: {Location: {schema: {type: string}}}, content: {application/json: {schema: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {type: string}, room_name: {type: string}, description: {}, creator_id: {type: string}, member_count: {type: integer, format: int64}, admin_node: {type: string}, private: {type: boolean}, last_sequence_number: {type: integer, format: int64}, revision: {type: integer, format: int64}, epoch: {type: integer, format: int64}, read_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}}}, example: {"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "member_count": 0, "admin_node": "node1", "private": false, "last_sequence_number": 0, "revision": 0}}}}
+        "409": {description: "the name is taken; room_id names the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "429": {description: "ROOM_LIMIT is reached", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    get:
+      operationId: room.list
+      summary: "The rooms that the acting user may read"
+      parameters:
+        - name: name
+          in: query
+          required: false
+          description: "only the room with this name"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: after
+          in: query
+          required: false
+          description: "the next of the previous page"
+          schema: {type: string}
+        - name: limit
+          in: query
+          required: false
+          description: "at most this many, up to 1,000"
+          schema: {type: integer, minimum: 1}
+      responses:
+        "200": {description: "a page of rooms", content: {application/json: {schema: {type: object, required: [rooms, next], properties: {rooms: {type: array, items: {type: object}}, next: {}}}, example: {"rooms": [{}], "next": null}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}:
+    get:
+      operationId: room.get
+      summary: "Describe a room"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+      responses:
+        "200": {description: "the room", content: {application/json: {schema: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {type: string}, room_name: {type: string}, description: {}, creator_id: {type: string}, member_count: {type: integer, format: int64}, admin_node: {type: string}, private: {type: boolean}, last_sequence_number: {type: integer, format: int64}, revision: {type: integer, format: int64}, epoch: {type: integer, format: int64}, read_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}}}, example: {"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "member_count": 0, "admin_node": "node1", "private": false, "last_sequence_number": 0, "revision": 0}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: room.delete
+      summary: "Delete a room with its history"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "it is gone", content: {application/json: {schema: {type: object, required: [room_id, status], properties: {room_id: {type: string}, status: {type: string}}}, example: {"room_id": "", "status": "room deleted"}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it is being deleted, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/messages:
+    post:
+      operationId: room.publish
+      summary: "Send a message without joining"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [content], properties: {username: {type: string}, content: {type: string}, data: {}, client_message_id: {type: string}}}, example: {"username": "ann", "content": "hello", "data": {}, "client_message_id": "a1"}}}}
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "201": {description: "it is in the history", content: {application/json: {schema: {type: object, required: [room_id, message_id, sequence_number, timestamp], properties: {room_id: {type: string}, message_id: {type: string}, sequence_number: {type: integer, format: int64}, timestamp: {type: string}, epoch: {type: integer, format: int64}, client_message_id: {type: string}}}, example: {"room_id": "", "message_id": "", "sequence_number": 1, "timestamp": ""}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "422": {description: "the client_message_id belongs to another message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    get:
+      operationId: room.history
+      summary: "A page of messages, oldest first"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: before
+          in: query
+          required: false
+          description: "only messages below this sequence number"
+          schema: {type: integer, format: int64, minimum: 0}
+        - name: after
+          in: query
+          required: false
+          description: "the oldest messages above this sequence number; else the newest"
+          schema: {type: integer, format: int64, minimum: 0}
+        - name: limit
+          in: query
+          required: false
+          description: "at most this many, up to 200; 50 if missing"
+          schema: {type: integer, minimum: 1}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: epoch
+          in: query
+          required: false
+          description: "the epoch of the numbers; the current one if missing"
+          schema: {type: integer, format: int64, minimum: 0}
+      responses:
+        "200": {description: "the page", content: {application/json: {schema: {type: object, required: [room_id, messages, has_more, history_from, last_sequence_number, revision], properties: {room_id: {type: string}, messages: {type: array, items: {type: object}}, has_more: {type: boolean}, history_from: {type: integer, format: int64}, last_sequence_number: {type: integer, format: int64}, revision: {type: integer, format: int64}, epoch: {type: integer, format: int64}}}, example: {"room_id": "", "messages": [{}], "has_more": false, "history_from": 1, "last_sequence_number": 1, "revision": 0}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/messages/{sequence_number}:
+    patch:
+      operationId: room.edit
+      summary: "Edit a message; a missing field stays, and data: null removes the data"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {username: {type: string}, content: {type: string}, data: {}}}, example: {"username": "ann", "content": "hello", "data": {}}}}}
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: sequence_number
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: epoch
+          in: query
+          required: false
+          description: "the epoch of the numbers; the current one if missing"
+          schema: {type: integer, format: int64, minimum: 0}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "it is edited", content: {application/json: {schema: {type: object, required: [room_id, message_id, sequence_number, revision, edited_at, remote_copies], properties: {room_id: {type: string}, message_id: {type: string}, sequence_number: {type: integer, format: int64}, revision: {type: integer, format: int64}, edited_at: {type: string}, remote_copies: {type: boolean}, epoch: {type: integer, format: int64}}}, example: {"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "edited_at": "", "remote_copies": false}}}}
+        "404": {description: "there is no such room or message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: room.deleteMessage
+      summary: "Erase the content and data of a message"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: sequence_number
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: epoch
+          in: query
+          required: false
+          description: "the epoch of the numbers; the current one if missing"
+          schema: {type: integer, format: int64, minimum: 0}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "it is deleted", content: {application/json: {schema: {type: object, required: [room_id, message_id, sequence_number, revision, remote_copies], properties: {room_id: {type: string}, message_id: {type: string}, sequence_number: {type: integer, format: int64}, revision: {type: integer, format: int64}, remote_copies: {type: boolean}, epoch: {type: integer, format: int64}}}, example: {"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "remote_copies": false}}}}
+        "404": {description: "there is no such room or message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/read:
+    put:
+      operationId: room.markRead
+      summary: "Move a user's read position forward"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [sequence_number], properties: {username: {type: string}, sequence_number: {type: integer, format: int64}}}, example: {"username": "ann", "sequence_number": 1}}}}
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: epoch
+          in: query
+          required: false
+          description: "the epoch of the numbers; the current one if missing"
+          schema: {type: integer, format: int64, minimum: 0}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the position", content: {application/json: {schema: {type: object, required: [room_id, username, read_sequence_number, last_sequence_number, unread_count], properties: {room_id: {type: string}, username: {type: string}, read_sequence_number: {type: integer, format: int64}, last_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}, epoch: {type: integer, format: int64}}}, example: {"room_id": "", "username": "ann", "read_sequence_number": 1, "last_sequence_number": 1, "unread_count": 0}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/members:
+    get:
+      operationId: room.members
+      summary: "The users who have joined a room"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: after
+          in: query
+          required: false
+          description: "the next of the previous page"
+          schema: {type: string}
+        - name: limit
+          in: query
+          required: false
+          description: "at most this many, up to 1,000"
+          schema: {type: integer, minimum: 1}
+      responses:
+        "200": {description: "a page of names", content: {application/json: {schema: {type: object, required: [room_id, members, member_count, next], properties: {room_id: {type: string}, members: {type: array, items: {type: string}}, member_count: {type: integer, format: int64}, next: {}}}, example: {"room_id": "", "members": ["ann"], "member_count": 1, "next": null}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/users:
+    get:
+      operationId: room.users
+      summary: "The users of a private room"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: after
+          in: query
+          required: false
+          description: "the next of the previous page"
+          schema: {type: string}
+        - name: limit
+          in: query
+          required: false
+          description: "at most this many, up to 1,000"
+          schema: {type: integer, minimum: 1}
+      responses:
+        "200": {description: "a page of names", content: {application/json: {schema: {type: object, required: [room_id, users, next], properties: {room_id: {type: string}, users: {type: array, items: {type: string}}, next: {}}}, example: {"room_id": "", "users": ["ann"], "next": null}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is not private", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/users/{user}:
+    put:
+      operationId: room.addUser
+      summary: "Add a user to a private room"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: user
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the user is on the list", content: {application/json: {schema: {type: object, required: [room_id, user, status], properties: {room_id: {type: string}, user: {type: string}, status: {type: string}}}, example: {"room_id": "", "user": "ann", "status": "user added"}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is not private", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: room.removeUser
+      summary: "Remove a user from a private room, and end the delivery to that user"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: user
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the user is not on the list", content: {application/json: {schema: {type: object, required: [room_id, user, status], properties: {room_id: {type: string}, user: {type: string}, status: {type: string}}}, example: {"room_id": "", "user": "ann", "status": "user removed"}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is not private", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/signals:
+    post:
+      operationId: room.signal
+      summary: "Send a transient event to a room"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [name], properties: {username: {type: string}, name: {type: string}, data: {}}}, example: {"username": "ann", "name": "typing", "data": {}}}}}
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+      responses:
+        "202": {description: "it is delivered at most once", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "signal sent"}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /users/{user}/signals:
+    post:
+      operationId: user.signal
+      summary: "Send a transient event to all connections of a user"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [name], properties: {username: {type: string}, name: {type: string}, data: {}}}, example: {"username": "ann", "name": "typing", "data": {}}}}}
+      parameters:
+        - name: user
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+      responses:
+        "202": {description: "it is delivered at most once", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "signal sent"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
   /backup:
     get:
       operationId: node.backup
@@ -1712,3 +2206,4 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
+        error_code: {type: string}

@@ -204,81 +204,6 @@ export const routes = {
     query: [],
     headers: [], takesKey: false,
   },
-  "room.create": {
-    method: "POST", path: "/rooms",
-    query: [],
-    headers: ["Idempotency-Key"], takesKey: true,
-  },
-  "room.list": {
-    method: "GET", path: "/rooms",
-    query: ["name", "username", "after", "limit"],
-    headers: [], takesKey: false,
-  },
-  "room.get": {
-    method: "GET", path: "/rooms/{room}",
-    query: ["username"],
-    headers: [], takesKey: false,
-  },
-  "room.delete": {
-    method: "DELETE", path: "/rooms/{room}",
-    query: ["username"],
-    headers: ["Idempotency-Key"], takesKey: true,
-  },
-  "room.publish": {
-    method: "POST", path: "/rooms/{room}/messages",
-    query: [],
-    headers: ["Idempotency-Key"], takesKey: true,
-  },
-  "room.history": {
-    method: "GET", path: "/rooms/{room}/messages",
-    query: ["before", "after", "limit", "epoch", "username"],
-    headers: [], takesKey: false,
-  },
-  "room.edit": {
-    method: "PATCH", path: "/rooms/{room}/messages/{sequence_number}",
-    query: [],
-    headers: ["Idempotency-Key"], takesKey: true,
-  },
-  "room.deleteMessage": {
-    method: "DELETE", path: "/rooms/{room}/messages/{sequence_number}",
-    query: ["username", "epoch"],
-    headers: ["Idempotency-Key"], takesKey: true,
-  },
-  "room.members": {
-    method: "GET", path: "/rooms/{room}/members",
-    query: ["username", "after", "limit"],
-    headers: [], takesKey: false,
-  },
-  "room.markRead": {
-    method: "PUT", path: "/rooms/{room}/read",
-    query: [],
-    headers: ["Idempotency-Key"], takesKey: true,
-  },
-  "room.users": {
-    method: "GET", path: "/rooms/{room}/users",
-    query: ["username", "after", "limit"],
-    headers: [], takesKey: false,
-  },
-  "room.addUser": {
-    method: "PUT", path: "/rooms/{room}/users/{user}",
-    query: [],
-    headers: ["Idempotency-Key"], takesKey: true,
-  },
-  "room.removeUser": {
-    method: "DELETE", path: "/rooms/{room}/users/{user}",
-    query: [],
-    headers: ["Idempotency-Key"], takesKey: true,
-  },
-  "room.signal": {
-    method: "POST", path: "/rooms/{room}/signals",
-    query: [],
-    headers: [], takesKey: false,
-  },
-  "user.signal": {
-    method: "POST", path: "/users/{user}/signals",
-    query: [],
-    headers: [], takesKey: false,
-  },
   "image.begin": {
     method: "POST", path: "/images",
     query: [],
@@ -343,6 +268,81 @@ export const routes = {
     method: "DELETE", path: "/access/revoked/{name}",
     query: [],
     headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.create": {
+    method: "POST", path: "/rooms",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.list": {
+    method: "GET", path: "/rooms",
+    query: ["name", "username", "after", "limit"],
+    headers: [], takesKey: false,
+  },
+  "room.get": {
+    method: "GET", path: "/rooms/{room}",
+    query: ["username"],
+    headers: [], takesKey: false,
+  },
+  "room.delete": {
+    method: "DELETE", path: "/rooms/{room}",
+    query: ["username"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.publish": {
+    method: "POST", path: "/rooms/{room}/messages",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.history": {
+    method: "GET", path: "/rooms/{room}/messages",
+    query: ["before", "after", "limit", "username", "epoch"],
+    headers: [], takesKey: false,
+  },
+  "room.edit": {
+    method: "PATCH", path: "/rooms/{room}/messages/{sequence_number}",
+    query: ["epoch"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.deleteMessage": {
+    method: "DELETE", path: "/rooms/{room}/messages/{sequence_number}",
+    query: ["username", "epoch"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.markRead": {
+    method: "PUT", path: "/rooms/{room}/read",
+    query: ["epoch"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.members": {
+    method: "GET", path: "/rooms/{room}/members",
+    query: ["username", "after", "limit"],
+    headers: [], takesKey: false,
+  },
+  "room.users": {
+    method: "GET", path: "/rooms/{room}/users",
+    query: ["username", "after", "limit"],
+    headers: [], takesKey: false,
+  },
+  "room.addUser": {
+    method: "PUT", path: "/rooms/{room}/users/{user}",
+    query: ["username"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.removeUser": {
+    method: "DELETE", path: "/rooms/{room}/users/{user}",
+    query: ["username"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.signal": {
+    method: "POST", path: "/rooms/{room}/signals",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "user.signal": {
+    method: "POST", path: "/users/{user}/signals",
+    query: [],
+    headers: [], takesKey: false,
   },
   "node.backup": {
     method: "GET", path: "/backup",

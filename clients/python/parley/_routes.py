@@ -172,66 +172,6 @@ ROUTES: dict[str, Route] = {
         "POST", "/bulk",
         [],
         [], False),
-    "room.create": Route(
-        "POST", "/rooms",
-        [],
-        ["Idempotency-Key"], True),
-    "room.list": Route(
-        "GET", "/rooms",
-        ["name", "username", "after", "limit"],
-        [], False),
-    "room.get": Route(
-        "GET", "/rooms/{room}",
-        ["username"],
-        [], False),
-    "room.delete": Route(
-        "DELETE", "/rooms/{room}",
-        ["username"],
-        ["Idempotency-Key"], True),
-    "room.publish": Route(
-        "POST", "/rooms/{room}/messages",
-        [],
-        ["Idempotency-Key"], True),
-    "room.history": Route(
-        "GET", "/rooms/{room}/messages",
-        ["before", "after", "limit", "epoch", "username"],
-        [], False),
-    "room.edit": Route(
-        "PATCH", "/rooms/{room}/messages/{sequence_number}",
-        [],
-        ["Idempotency-Key"], True),
-    "room.deleteMessage": Route(
-        "DELETE", "/rooms/{room}/messages/{sequence_number}",
-        ["username", "epoch"],
-        ["Idempotency-Key"], True),
-    "room.members": Route(
-        "GET", "/rooms/{room}/members",
-        ["username", "after", "limit"],
-        [], False),
-    "room.markRead": Route(
-        "PUT", "/rooms/{room}/read",
-        [],
-        ["Idempotency-Key"], True),
-    "room.users": Route(
-        "GET", "/rooms/{room}/users",
-        ["username", "after", "limit"],
-        [], False),
-    "room.addUser": Route(
-        "PUT", "/rooms/{room}/users/{user}",
-        [],
-        ["Idempotency-Key"], True),
-    "room.removeUser": Route(
-        "DELETE", "/rooms/{room}/users/{user}",
-        [],
-        ["Idempotency-Key"], True),
-    "room.signal": Route(
-        "POST", "/rooms/{room}/signals",
-        [],
-        [], False),
-    "user.signal": Route(
-        "POST", "/users/{user}/signals",
-        [],
-        [], False),
     "image.begin": Route(
         "POST", "/images",
         [],
@@ -284,6 +224,66 @@ ROUTES: dict[str, Route] = {
         "DELETE", "/access/revoked/{name}",
         [],
         ["Idempotency-Key"], True),
+    "room.create": Route(
+        "POST", "/rooms",
+        [],
+        ["Idempotency-Key"], True),
+    "room.list": Route(
+        "GET", "/rooms",
+        ["name", "username", "after", "limit"],
+        [], False),
+    "room.get": Route(
+        "GET", "/rooms/{room}",
+        ["username"],
+        [], False),
+    "room.delete": Route(
+        "DELETE", "/rooms/{room}",
+        ["username"],
+        ["Idempotency-Key"], True),
+    "room.publish": Route(
+        "POST", "/rooms/{room}/messages",
+        [],
+        ["Idempotency-Key"], True),
+    "room.history": Route(
+        "GET", "/rooms/{room}/messages",
+        ["before", "after", "limit", "username", "epoch"],
+        [], False),
+    "room.edit": Route(
+        "PATCH", "/rooms/{room}/messages/{sequence_number}",
+        ["epoch"],
+        ["Idempotency-Key"], True),
+    "room.deleteMessage": Route(
+        "DELETE", "/rooms/{room}/messages/{sequence_number}",
+        ["username", "epoch"],
+        ["Idempotency-Key"], True),
+    "room.markRead": Route(
+        "PUT", "/rooms/{room}/read",
+        ["epoch"],
+        ["Idempotency-Key"], True),
+    "room.members": Route(
+        "GET", "/rooms/{room}/members",
+        ["username", "after", "limit"],
+        [], False),
+    "room.users": Route(
+        "GET", "/rooms/{room}/users",
+        ["username", "after", "limit"],
+        [], False),
+    "room.addUser": Route(
+        "PUT", "/rooms/{room}/users/{user}",
+        ["username"],
+        ["Idempotency-Key"], True),
+    "room.removeUser": Route(
+        "DELETE", "/rooms/{room}/users/{user}",
+        ["username"],
+        ["Idempotency-Key"], True),
+    "room.signal": Route(
+        "POST", "/rooms/{room}/signals",
+        [],
+        [], False),
+    "user.signal": Route(
+        "POST", "/users/{user}/signals",
+        [],
+        [], False),
     "node.backup": Route(
         "GET", "/backup",
         [],

@@ -163,6 +163,10 @@ struct Route: Sendable {
             method: "POST", path: "/batch",
             query: [],
             headers: ["Idempotency-Key"], takesKey: true),
+        "bulk": Route(
+            method: "POST", path: "/bulk",
+            query: [],
+            headers: [], takesKey: false),
         "image.begin": Route(
             method: "POST", path: "/images",
             query: [],
@@ -215,6 +219,66 @@ struct Route: Sendable {
             method: "DELETE", path: "/access/revoked/{name}",
             query: [],
             headers: ["Idempotency-Key"], takesKey: true),
+        "room.create": Route(
+            method: "POST", path: "/rooms",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "room.list": Route(
+            method: "GET", path: "/rooms",
+            query: ["name", "username", "after", "limit"],
+            headers: [], takesKey: false),
+        "room.get": Route(
+            method: "GET", path: "/rooms/{room}",
+            query: ["username"],
+            headers: [], takesKey: false),
+        "room.delete": Route(
+            method: "DELETE", path: "/rooms/{room}",
+            query: ["username"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "room.publish": Route(
+            method: "POST", path: "/rooms/{room}/messages",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "room.history": Route(
+            method: "GET", path: "/rooms/{room}/messages",
+            query: ["before", "after", "limit", "username", "epoch"],
+            headers: [], takesKey: false),
+        "room.edit": Route(
+            method: "PATCH", path: "/rooms/{room}/messages/{sequence_number}",
+            query: ["epoch"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "room.deleteMessage": Route(
+            method: "DELETE", path: "/rooms/{room}/messages/{sequence_number}",
+            query: ["username", "epoch"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "room.markRead": Route(
+            method: "PUT", path: "/rooms/{room}/read",
+            query: ["epoch"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "room.members": Route(
+            method: "GET", path: "/rooms/{room}/members",
+            query: ["username", "after", "limit"],
+            headers: [], takesKey: false),
+        "room.users": Route(
+            method: "GET", path: "/rooms/{room}/users",
+            query: ["username", "after", "limit"],
+            headers: [], takesKey: false),
+        "room.addUser": Route(
+            method: "PUT", path: "/rooms/{room}/users/{user}",
+            query: ["username"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "room.removeUser": Route(
+            method: "DELETE", path: "/rooms/{room}/users/{user}",
+            query: ["username"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "room.signal": Route(
+            method: "POST", path: "/rooms/{room}/signals",
+            query: [],
+            headers: [], takesKey: false),
+        "user.signal": Route(
+            method: "POST", path: "/users/{user}/signals",
+            query: [],
+            headers: [], takesKey: false),
         "node.backup": Route(
             method: "GET", path: "/backup",
             query: [],
