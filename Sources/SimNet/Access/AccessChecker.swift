@@ -323,10 +323,14 @@ package struct AccessChecker: Checker {
             message.accessError != .unauthenticated || step.mayHaveEnded(known.token),
             "\(step.id) refuses the valid token \(known.token as Any) at \(step.wall)")
         guard let token = known.token else { return }
-        func require(room name: String?, isWrite: Bool = false) throws(Violation) {
-            guard let name else { return }
+        // `ModelChecker` and `AccessFuzzer` compare the users of private rooms.
+        func require(room name: String?, isPrivate: Bool?, isWrite: Bool = false) throws(Violation)
+        {
+            guard let name, isPrivate != true else { return }
             try Self.require(
-                PermissionModel.grants(token, .init("room", name, isWrite: isWrite)),
+                ["room", "moderate"].contains {
+                    PermissionModel.grants(token, .init($0, name, isWrite: isWrite))
+                },
                 "\(step.id) sends \(message) to \(token), which does not cover the room \(name)")
         }
         switch message {
@@ -337,10 +341,18 @@ package struct AccessChecker: Checker {
             try Self.require(
                 !hasEnded && !known.mustFail,
                 "\(step.id) sends \(message) to \(token.caller), whose token has ended")
-        case .chat(.joined(let reply)): try require(room: reply.room.name)
-        case .chat(.messageSent(let id, _, _, _, _)):
-            try require(room: step.node.pointee.state.room(id)?.name, isWrite: true)
-        default: for room in message.listedRooms ?? [] { try require(room: room.name) }
+        case .chat(.joined(let reply)), .chat(.watching(let reply)):
+            try require(room: reply.room.name, isPrivate: reply.room.details?.isPrivate)
+        case .chat(.history(let id, _)):
+            let room = step.node.pointee.state.room(id)
+            try require(room: room?.name, isPrivate: room?.isPrivate)
+        case .chat(.messageSent(let id, _, _, _, _)), .chat(.changeDone(let id, _)):
+            let room = step.node.pointee.state.room(id)
+            try require(room: room?.name, isPrivate: room?.isPrivate, isWrite: true)
+        default:
+            for room in message.listedRooms ?? [] {
+                try require(room: room.name, isPrivate: room.details?.isPrivate)
+            }
         }
     }
 }
@@ -356,7 +368,7 @@ extension ServerMessage {
         case .serviceFailed(_, _, let error), .failed(let error), .images(.failed(let error)),
             .chat(.createFailed(let error, _)), .chat(.joinFailed(_, let error, _)),
             .chat(.leaveFailed(_, let error)), .chat(.messageFailed(_, _, let error, _)),
-            .chat(.deletionFailed(_, _, let error, _)):
+            .chat(.deletionFailed(_, _, let error, _)), .chat(.requestFailed(_, let error)):
             error
         default: nil
         }

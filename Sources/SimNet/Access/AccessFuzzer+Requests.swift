@@ -10,7 +10,14 @@ extension AccessFuzzer {
 
     private mutating func drawCommand() -> ServiceMessage {
         let (name, id) = (prng.pick(Self.names), prng.pick(Self.imageIDs))
-        switch prng.int(in: 0..<10) {
+        switch prng.int(in: 0..<12) {
+        case 10, 11:
+            let action: RoomCommand.Action = prng.pick([
+                .publish(content: "hi", data: nil, clientMessageID: nil), .markRead(sequence: 1),
+                .deleteMessage(sequence: 1), .addUser("ann"), .removeUser("ann"),
+            ])
+            let command = RoomCommand(action, by: prng.pick(Self.users))
+            return .room(drawRoom().description, command)
         case 0: return .lock(name, .release(fence: nil))
         case 1: return .queue(name, .send(NewMessage(Array("{\"data\":1}".utf8))))
         case 2: return .queue(name, prng.pick([.purge, .receive(ReceiveOptions())]))
@@ -43,10 +50,26 @@ extension AccessFuzzer {
         }
     }
 
+    private mutating func drawRoom() -> UniqueID { prng.pick(rooms + [UniqueID(high: 1, low: 1)]) }
+
     private mutating func drawChatRequest(as user: String) -> ChatRequest {
-        let room = prng.pick(rooms + [UniqueID(high: 1, low: 1)])
+        let (room, actor) = (drawRoom(), prng.pick([nil, user]))
         let cluster = ClusterName(prng.pick(Self.names))
-        switch prng.int(in: 0..<9) {
+        switch prng.int(in: 0..<15) {
+        case 9, 10, 11:
+            return prng.pick([
+                .watchRoom(room: room, user: actor, DeliveryStart()),
+                .getHistory(room: room, user: actor, HistoryRange()),
+            ])
+        case 12, 13, 14:
+            let target: Signal.Target = prng.pick([.room(room), .user("ann")])
+            return prng.pick([
+                .editMessage(room: room, user: actor, sequence: 1, MessageEdit(content: "ho")),
+                .markRead(room: room, user: actor, sequence: 1), .listen(user: user),
+                .postSignal(Signal(to: target, from: actor, name: "typing")),
+                .createPrivateRoom(
+                    name: cluster.text, creator: user, description: "", users: [user]),
+            ])
         case 0: return prng.pick([.discoverRooms, .listRooms, .findRooms(RoomQuery())])
         case 1: return .createRoom(name: prng.pick(Self.names), creator: user, description: "")
         case 2, 3: return .joinRoom(room: room, user: user, since: nil)
@@ -111,8 +134,8 @@ extension AccessFuzzer {
         guard mode == .closed, let token = client.token else { return }
         if let listed = answer.listedRooms {
             let readable = rooms.filter { id in
-                guard let name = host.node.state.room(id)?.name else { return false }
-                return PermissionModel.grants(token, .init("room", name, isWrite: false))
+                host.node.state.room(id).map { PermissionModel.mayRead($0, as: nil, token) }
+                    ?? false
             }
             try require(listed.map(\.id) == readable, "\(token) gets the list \(listed)")
         }
@@ -123,6 +146,11 @@ extension AccessFuzzer {
                 image?.isOwned(by: TextKey(PermissionModel.caller(of: token))) == true
                     && image?.isOwned(by: TextKey(token.issuer + "/other")) == false,
                 "\(token.caller) has not become the only owner of \(message.key)")
+        case (.chat(.joined), .chat(.joinRoom(let id, let user, _, _))):
+            try requireAccess(to: id, as: user, token)
+        case (.chat(.watching), .chat(.watchRoom(let id, let user, _))),
+            (.chat(.history), .chat(.getHistory(let id, let user, _))):
+            try requireAccess(to: id, as: user, token)
         case (.images(.readyForPiece), _):
             try require(allows(token, request), "\(token) may continue \(request)")
             try host.step(.request(client.connection, .images(.discard)))
@@ -137,6 +165,14 @@ extension AccessFuzzer {
             try require(isAudited != message.isQuery, "\(request) is logged as \(host.notes)")
         default: break
         }
+    }
+
+    private func requireAccess(to id: UniqueID, as user: String?, _ token: Access) throws(Violation)
+    {
+        guard let room = host.node.state.room(id) else { return }
+        try require(
+            PermissionModel.mayRead(room, as: user, token),
+            "\(token) reads the room \(room.name) as \(user ?? "itself")")
     }
 
     /// Drivers ask the node about requests that they answer themselves.
@@ -202,8 +238,11 @@ extension AccessFuzzer {
     }
 
     mutating func createRoom() throws(Violation) {
+        let name = prng.pick(Self.names)
         let request = ClientRequest.chat(
-            .createRoom(name: prng.pick(Self.names), creator: "ann", description: ""))
+            prng.chance(1, in: 3)
+                ? .createPrivateRoom(name: name, creator: "ann", description: "", users: ["ann"])
+                : .createRoom(name: name, creator: "ann", description: ""))
         try submit(request)
         try finish(request)
     }

@@ -7,9 +7,14 @@ package enum PermissionModel {
         var kind: String
         var name: String?
         var isWrite: Bool
+        /// If set, the right counts only in a token of this user.
+        var subject: String?
 
-        init(_ kind: String, _ name: String?, isWrite: Bool = true) {
-            (self.kind, self.name, self.isWrite) = (kind, name, isWrite)
+        /// Every token that has a user grants this, and no entry does.
+        static let anyUser = Right("sub", nil)
+
+        init(_ kind: String, _ name: String?, isWrite: Bool = true, subject: String? = nil) {
+            (self.kind, self.name, self.isWrite, self.subject) = (kind, name, isWrite, subject)
         }
 
         /// The narrowest entry of a token that grants it.
@@ -23,17 +28,25 @@ package enum PermissionModel {
         /// The request names a room or image that the node does not know, so it may have to catch
         /// up before it refuses.
         var isUncertain = false
+        /// A token that has this right to read must also have it for writing.
+        var writeIfReadable: Right?
 
         package var hasAlternatives: Bool { alternatives.contains { $0.count > 1 } }
 
         func areMet(by token: Access) -> Bool {
-            alternatives.allSatisfy { $0.contains { grants(token, $0) } }
+            if var right = writeIfReadable, grants(token, right) {
+                right.isWrite = true
+                guard grants(token, right) else { return false }
+            }
+            return alternatives.allSatisfy { $0.contains { grants(token, $0) } }
         }
     }
 
     // MARK: Tokens
 
     static func grants(_ token: Access, _ right: Right) -> Bool {
+        if right == .anyUser { return token.user != nil }
+        if right.subject != nil, !isSame(right.subject, token.user) { return false }
         if right.kind == "user", let name = right.name, isSame(token.user, name) { return true }
         func covers(_ scope: Scope) -> Bool {
             includes(scope, kind: right.kind, name: right.name ?? "", isPrefix: right.name == nil)
@@ -95,6 +108,13 @@ package enum PermissionModel {
         case .service(let message, _), .watch(let message, _, _):
             let batch = message.batch
             for part in batch?.commands ?? [message] {
+                if case .service = request, batch == nil || !part.isQuery,
+                    let room = self.needs(ofChat: part, node)
+                {
+                    needs.alternatives += room.alternatives
+                    if room.isUncertain { needs.isUncertain = true }
+                    continue
+                }
                 guard batch == nil || !part.isQuery, !part.isAnswer,
                     let right = requiredRight(for: part)
                 else { return nil }
@@ -156,35 +176,5 @@ package enum PermissionModel {
         let isNew = message.command(to: Images.self)?.newImage != nil
         if isNew || isOwned != false { needs.alternatives[last].append(Right("own-image", nil)) }
         if !isNew, isOwned == nil { needs.isUncertain = true }
-    }
-
-    private static func needs(of request: ChatRequest, _ node: UnsafePointer<Node>) -> Needs {
-        func needs(_ id: UniqueID, _ user: String, isWrite: Bool) -> Needs {
-            let name = node.pointee.state.room(id)?.name
-            return Needs(
-                alternatives: [[Right("room", name, isWrite: isWrite)], [Right("user", user)]],
-                isUncertain: name == nil)
-        }
-        switch request {
-        case .listRooms, .discoverRooms, .findRooms: return Needs()
-        case .createRoom(let name, let user, _):
-            return Needs(alternatives: [[Right("room", name)], [Right("user", user)]])
-        case .joinRoom(let room, let user, _, _): return needs(room, user, isWrite: false)
-        case .sendMessage(let room, let user, _, _), .deleteRoom(let room, let user):
-            return needs(room, user, isWrite: true)
-        case .leaveRoom(_, let user): return Needs(alternatives: [[Right("user", user)]])
-        case .call(let call, let context):
-            var clusters = context.caller.map { [$0] } ?? []
-            switch call {
-            case .joinRoom(_, _, let cluster), .leaveRoom(_, _, let cluster),
-                .forwardMessage(_, _, _, let cluster), .memberDisconnected(_, _, let cluster, _),
-                .prepareDeletion(_, _, let cluster):
-                clusters.append(cluster)
-            default: break
-            }
-            let names: [String?] = clusters.isEmpty ? [nil] : clusters.map(\.text)
-            return Needs(alternatives: names.map { [Right("peer", $0)] })
-        default: return Needs()
-        }
     }
 }

@@ -5,7 +5,7 @@ package struct TokenScopes: Sendable {
 
     private static let kinds = [
         "room", "lock", "queue", "cache", "register", "image", "own-image", "image-by-id", "user",
-        "peer", "node",
+        "peer", "node", "moderate",
     ]
 
     /// Grants each need, often with the narrowest entry possible. With `hasGap`, the entry for one

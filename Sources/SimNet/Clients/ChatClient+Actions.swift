@@ -81,6 +81,7 @@ extension ChatClient {
 
     mutating func performRandomAction() {
         if let options = settings.erratic { return performErraticAction(options) }
+        if settings.isFollower { return performFollowerAction() }
         var roll = prng.below(1_000)
         func draws(_ chance: UInt64) -> Bool {
             if roll < chance {

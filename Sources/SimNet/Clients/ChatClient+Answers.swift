@@ -72,9 +72,8 @@ extension ChatClient {
             }
             endControl()
             retry(after: error, "listing rooms")
-        case .chat(.answer), .sessionOpened, .answered, .serviceFailed, .images:
-            reportUnsolicited(message)
-        default: reportUnsolicited(message)
+        // Like a client of the predecessor system, it knows no other type of message.
+        case .chat, .sessionOpened, .answered, .serviceFailed, .images: reportUnsolicited(message)
         }
     }
 
@@ -261,10 +260,9 @@ extension ChatClient {
         case (_, .invalidRequest), (_, .invalidContent), (_, .notMember),
             (_, .nameTaken), (_, .sessionExpired), (_, .alreadyAcknowledged), (_, .roomLimit),
             (_, .roomFull), (_, .unauthorized), (_, .forbidden),
-            (_, .invalidState), (_, .deletionFailed), (_, .majorityAtRisk):
+            (_, .invalidState), (_, .deletionFailed), (_, .majorityAtRisk), (_, .messageNotFound):
             reportUnexpected("message \(name ?? "") failed with \(error)")
             outgoing.remove(at: position)
-        case (_, .messageNotFound): reportUnexpected("a message failed with \(error)")
         }
     }
 

@@ -8,8 +8,14 @@ extension ChatClient {
         /// It sends nothing that the JSON decoder refuses before the node sees it.
         var speaksJSON: Bool
         var isFederated: Bool
+        /// It also sends the requests that the predecessor system did not have.
+        var usesUpdates: Bool
 
-        package init(hasToken: Bool = false, speaksJSON: Bool = false, isFederated: Bool = false) {
+        package init(
+            hasToken: Bool = false, speaksJSON: Bool = false, isFederated: Bool = false,
+            usesUpdates: Bool = false
+        ) {
+            self.usesUpdates = usesUpdates
             (self.hasToken, self.speaksJSON, self.isFederated) = (hasToken, speaksJSON, isFederated)
         }
     }
@@ -20,6 +26,7 @@ extension ChatClient {
         enum Subject: Equatable, Sendable {
             case list, create, join(UniqueID), leave(UniqueID), delete(UniqueID)
             case message(UniqueID, String?)
+            case watch(UniqueID), history(UniqueID), change(UniqueID), read(UniqueID), listen
         }
 
         struct Seat: Equatable, Sendable {
@@ -58,8 +65,19 @@ extension ChatClient {
             case .deletionDone(let room, _), .deletionFailed(let room, _, _, _):
                 answered(.delete(room))
             case .newMessage(_, let message): sequence = message.sequence
-            case .memberJoined, .memberLeft, .deletionBegun, .roomDeleted, .answer: break
-            default: break
+            case .watching(let watched): answered(.watch(watched.room.id))
+            case .unwatched(let room), .requestFailed(.watch(let room), _): answered(.watch(room))
+            case .history(let room, _), .requestFailed(.history(let room), _):
+                answered(.history(room))
+            case .changeDone(let room, _), .requestFailed(.edit(let room, _), _),
+                .requestFailed(.delete(let room, _), _):
+                answered(.change(room))
+            case .readPosition(let room, _), .requestFailed(.markRead(let room), _):
+                answered(.read(room))
+            case .listening, .stoppedListening, .requestFailed(.listen, _): answered(.listen)
+            case .memberJoined, .memberLeft, .deletionBegun, .roomDeleted, .answer, .watchEnded,
+                .messageChanged, .signal, .requestFailed(.signal, _):
+                break
             }
         }
 
@@ -75,9 +93,8 @@ extension ChatClient {
         private mutating func listed(_ list: [RoomSummary], next: String?) {
             answered(.list)
             cursor = next ?? cursor
-            for room in list where !rooms.contains(where: { $0.id == room.id }) {
-                rooms.append(room)
-            }
+            rooms.removeAll { known in list.contains { $0.id == known.id } }
+            rooms += list
             if rooms.count > 12 { rooms.removeFirst(rooms.count - 12) }
         }
     }
@@ -105,14 +122,21 @@ extension ChatClient {
         case .listRooms, .discoverRooms, .findRooms, .call:
             subject = .list
             if prng.chance(1, in: 12) { copies = prng.int(in: 8..<11) }
-        case .createRoom: subject = .create
-        case .joinRoom(let room, _, _, _): subject = .join(room)
+        case .createRoom, .createPrivateRoom: subject = .create
+        case .joinRoom(let room, _, _, _), .joinWithUpdates(let room, _, _): subject = .join(room)
         case .leaveRoom(let room, _): subject = .leave(room)
         case .deleteRoom(let room, _): (subject, copies) = (.delete(room), 1)
-        case .sendMessage(let room, _, _, let key):
+        case .sendMessage(let room, _, _, let key),
+            .sendMessageWithData(let room, _, _, let key, _):
             subject = .message(room, key)
             if key == nil || options.isFederated { copies = 1 }
-        default: return
+        case .watchRoom(let room, _, _), .unwatchRoom(let room): subject = .watch(room)
+        case .getHistory(let room, _, _): subject = .history(room)
+        case .editMessage(let room, _, _, _), .deleteMessage(let room, _, _):
+            subject = .change(room)
+        case .markRead(let room, _, _): subject = .read(room)
+        case .listen, .unlisten: subject = .listen
+        case .signal, .postSignal: return out.emit(.request(.chat(request)))
         }
         guard !erratic.pending.contains(subject) else { return }
         for _ in 0..<copies {
@@ -131,6 +155,9 @@ extension ChatClient {
             user: drawUser(options))
         let roll = prng.below(erratic.seats.isEmpty ? 12 : 24)
         if roll >= 12 { seat = prng.pick(erratic.seats) }
+        if options.usesUpdates, roll > 2, prng.chance(2, in: 5) {
+            return drawNewerRequest(seat, known, options)
+        }
         switch roll {
         case 0..<2: return drawList(options, name: known.name)
         case 2: return drawCreation(options)
@@ -165,7 +192,7 @@ extension ChatClient {
         if prng.chance(1, in: 6) { return drawOddName("", options) }
         let creator = erratic.rooms.last { !$0.creator.isEmpty }?.creator ?? "twin"
         // The first two differ only in their bytes, and the last is often another client's name.
-        return prng.pick(["\u{E9}", "e\u{301}", "twin", creator])
+        return prng.pick(["\u{E9}", "e\u{301}", "twin", creator] + settings.otherUsers.prefix(2))
     }
 
     /// A name at the limit of its length, or an invalid one.
@@ -186,13 +213,20 @@ extension ChatClient {
         if prng.chance(1, in: 4) {
             description = prng.pick(["a\t\r\n", "a\u{1F}", "\u{FFFF}", " "])
         }
-        return .createRoom(name: name, creator: drawUser(options), description: description)
+        let creator = drawUser(options)
+        guard options.usesUpdates, prng.chance(1, in: 3) else {
+            return .createRoom(name: name, creator: creator, description: description)
+        }
+        let users = (0..<prng.below(4)).map { _ in drawUser(options) }
+        return .createPrivateRoom(
+            name: name, creator: creator, description: description, users: users)
     }
 
     private mutating func drawList(_ options: ErraticOptions, name: String) -> ChatRequest {
         var query = RoomQuery(isGlobal: prng.chance(2, in: 3))
         if prng.chance(1, in: 4) { return query.isGlobal ? .discoverRooms : .listRooms }
         query.name = prng.pick([nil, nil, nil, name, ownRoomPrefix + "\u{E9}"])
+        if options.usesUpdates, prng.chance(1, in: 2) { query.user = user }
         query.after = prng.chance(1, in: 2) ? erratic.cursor : nil
         query.limit = prng.pick([nil, 1, 1, 2, 3, 5, 1 << 62])
         guard !options.speaksJSON, prng.chance(1, in: 5) else { return .findRooms(query) }

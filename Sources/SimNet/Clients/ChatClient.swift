@@ -51,6 +51,10 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         package var sharesMessageIDs = false
         /// Set for a client that sends arbitrary requests instead of following a plan.
         package var erratic: ErraticOptions?
+        /// Whether the client follows the rooms that it finds, with edits, deletions and signals.
+        package var isFollower = false
+        /// The users to whom it may send signals.
+        package var otherUsers: [String] = []
 
         package init() {}
     }
@@ -145,6 +149,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     var unexpectedAnswer: String?
     var answerCount = 0
     var erratic = ErraticState()
+    var follower = FollowerState()
 
     /// The client starts at a random time within the first second.
     package init(id: ClientID, nodes: [NodeID], settings: Settings, prng: Prng) {
@@ -161,7 +166,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
                 name: $0, joinAt: settings.isScripted ? nil : .zero,
                 searchesFirst: id.rawValue % 2 == 1)
         }
-        if settings.erratic != nil { rooms = [] }
+        if settings.erratic != nil || settings.isFollower { rooms = [] }
         nextActionAt = start
     }
 
@@ -205,6 +210,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
             dialer.connectionLost(now, &prng)
             if wasOpen { onConnectionLost() }
         case .message(let message) where settings.erratic != nil: erratic.learn(from: message)
+        case .message(let message) where settings.isFollower: onFollowerMessage(message)
         case .message(let message): onMessage(message)
         case .quiesce:
             guard goal == .none else { break }
@@ -213,10 +219,10 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
             dialer.isPinned = false
             for room in rooms.indices { rooms[room].joinAt = now }
             resumeReading()
-            if settings.erratic != nil {
-                disconnect()
-                goal = .done
-            }
+            if settings.erratic != nil || settings.isFollower { disconnect() }
+            if settings.erratic != nil { goal = .done }
+            for room in follower.rooms.indices { follower.rooms[room].isWanted = true }
+            if settings.isFollower { nextActionAt = now }
         }
         advance()
         return deadline
@@ -239,7 +245,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
             disconnect()
             return
         }
-        if goal != .none { advanceGoal() }
+        if goal != .none, !settings.isFollower { advanceGoal() }
         if settings.isScripted { executeOrders() }
         guard !isSatisfied else { return }
         if let next = nextControl() { sendControl(next) }
@@ -247,7 +253,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         if mayAct, now >= nextActionAt {
             actionCount += 1
             performRandomAction()
-            let maxThinkTime = settings.thinkTime * 2
+            let maxThinkTime = goal == .none ? settings.thinkTime * 2 : .milliseconds(300)
             nextActionAt = now + prng.interval(from: .milliseconds(1), to: maxThinkTime)
             nextActionAt = nextActionAt + exchange(&erratic.silence, with: .zero)
             sendDue()
@@ -255,7 +261,8 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     }
 
     private var mayAct: Bool {
-        goal == .none && actionCount < settings.maxActions && !settings.isScripted
+        guard goal == .none else { return settings.isFollower }
+        return actionCount < settings.maxActions && !settings.isScripted
     }
 
     private mutating func sendDue() {
@@ -303,6 +310,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         control = nil
         controlTimeoutAt = nil
         erratic.forgetConnection()
+        follower.forgetConnection()
         for room in rooms.indices {
             rooms[room].isJoined = false
             rooms[room].mayBeJoined = false

@@ -82,6 +82,8 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             && a.prng == b.prng && isEqual(a.workload)
     }
 
+    package var usesChat: Bool { service == Chat.number }
+
     /// The cluster version that the client needs in order to make progress.
     package var requiredVersion: UInt32 {
         let commands = pending.map { $0.request.batch?.commands ?? [$0.request] } ?? []
@@ -219,12 +221,16 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             let wait = prng.chance(1, in: 2) ? .zero : maxWait
             timeoutAt = now + prng.interval(from: .zero, to: wait + .milliseconds(20))
         }
+        if case .signal(let signal)? = current.request.chatQuery?.subject {
+            return out.emit(.request(.chat(.postSignal(signal))))
+        }
         out.emit(.request(request))
     }
 
     /// Sometimes turns a query into a watch.
     private mutating func drawWatch(_ query: ServiceMessage) -> ClientRequest? {
-        guard query.isQuery, query.service != Bulk.service, !options.isScripted, !isQuiescing,
+        guard query.isQuery, query.service != Bulk.service, query.service != Chat.number,
+            !options.isScripted, !isQuiescing,
             prng.chance(1, in: 3)
         else { return nil }
         var wait = options.randomDuration(1..<3_000, &prng)
@@ -343,7 +349,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
                 finish(nil)
             }
             failOverSometimes()
-        case .majorityAtRisk:
+        case .roomLimit where usesChat, .majorityAtRisk:
             // Retrying may never succeed.
             if current.mayHaveExecuted { abandon() } else { finish(nil) }
         case .outcomeUnknown:
@@ -361,10 +367,9 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             abandon()
         case .invalidRequest, .invalidContent, .roomNotFound, .nameTaken, .notMember,
             .sessionExpired, .alreadyAcknowledged, .roomLimit, .roomFull, .unauthorized, .forbidden,
-            .invalidState, .deletionFailed:
+            .invalidState, .deletionFailed, .messageNotFound:
             reportUnexpected("\(current.request) failed with \(error)")
             abandon()
-        case .messageNotFound: reportUnexpected("\(current.request) failed with \(error)")
         }
     }
 

@@ -50,6 +50,16 @@ public enum Observation: Equatable, Sendable {
     case received(room: UniqueID, ChatMessage)
     /// The connection was closed or lost, which ends the client's membership in all rooms.
     case detached
+    /// Only clients that ask for edits and deletions record this.
+    case followed(room: UniqueID, RoomUpdate)
+}
+
+/// What a client learns about the edits and deletions in a room.
+public enum RoomUpdate: Equatable, Sendable {
+    /// The client joined or watches, and was promised the changes after `revision`.
+    case resumed(requested: UInt64?, revision: UInt64)
+    case changed(ChatMessage)
+    case page(HistoryPage)
 }
 
 extension RequestError {
@@ -61,9 +71,8 @@ extension RequestError {
             true
         case .invalidRequest, .invalidContent, .roomNotFound, .nameTaken, .notMember,
             .sessionExpired, .alreadyAcknowledged, .unauthorized, .forbidden, .invalidState,
-            .deletionFailed:
+            .deletionFailed, .messageNotFound:
             false
-        case .messageNotFound: false
         }
     }
 }

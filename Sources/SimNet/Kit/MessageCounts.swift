@@ -63,10 +63,12 @@ package struct MessageCounts: Sendable {
 
     private mutating func count(_ message: ServiceMessage) {
         let service = message.service
+        // Those of chat follow the kind byte of `ChatCommand.room` and `ChatAnswer.room`.
+        let offset = service == Chat.number && (message.isAnswer || !message.isQuery) ? 1 : 0
         count(
             message.isAnswer
                 ? .answer(service) : message.isQuery ? .query(service) : .command(service),
-            message.body.first)
+            message.body.dropFirst(offset).first)
     }
 
     private mutating func count(_ family: MessageKinds.Family, _ kind: UInt8?) {
@@ -115,6 +117,11 @@ private struct MessageKinds: Sendable {
             add("transfer.\(kind)", .imageReply, kind.rawValue, isRequest: false)
         }
         add(BatchAnswer.self, "batch", .answer(0), isRequest: false)
+        add(RoomCommand.Action.self, "room", .command(Chat.number), isRequest: true)
+        for (kind, name) in zip(UInt8(1)..., ["rooms", "room", "history", "members", "users"]) {
+            add("room.query.\(name)", .query(Chat.number), kind, isRequest: true)
+        }
+        add(RoomAnswer.self, "room", .answer(Chat.number), isRequest: false)
         for number in 1...UInt8.max where number != Chat.number {
             if let service = Services.empty.type(of: number) { add(service) }
         }
@@ -173,6 +180,8 @@ private enum ChatReplyKind: UInt8, CaseIterable {
     case roomsList, roomsPage, globalRoomsList, roomCreated, createFailed, joined, joinFailed
     case left, leaveFailed, messageSent, messageFailed, newMessage, memberJoined, memberLeft
     case deletionBegun, deletionDone, deletionFailed, roomDeleted, answer
+    case watching, unwatched, watchEnded, history, changeDone, messageChanged, readPosition, signal
+    case listening, stoppedListening, requestFailed
 
     static func of(_ reply: ChatReply) -> (ChatReplyKind, RequestError?) {
         switch reply {
@@ -195,7 +204,17 @@ private enum ChatReplyKind: UInt8, CaseIterable {
         case .deletionFailed(_, _, let error, _): (.deletionFailed, error)
         case .roomDeleted: (.roomDeleted, nil)
         case .answer: (.answer, nil)
-        default: (.answer, nil)
+        case .watching: (.watching, nil)
+        case .unwatched: (.unwatched, nil)
+        case .watchEnded: (.watchEnded, nil)
+        case .history: (.history, nil)
+        case .changeDone: (.changeDone, nil)
+        case .messageChanged: (.messageChanged, nil)
+        case .readPosition: (.readPosition, nil)
+        case .signal: (.signal, nil)
+        case .listening: (.listening, nil)
+        case .stoppedListening: (.stoppedListening, nil)
+        case .requestFailed(_, let error): (.requestFailed, error)
         }
     }
 }

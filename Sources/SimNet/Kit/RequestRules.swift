@@ -49,6 +49,8 @@ package enum RequestRules {
         case Cache.number: isValid(message, for: Cache.self, isValid)
         case Images.number: isValid(message, for: Images.self, isValid)
         case Registers.number: isValid(message, for: Registers.self, isValid)
+        // Simulated clients send invalid fields only in `ChatRequest`s.
+        case Chat.number: message.roomCommand != nil || message.chatQuery != nil
         default: nil
         }
     }

@@ -72,7 +72,7 @@ extension RequestChecker {
             try onAnswer(answer, to: pending, client, at: now)
         case .abandoned(let operation):
             pendingRequests[OperationID(client: client, operation: operation)] = nil
-        case .submitted, .refused, .acknowledged, .joined, .received, .detached: break
+        case .submitted, .refused, .acknowledged, .joined, .received, .detached, .followed: break
         }
     }
 }

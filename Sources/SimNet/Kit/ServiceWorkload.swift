@@ -56,6 +56,8 @@ public struct WorkloadOptions: Equatable, Sendable {
     /// The maximum number of operations before faults stop.
     public var maxOperations = Int.max
     package var speaksHTTP = false
+    /// Whether its requests travel as WebSocket messages in JSON.
+    package var speaksJSON = false
     /// Whether the client only follows a scenario's orders. It then sends each request once, to the
     /// node that the scenario names.
     package var isScripted = false

@@ -113,10 +113,11 @@ package struct CalmChecker: Checker {
                 else { continue }
                 // During an upgrade, new services and commands are unavailable until the last node
                 // is upgraded.
-                if case .serviceFailed(let service, _, .unavailable) = message,
-                    max(Services.since(service), event.commandVersion(from: connection))
-                        > node.pointer.pointee.state.clusterVersion
-                {
+                var required = event.commandVersion(from: connection)
+                if case .serviceFailed(let service, _, _) = message {
+                    required = max(required, Services.since(service))
+                }
+                if error == .unavailable, required > node.pointer.pointee.state.clusterVersion {
                     continue
                 }
                 // The request may have begun during the disturbance and only time out now.
@@ -149,6 +150,7 @@ extension NodeEvent {
     /// The lowest cluster version that supports this client's command in this event, or 0 if there
     /// is no such command.
     fileprivate func commandVersion(from client: ConnectionID) -> UInt32 {
+        if case .request(client, .chat(let request)) = self, request.needsUpgrade { return 13 }
         guard case .request(client, .service(let message, _)) = self else { return 0 }
         let commands = message.batch?.commands ?? [message]
         return commands.map { Services.traits(of: $0).since }.max() ?? 0
@@ -162,16 +164,10 @@ extension ServerMessage {
         case .chat(.createFailed(let error, _)), .chat(.joinFailed(_, let error, _)),
             .chat(.leaveFailed(_, let error)),
             .chat(.messageFailed(_, _, let error, _)), .chat(.deletionFailed(_, _, let error, _)),
-            .serviceFailed(_, _, let error), .failed(let error):
+            .chat(.requestFailed(_, let error)), .serviceFailed(_, _, let error),
+            .failed(let error):
             error
-        case .chat(.roomsList), .chat(.roomsPage), .chat(.globalRoomsList), .chat(.roomCreated),
-            .chat(.joined),
-            .chat(.left), .chat(.messageSent), .chat(.newMessage),
-            .chat(.memberJoined), .chat(.memberLeft), .chat(.deletionBegun), .chat(.deletionDone),
-            .chat(.roomDeleted),
-            .chat(.answer), .sessionOpened, .answered, .images:
-            nil
-        default: nil
+        case .chat, .sessionOpened, .answered, .images: nil
         }
     }
 }

@@ -2,7 +2,8 @@
 /// acknowledged message is never lost (total order broadcast, Hadzilacos & Toueg 1994).
 ///
 /// Each message's content starts with its client message ID, up to the first space. Any client that
-/// receives a message twice therefore reveals the duplicate.
+/// receives a message twice therefore reveals the duplicate. A message that was edited or deleted
+/// keeps its place, ID, user and time.
 package struct ChatChecker: Checker {
     package static let name = "chat"
     /// How many deliveries and acknowledgements were compared with an earlier one.
@@ -39,8 +40,10 @@ package struct ChatChecker: Checker {
     package var limits = StateLimits()
     private var rooms: [Room] = []
     private var roomIndexes: [UniqueID: Int] = [:]
-    private var submitted: [String: (room: UniqueID, at: Instant)] = [:]
-    private var now = Instant.zero
+    var submitted: [String: (room: UniqueID, at: Instant)] = [:]
+    /// The requests in flight that publish messages.
+    var publications: [OperationID: ServiceMessage] = [:]
+    private(set) var now = Instant.zero
     private var cursors: [[Cursor]] = []
 
     package init() {}
@@ -51,9 +54,7 @@ package struct ChatChecker: Checker {
     ) throws(Violation) {
         self.now = now
         switch observation {
-        case .submitted(let room, let name):
-            guard submitted.updateValue((room, now), forKey: name) == nil else { return }
-            rooms[roomIndex(of: room)].submissions += 1
+        case .submitted(let room, let name): submit(name, to: room)
         case .refused(let room, let name):
             exercised += 1
             let sequence = rooms[roomIndex(of: room)].sequences[name]
@@ -71,9 +72,19 @@ package struct ChatChecker: Checker {
             try received(client, roomIndex(of: room), message)
         case .detached:
             if client.rawValue < cursors.count { cursors[client.rawValue].removeAll() }
-        case .invoked, .returned, .abandoned:
-            break
+        case .invoked(let operation, let request):
+            invoked(request, as: OperationID(client: client, operation: operation))
+        case .returned(let operation, let answer):
+            try returned(answer, of: OperationID(client: client, operation: operation))
+        case .abandoned(let operation):
+            publications[OperationID(client: client, operation: operation)] = nil
+        case .followed: break
         }
+    }
+
+    mutating func submit(_ name: String, to room: UniqueID) {
+        guard submitted.updateValue((room, now), forKey: name) == nil else { return }
+        rooms[roomIndex(of: room)].submissions += 1
     }
 
     /// A client has requested a room's deletion, so the room may be missing from now on.
@@ -102,7 +113,7 @@ package struct ChatChecker: Checker {
             }
             for case let known? in room.messages where known.sequence >= retained.first {
                 try Self.require(
-                    retained.message(known.sequence) == known,
+                    retained.message(known.sequence)?.isVersion(of: known) == true,
                     "\(node) lost or changed the message that clients received as number "
                         + "\(known.sequence) of room \(room.id)")
             }
@@ -177,26 +188,28 @@ package struct ChatChecker: Checker {
         if let known = seen(message.sequence, in: room) {
             exercised += 1
             try Self.require(
-                known == message,
+                known.isVersion(of: message),
                 "number \(message.sequence) of room \(rooms[room].id) is \(message.id) to "
                     + "client \(id) and was \(known.id), or had other content, for another")
-            return
+            guard message.hasOriginalText, !known.hasOriginalText else { return }
         }
         try recordMessage(message, in: room)
     }
 
-    /// Records a message that no client has received before.
+    /// Records a message that no client has received before, or only after it was changed.
     private mutating func recordMessage(_ message: ChatMessage, in room: Int) throws(Violation) {
-        let name = ChatChecker.clientMessageID(in: message.content)
-        try Self.require(
-            submitted[name]?.room == rooms[room].id,
-            "number \(message.sequence) of room \(rooms[room].id) is \(name), which nobody "
-                + "could send there")
+        if message.hasOriginalText {
+            let name = ChatChecker.clientMessageID(in: message.content)
+            try Self.require(
+                submitted[name]?.room == rooms[room].id,
+                "number \(message.sequence) of room \(rooms[room].id) is \(name), which nobody "
+                    + "could send there")
+            try assign(message.sequence, to: name, in: room)
+        }
         try Self.require(
             message.sequence <= rooms[room].submissions || forgetsIDs,
             "room \(rooms[room].id) has a message number \(message.sequence) after "
                 + "\(rooms[room].submissions) submissions")
-        try assign(message.sequence, to: name, in: room)
         while UInt64(rooms[room].messages.count) < message.sequence {
             rooms[room].messages.append(nil)
         }
@@ -245,7 +258,8 @@ package struct ChatChecker: Checker {
         exercised += 1
         try Self.require(
             message.id == answer.id
-                && ChatChecker.clientMessageID(in: message.content) == answer.clientMessageID,
+                && (!message.hasOriginalText
+                    || ChatChecker.clientMessageID(in: message.content) == answer.clientMessageID),
             "number \(answer.sequence) of room \(rooms[room].id) was acknowledged as "
                 + "\(answer.clientMessageID) and is \(message.content.prefix(24))")
     }

@@ -19,8 +19,17 @@ package struct DeletionChecker: Checker {
     package init() {}
 
     package mutating func willStep(_ id: NodeID, _ event: NodeEvent) {
-        guard case .request(let connection, .chat(.deleteRoom(let room, _))) = event else { return }
-        pending.update(id, connection) { $0.append(room) }
+        let room: UniqueID
+        switch event {
+        case .request(let connection, .chat(.deleteRoom(let named, _))):
+            room = named
+            pending.update(id, connection) { $0.append(room) }
+        // `ModelChecker` judges the answer to this one, so here it stays undecided.
+        case .request(_, .service(let message, _)):
+            guard let named = message.deletedRoom else { return }
+            room = named
+        default: return
+        }
         undecided[room, default: 0] += 1
         mustRemain.remove(room)
     }

@@ -104,8 +104,8 @@ package struct MemoryChecker: Checker {
                 limit: limits.historyBytes + 2 * limits.historyBlockBytes
                     + MemoryChecker.maxEntryBytes)
             // A history must not be shorter than promised either. Skip this if the limits were
-            // changed, because the old ones are unknown here.
-            guard room.host == nil, room.history.firstSequence > 1,
+            // changed, because the old ones are unknown here. Edits and deletions shrink it too.
+            guard room.host == nil, room.history.firstSequence > 1, room.history.revision == 0,
                 limits.historyAge == .zero, node.pointee.configuration.limits.history == nil
             else { continue }
             try Self.require(

@@ -1,4 +1,4 @@
-/// Only members of a room receive its messages, and an idle member is removed once and not too
+/// Only members and watchers of a room receive its messages, and an idle member is removed once and not too
 /// early.
 ///
 /// Tracks the answers that confirm a join, a leave or an accepted message. Between the last such
@@ -10,6 +10,7 @@ package struct PresenceChecker: Checker {
 
     private struct Client: Sendable {
         var rooms: [UniqueID] = []
+        var watched: [UniqueID] = []
         var answeredAt = Instant.zero
         var user: String?
         /// The joins and leaves without an answer.
@@ -29,6 +30,7 @@ package struct PresenceChecker: Checker {
         switch event {
         case .disconnected(let connection): clients.remove(id, connection)
         case .request(let connection, .chat(.joinRoom(_, let user, _, _))),
+            .request(let connection, .chat(.joinWithUpdates(_, let user, _))),
             .request(let connection, .chat(.leaveRoom(_, let user))):
             clients.update(id, connection) { client in
                 let isSameUser = client.user?.hasSameBytes(user) ?? true
@@ -115,6 +117,12 @@ package struct PresenceChecker: Checker {
             update(id, connection, now) { if !$0.rooms.contains(room) { $0.rooms.append(room) } }
         case .chat(.left(let room, _)):
             update(id, connection, now) { $0.rooms.removeAll { $0 == room } }
+        case .chat(.memberLeft(let room, _, _, .removed, _)):
+            clients.update(id, connection) { $0.rooms.removeAll { $0 == room } }
+        case .chat(.watching(let reply)):
+            clients.update(id, connection) { $0.watched.append(reply.room.id) }
+        case .chat(.unwatched(let room)), .chat(.watchEnded(let room)):
+            clients.update(id, connection) { $0.watched.removeAll { $0 == room } }
         case .chat(.messageSent): update(id, connection, now) { _ in }
         case .chat(.newMessage(let room, _)): try checkDelivery(id, connection, room)
         case .chat(.memberLeft(let room, _, _, .inactive, _)):
@@ -137,7 +145,8 @@ package struct PresenceChecker: Checker {
     ) throws(Violation) {
         exercised += 1
         try Self.require(
-            clients[id, connection].rooms.contains(room) || clients[id, connection].isIrregular,
+            clients[id, connection].rooms.contains(room) || clients[id, connection].isIrregular
+                || clients[id, connection].watched.contains(room),
             "\(id) gives connection \(connection.slot).\(connection.generation) a message of "
                 + "room \(room), which it has not joined or was removed from")
     }

@@ -414,21 +414,36 @@ extension World {
 extension ServerMessage {
     /// The message without the fields that the chat protocol omits or fills in itself: a room's
     /// creator and description, the clusters that answered a room list, and the reason for a failed
-    /// deletion.
+    /// deletion. `forbidden` has the same code as `unauthorized`.
     fileprivate var normalized: ServerMessage {
         switch self {
         case .chat(.roomCreated(var room, let at, let members)):
             room.description = ""
             room.creator = ""
             return .chat(.roomCreated(room, createdAt: at, members: members))
-        case .chat(.joined(var reply)):
-            reply.room.description = ""
-            reply.room.creator = ""
-            return .chat(.joined(reply))
+        case .chat(.joined(let reply)): return .chat(.joined(reply.normalized))
+        case .chat(.watching(let reply)): return .chat(.watching(reply.normalized))
+        case .chat(.createFailed(.forbidden, _)): return .chat(.createFailed(.unauthorized))
+        case .chat(.joinFailed(let room, .forbidden, _)):
+            return .chat(.joinFailed(room: room, .unauthorized))
+        case .chat(.messageFailed(let room, let id, .forbidden, _)):
+            return .chat(.messageFailed(room: room, clientMessageID: id, .unauthorized))
+        case .chat(.requestFailed(let request, .forbidden)):
+            return .chat(.requestFailed(request, .unauthorized))
         case .chat(.globalRoomsList(let rooms, _)): return .chat(.globalRoomsList(rooms))
         case .chat(.deletionFailed(let room, let transaction, let error, _)):
             return .chat(.deletionFailed(room: room, transaction: transaction, error, reason: nil))
         default: return self
         }
+    }
+}
+
+extension JoinReply {
+    /// The message has only the revision after which the client gets changes, not the room's.
+    fileprivate var normalized: JoinReply {
+        var reply = self
+        (reply.room.description, reply.room.creator) = ("", "")
+        reply.room.details?.revision = 0
+        return reply
     }
 }

@@ -24,6 +24,7 @@ public struct Checkers: Sendable {
     private var bulks = BulkHistory()
     /// The world sets its `limits`, which determine how long message IDs are remembered.
     var chat = ChatChecker()
+    private var conversation = ConversationChecker()
     private var clusterTime: ClusterTimeChecker
     private var freshReads = FreshReadChecker()
     private var copyAge = CopyAgeChecker()
@@ -76,7 +77,7 @@ public struct Checkers: Sendable {
             electionSafety, termAndVote, leaderAppendOnly, logMatching, leaderCompleteness,
             stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
             freshReads, copyAge, expiry, jobProposals, presence, calm, readiness, access, isolation,
-            failover,
+            failover, conversation,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
@@ -318,6 +319,7 @@ public struct Checkers: Sendable {
     public mutating func observed(
         _ client: ClientID, _ observation: Observation, at now: Instant
     ) throws(Violation) {
+        try muted.filter(chat.observed(client, observation, at: now))
         switch observation {
         case .invoked, .returned, .abandoned:
             for part in bulks.split(observation, of: client) ?? [observation] {
@@ -325,8 +327,8 @@ public struct Checkers: Sendable {
                     try muted.filter(services[index].observed(client, part, at: now))
                 }
             }
-        case .submitted, .refused, .acknowledged, .joined, .received, .detached:
-            try muted.filter(chat.observed(client, observation, at: now))
+        case .submitted, .refused, .acknowledged, .joined, .received, .detached, .followed:
+            try muted.filter(conversation.observed(client, observation))
         }
     }
 
@@ -386,9 +388,8 @@ public struct Checkers: Sendable {
                 try muted.filter(logMatching.willWrite(id, write.entries, node))
             case .send(_, .hello), .send(_, .images), .send(_, .assignID), .send(_, .removed),
                 .saveSnapshot, .compactLog, .reply, .deliver,
-                .close, .note, .halt, .call, .abandonCall, .imageFile, .storage:
+                .send(_, .signal), .close, .note, .halt, .call, .abandonCall, .imageFile, .storage:
                 break
-            case .send(_, .signal): break
             }
         }
         let before = summaries[id]

@@ -46,6 +46,8 @@ public struct Load: Equatable, Sendable {
     public var sharesMessageIDs = false
     /// One chat client sends arbitrary requests.
     var hasErraticChat = false
+    /// Some chat clients use edits, signals, private rooms and the routes for backends.
+    package var hasChatUpdates = false
 
     /// Some clients vanish without closing their connection, as a phone does when it changes
     /// networks. The node notices seconds later, when the client may already be back.

@@ -17,7 +17,7 @@ public enum Workload {
         let pauses = !options.ablation.excludes(.slowReader)
         clients += draw(
             prng: &prng, nodes: nodes, load: options.load, pauses: pauses,
-            erratic: options.erraticChat,
+            erratic: options.erraticChat, isByteMode: options.bytes,
             keysOutlastRun: options.state.idempotencyKeyLife > (options.duration + options.settling)
                 * 2
         ) {
@@ -134,13 +134,15 @@ public enum Workload {
     /// Each client has its own random stream, so that removing one changes nothing for the others.
     private static func draw(
         prng: inout Prng, nodes: [NodeID], load: Load, pauses: Bool = true,
-        erratic: ChatClient.ErraticOptions? = nil, keysOutlastRun: Bool = false,
+        erratic: ChatClient.ErraticOptions? = nil, isByteMode: Bool = false,
+        keysOutlastRun: Bool = false,
         stream: (Int) -> Prng
     ) -> [SimClient] {
         let focused = serviceSimulations.indices.filter {
             load.focus.contains(.service(serviceSimulations[$0].service))
         }
-        let chats = load.focus.isEmpty || load.focus.contains(.chat) ? prng.int(in: 2..<7) : 0
+        let fewest = load.hasChatUpdates ? 4 : 2
+        let chats = load.focus.isEmpty || load.focus.contains(.chat) ? prng.int(in: fewest..<7) : 0
         let users = load.focus.isEmpty || !focused.isEmpty ? prng.int(in: 2..<7) : 0
         let rate = Int64(prng.int(in: load.focus.isEmpty ? 6..<19 : 5..<13))
         let think = Interval.seconds(load.stretch) * Int64(chats + users) / rate
@@ -157,6 +159,18 @@ public enum Workload {
             settings.sharesMessageIDs = load.sharesMessageIDs
             if !pauses { settings.pauseChance = 0 }
             if number == 1 { settings.erratic = erratic }
+            if load.hasChatUpdates {
+                // Client 2 is a backend, and clients 3 and 5 are followers.
+                settings.otherUsers = [3, 1, 5].map { "user\(load.sharesUsers ? $0 / 2 : $0)" }
+                settings.isFollower = number == 3 || number == 5
+                if number == 2 {
+                    clients.append(
+                        backend(
+                            number, "backend", beside: settings, nodes, load,
+                            isByteMode: isByteMode, &prng))
+                    continue
+                }
+            }
             clients.append(
                 .chat(
                     ChatClient(
@@ -221,7 +235,7 @@ public enum Workload {
                 id: ClientID(number), nodes: nodes, settings: settings, prng: prng.split()))
     }
 
-    private static func chatSettings(
+    static func chatSettings(
         _ rooms: [String], _ think: Interval, _ prng: inout Prng
     ) -> ChatClient.Settings {
         var settings = ChatClient.Settings()

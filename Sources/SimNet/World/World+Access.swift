@@ -46,6 +46,8 @@ extension World {
             case .service: ["*"]
             case _ where clientLinks[client].prng.chance(1, in: 3): ["*"]
             case .images: ["image*:"]
+            case .chat where clientLinks[client].prng.chance(1, in: 6):
+                ["room*:\(rooms)", "room*:last words", "moderate*:backend"]
             case .chat: ["room*:\(rooms)", "room*:last words"]
             }
         return Access(
@@ -56,8 +58,11 @@ extension World {
 
     /// Draws a token that allows little more than this request, or sometimes a little less.
     mutating func drawAccess(for request: ClientRequest, _ client: Int, _ host: Int) -> Access {
-        guard case .service = clients[client] else { return drawAccess(client, host) }
         let user = clients[client].user
+        // What a backend sees and may do in rooms depends on all of its token.
+        guard case .service(let sender) = clients[client], !sender.usesChat else {
+            return drawAccess(client, host)
+        }
         let needs = withUnsafePointer(to: &nodes[host]) {
             PermissionModel.needs(of: request, by: "web/" + (user ?? ""), $0)
         }

@@ -66,6 +66,7 @@ struct OptionsTests {
         for client in clients {
             switch (client, kind) {
             case (.chat, .chat), (.chat, .guests), (.service, .service), (.images, .images): break
+            case (.service(let backend), .chat) where backend.usesChat: break
             default: Issue.record("\(client.statusDescription) in a run of \(kind.name)")
             }
         }

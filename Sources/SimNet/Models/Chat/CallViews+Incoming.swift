@@ -68,9 +68,11 @@ extension CallViews {
                     name: step.federation.name, at: WallTime(milliseconds: 0),
                     understandsContext: true, visit: peer?.visit.rawValue))
         case .joinRoom(let room, let user, _):
-            let isMember = step.model.room(room, at: step.before)?.members.contains(TextKey(user))
+            let state = step.model.room(room, at: step.before)
+            let isMember = state?.members.contains(TextKey(user))
             isValid =
-                ChatRules.isName(user) && !step.isFull(room, for: user, at: step.before)
+                ChatRules.isName(user)
+                && (state?.isPrivate == true || !step.isFull(room, for: user, at: step.before))
                 && (!isFull || isMember == true)
         case .leaveRoom(_, let user, _), .memberDisconnected(_, let user, _, _):
             isValid = ChatRules.hasNameLength(user)
@@ -91,7 +93,9 @@ extension CallViews {
     private static func answerToStranger(
         _ call: FederationCall, _ step: ChatStep
     ) -> FederationAnswer {
-        func exists(_ room: UniqueID) -> Bool { step.model.room(room, at: step.before) != nil }
+        func exists(_ room: UniqueID) -> Bool {
+            step.model.room(room, at: step.before)?.isPrivate == false
+        }
         switch call {
         case .joinRoom(let room, _, _) where exists(room): return .refused(.invalidRequest, "")
         case .leaveRoom(let room, _, _) where exists(room): return .refused(.notInRoom, "")
@@ -261,7 +265,7 @@ extension CallViews {
         while let message = step.model.records[number].message(next, at: index),
             since == nil || messages.count < max(1, step.limits.joinHistory) && bytes < 256 << 10
         {
-            messages.append(message)
+            messages.append(message.plain)
             bytes += message.content.utf8.count
             next += 1
         }
@@ -269,7 +273,9 @@ extension CallViews {
     }
 
     private func hostedRooms(_ step: ChatStep) -> [HostedRoom] {
-        step.model.rooms(at: step.after).filter { $0.host == nil }.map { Self.hosted($0, step) }
+        step.model.rooms(at: step.after).filter { $0.host == nil && !$0.isPrivate }.map {
+            Self.hosted($0, step)
+        }
     }
 
     private static func hosted(_ room: RoomRecord.State, _ step: ChatStep) -> HostedRoom {

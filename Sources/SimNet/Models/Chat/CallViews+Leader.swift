@@ -47,7 +47,7 @@ extension CallViews {
         case .message(let room, let sequence):
             return step.model.number(of: room)
                 .flatMap { step.model.records[$0].message(sequence, at: index) }
-                .map { .messageBroadcast(room: room, $0) }
+                .map { .messageBroadcast(room: room, $0.plain) }
         case .memberEvent(let room, let event): return .memberEventBroadcast(room: room, event)
         case .commitDeletion(let room, let transaction, let name):
             return .commitDeletion(room: room, transaction: transaction, name: name)

@@ -4,24 +4,54 @@ enum ChatRules {
     static func error(in request: ChatRequest, isCursor: (String) -> Bool) -> RequestError? {
         var isValid = true
         switch request {
-        case .listRooms, .discoverRooms, .call: break
+        case .listRooms, .discoverRooms, .call, .unwatchRoom: break
         case .findRooms(let query):
             isValid =
                 query.limit != 0 && query.name.map(hasNameLength) != false
-                && query.after.map(isCursor) != false
+                && query.after.map(isCursor) != false && query.user.map(hasNameLength) != false
         case .createRoom(let name, let creator, let description):
             isValid =
                 isName(name) && isName(creator) && description.utf8.count <= 4_096
                 && isText(description)
-        case .joinRoom(_, let user, _, _): isValid = isName(user)
+        case .createPrivateRoom(_, _, _, let users):
+            isValid =
+                error(in: request.basic, isCursor: isCursor) == nil && users.allSatisfy(isName)
+        case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user):
+            isValid = isName(user)
+        case .markRead(_, let user, _): isValid = user.map(isName) != false
         // These refer to a user who must already exist, so only the length matters.
-        case .leaveRoom(_, let user), .deleteRoom(_, let user): isValid = hasNameLength(user)
+        case .leaveRoom(_, let user), .deleteRoom(_, let user), .unlisten(let user):
+            isValid = hasNameLength(user)
+        case .watchRoom(_, let user, _), .deleteMessage(_, let user, _):
+            isValid = user.map(hasNameLength) != false
+        case .getHistory(_, let user, let range):
+            isValid = user.map(hasNameLength) != false && (1...200).contains(range.limit)
         case .sendMessage(_, let user, let content, let id):
             isValid = hasNameLength(user) && id.map(hasNameLength) != false
             if isValid, !isContent(content) { return .invalidContent }
-        default: break
+        case .sendMessageWithData(_, _, _, _, let data):
+            return error(in: request.basic, isCursor: isCursor) ?? error(inData: data)
+        case .editMessage(_, let user, _, let edit):
+            guard user.map(hasNameLength) != false, edit.content != nil || edit.data != .keep else {
+                return .invalidRequest
+            }
+            guard edit.content.map(isContent) != false else { return .invalidContent }
+            if case .set(let data) = edit.data { return error(inData: data) }
+        case .signal(let signal), .postSignal(let signal):
+            isValid =
+                signal.user.map(isName) != false && isName(signal.name)
+                && signal.name.utf8.count <= 64
+            if case .user(let receiver) = signal.target, !isName(receiver) { isValid = false }
+            if isValid { return error(inData: signal.data) }
         }
         return isValid ? nil : .invalidRequest
+    }
+
+    private static func error(inData data: [UInt8]?) -> RequestError? {
+        guard let data, data.count > 4_096 || RequestRules.malformedJSON.contains(data) else {
+            return nil
+        }
+        return .invalidContent
     }
 
     static func hasNameLength(_ name: String) -> Bool { (1...255).contains(name.utf8.count) }
@@ -55,26 +85,77 @@ enum ChatRules {
 }
 
 extension ChatRequest {
-    /// The room that the request is about.
+    /// The request without its data, its list of users, or its interest in updates.
+    var basic: ChatRequest {
+        switch self {
+        case .sendMessageWithData(let room, let user, let content, let id, _):
+            .sendMessage(room: room, user: user, content: content, clientMessageID: id)
+        case .createPrivateRoom(let name, let creator, let description, _):
+            .createRoom(name: name, creator: creator, description: description)
+        case .joinWithUpdates(let room, let user, let start):
+            .joinRoom(room: room, user: user, since: start.since, limit: start.limit)
+        default: self
+        }
+    }
+
+    /// The room that the request is about, unless it is a signal.
     var room: UniqueID? {
         switch self {
         case .joinRoom(let room, _, _, _), .leaveRoom(let room, _), .deleteRoom(let room, _),
-            .sendMessage(let room, _, _, _):
+            .sendMessage(let room, _, _, _), .sendMessageWithData(let room, _, _, _, _),
+            .joinWithUpdates(let room, _, _), .watchRoom(let room, _, _), .unwatchRoom(let room),
+            .getHistory(let room, _, _), .editMessage(let room, _, _, _),
+            .deleteMessage(let room, _, _), .markRead(let room, _, _):
             room
-        case .listRooms, .discoverRooms, .findRooms, .createRoom, .call: nil
-        default: nil
+        case .listRooms, .discoverRooms, .findRooms, .createRoom, .createPrivateRoom, .call,
+            .signal,
+            .postSignal, .listen, .unlisten:
+            nil
         }
     }
 
     /// True for a join, a leave or a message.
     var needsMembership: Bool {
-        if case .deleteRoom = self { false } else { room != nil }
+        switch basic {
+        case .joinRoom, .leaveRoom, .sendMessage: true
+        default: false
+        }
+    }
+
+    /// True if the node answers the request from its state, without a log entry.
+    var readsState: Bool {
+        switch self {
+        case .watchRoom, .getHistory, .signal: true
+        default: roomQuery != nil
+        }
+    }
+
+    /// True if the request needs cluster version 13.
+    var needsUpgrade: Bool {
+        switch self {
+        case .sendMessageWithData, .createPrivateRoom, .editMessage, .deleteMessage, .markRead,
+            .signal, .postSignal:
+            true
+        default: false
+        }
     }
 
     /// True if the message has the type and the identifying fields of an answer to this request.
     func isAnswered(by message: ServerMessage) -> Bool {
         guard case .chat(let reply) = message else { return roomQuery != nil }
-        switch (self, reply) {
+        switch (basic, reply) {
+        case (_, .requestFailed(_, let error)): return failure(error) == message
+        case (.watchRoom, .watching(let watched)): return watched.room.id == room
+        case (.unwatchRoom, .unwatched(let id)), (.getHistory, .history(let id, _)),
+            (.markRead, .readPosition(let id, _)):
+            return id == room
+        case (.editMessage, .changeDone(let id, let receipt)):
+            return id == room && receipt.editedAt != nil
+        case (.deleteMessage, .changeDone(let id, let receipt)):
+            return id == room && receipt.editedAt == nil
+        case (.listen(let user), .listening(let confirmed)),
+            (.unlisten(let user), .stoppedListening(let confirmed)):
+            return user.hasSameBytes(confirmed)
         case (_, .roomsList), (_, .roomsPage): return roomQuery?.isGlobal == false
         case (_, .globalRoomsList): return roomQuery?.isGlobal == true
         case (.createRoom, .roomCreated), (.createRoom, .createFailed): return true
@@ -92,19 +173,29 @@ extension ChatRequest {
     }
 
     /// True if the command carries out this request.
-    func isCarriedOut(by command: ChatCommand) -> Bool {
-        switch (self, command) {
+    /// `key` is that of a room command.
+    func isCarriedOut(by command: ChatCommand, for key: String? = nil) -> Bool {
+        if let (requestedKey, requested) = roomCommand {
+            guard case .room(let logged) = command else { return false }
+            return key?.hasSameBytes(requestedKey) == true && logged.action == requested.action
+                && requested.requester.user.map { logged.requester.user?.hasSameBytes($0) == true }
+                    != false
+        }
+        switch (basic, command) {
         case (.createRoom(let name, let creator, let description), .createRoom(let creation)):
             return name.hasSameBytes(creation.name) && creator == creation.creator
                 && description == creation.description
         case (.joinRoom(_, let user, _, _), .join(let id, let logged, _, _)),
             (.joinRoom(_, let user, _, _), .federation(.joinForeign(let id, _, let logged, _, _))),
+            (.joinRoom(_, let user, _, _), .joinAsModerator(let id, let logged, _, _)),
             (.leaveRoom(_, let user), .leave(let id, let logged, _, _)):
             return id == room && user.hasSameBytes(logged)
         case (.deleteRoom(_, let user), .deleteRoom(let deletion)):
             return deletion.room == room && user.hasSameBytes(deletion.user)
         case (.sendMessage(_, let user, let content, let key), .send(let message)):
-            return message.room == room && message.clientMessageID == key
+            var data: [UInt8]?
+            if case .sendMessageWithData(_, _, _, _, let sent) = self { data = sent }
+            return message.room == room && message.clientMessageID == key && message.data == data
                 && message.user.hasSameBytes(user) && message.content == content
         default: return false
         }

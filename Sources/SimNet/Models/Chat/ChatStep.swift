@@ -61,14 +61,18 @@ struct ChatStep {
     func learned(_ index: LogIndex) -> LogIndex { max(index, snapshot ?? index) }
 
     /// A room is administered by the node that created it, or by the lowest one with a session.
-    func summary(_ room: RoomRecord.State, at index: LogIndex) -> RoomSummary {
+    func summary(_ room: RoomRecord.State, for user: String? = nil, at index: LogIndex)
+        -> RoomSummary
+    {
         let creation = room.creation
         let nodes = nodes(at: index)
         let admin = nodes.contains(creation.admin) ? creation.admin : nodes.first ?? creation.admin
-        return RoomSummary(
+        var summary = RoomSummary(
             id: creation.id, name: creation.name, description: creation.description,
             creator: creation.creator, memberCount: room.members.count,
             admin: room.host.map { .cluster($0) } ?? .node(admin))
+        summary.details = room.details(for: user)
+        return summary
     }
 
     func nodes(at index: LogIndex) -> [NodeID] { liveNodes.last { $0.from <= index }?.nodes ?? [] }
@@ -107,6 +111,7 @@ extension ModelChecker {
         var walls = PerNode(WallTime(milliseconds: 0))
         /// Where the page of each cursor ended. Cursors are valid at every node.
         var cursors: [String: ChatViews.PageEnd] = [:]
+        var requested = RequestedCommands()
 
         mutating func restarted(_ id: NodeID, _ index: LogIndex) {
             nodes[id] = ChatViews()
@@ -127,10 +132,11 @@ extension ModelChecker {
         var isRelevant = applied != before || !node.pointee.configuration.federation.peers.isEmpty
         switch event {
         case .wallClock(let time): chat.walls[id] = time
-        case .tick, .request, .disconnected, .backlog, .access, .drain: isRelevant = true
+        case .tick, .request, .disconnected, .backlog, .access, .drain, .peer(_, .signal):
+            isRelevant = true
         default: break
         }
-        guard isRelevant || effects.contains(where: \.isForClients), applied <= model.index else {
+        guard isRelevant || effects.contains(where: \.concernsChat), applied <= model.index else {
             return
         }
         chat.applied[id] = applied
@@ -145,16 +151,30 @@ extension ModelChecker {
             entries: before...applied,
             snapshot: start > before && applied > before ? min(start, applied) : nil,
             now: localTime, sessions: (views.session, node.pointee.core.session))
+        if case .request(let connection, let request) = event {
+            chat.requested.record(
+                request, token: views.index(of: connection).flatMap { views.connections[$0].access }
+            )
+        }
+        if isFirst { try chat.requested.check(step) }
         if let difference { throw step.violation(difference) }
         exercised += try views.check(step, event, effects, wall: chat.walls[id], &chat.cursors)
     }
 
     /// At the end of a run, all rooms must equal the model, whether they changed recently or not.
-    func compareRooms(of node: Node) throws(Violation) {
+    func compareRooms(of node: Node, withSnapshot: Bool) throws(Violation) {
         let all = Array(model.rooms.records.indices)
-        guard let difference = model.rooms.difference(from: node.state.rooms, in: all) else {
-            return
+        if let difference = model.rooms.difference(from: node.state.rooms, in: all) {
+            throw Violation(Self.name, "\(node.configuration.id): \(difference)")
         }
-        throw Violation(Self.name, "\(node.configuration.id): \(difference)")
+        guard withSnapshot, let text = model.rooms.erasedText(in: node.state) else { return }
+        throw Violation(
+            Self.name, "a snapshot of \(node.configuration.id) has the erased \(text.prefix(60))")
+    }
+}
+
+extension NodeEffect {
+    fileprivate var concernsChat: Bool {
+        if case .send(_, .signal) = self { true } else { isForClients }
     }
 }

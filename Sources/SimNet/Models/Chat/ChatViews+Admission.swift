@@ -9,12 +9,19 @@ extension ChatViews {
         connections[position].activeAt = (step.now, step.now)
         let isThrottled = connections[position].exceedsRate(request, step)
         let invalid = ChatRules.error(in: request) { cursors[$0] != nil }
-        let required = invalid ?? limitError(of: request, position, at: step.before, step)
+        let isOutdated = request.needsUpgrade && step.node.pointee.state.clusterVersion < 13
+        let required =
+            invalid ?? (isOutdated ? .unavailable : nil)
+            ?? limitError(of: request, position, at: step.before, step)
         guard let (effect, error) = refusal(of: request, position, effects, step) else {
             try step.require(
                 !isThrottled && required == nil,
                 "accepts \(request), which it must refuse with \(required ?? .rateLimited)")
-            add(request, position, wall, step)
+            if case .signal(let signal) = request {
+                try onSignal(signal, from: position, isPosted: false, effects, step)
+            } else {
+                add(request, position, wall, step)
+            }
             return nil
         }
         // Only the check of the token precedes these two.
@@ -35,12 +42,18 @@ extension ChatViews {
             case .reply(connections[position].id, let message) = effects[first],
             let error = message.failure, request.isAnswered(by: message)
         else { return nil }
+        // The state may answer a read in the same step.
+        if request.readsState, [.roomNotFound, .unauthorized, .invalidState].contains(error) {
+            return nil
+        }
         // An equal request that is already in flight may happen to fail in the same step.
         let hasTwin = connections[position].requests.contains { $0.request == request }
         let mayEnd = step.before != step.after || step.isFederated && error == .outcomeUnknown
         let isOutcome: Bool =
             switch error {
-            case .roomNotFound, .notMember, .nameTaken, .alreadyAcknowledged, .outcomeUnknown: true
+            case .roomNotFound, .notMember, .nameTaken, .alreadyAcknowledged, .outcomeUnknown,
+                .messageNotFound, .unauthorized:
+                true
             default: false
             }
         return hasTwin && mayEnd && isOutcome ? nil : (first, error)
@@ -52,8 +65,8 @@ extension ChatViews {
         lastSerial += 1
         var new = Request(
             request: request, serial: lastSerial, arrivedAt: step.now, uptime: uptime,
-            since: step.now, index: step.before, walls: [wall])
-        switch request {
+            since: step.now, index: step.before, committed: step.model.index, walls: [wall])
+        switch request.basic {
         case .listRooms, .discoverRooms, .findRooms:
             new.wasUnavailable = step.isUnavailable
             let leave = connections[position].requests.last {
@@ -73,6 +86,7 @@ extension ChatViews {
         where connections[position].requests[number].request == request {
             let twin = connections[position].requests[number]
             (new.since, new.index) = (min(new.since, twin.since), min(new.index, twin.index))
+            new.committed = min(new.committed, twin.committed)
             new.wasUnavailable = new.wasUnavailable || twin.wasUnavailable
             new.walls = twin.walls + [wall]
             new.hasTwin = true
@@ -88,7 +102,7 @@ extension ChatViews {
         of request: ChatRequest, _ position: Int, at index: LogIndex, _ step: ChatStep
     ) -> RequestError? {
         let isFull = step.usedBytes.map { $0 >= step.limits.stateBytes } ?? false
-        switch request {
+        switch request.basic {
         case .listRooms, .discoverRooms, .findRooms:
             let lists = connections[position].requests.count { $0.request.roomQuery != nil }
             // An unavailable node answers with an outdated list while fewer are pending.
@@ -106,18 +120,27 @@ extension ChatViews {
             guard step.isFederated, let mirror = step.model.room(room, at: index),
                 let host = mirror.host
             else { return nil }
+            // Data does not cross to another cluster.
+            if case .sendMessageWithData = request { return .invalidState }
             let id = connections[position].id
             guard mirror.hasSeat(id, as: user) else { return .notMember }
             if step.model.federation.peer(host, at: index)?.isAway == true { return .unavailable }
             return calls[0].forwards.count { $0.connection == id } >= 64 ? .overloaded : nil
-        case .leaveRoom, .deleteRoom, .call: return nil
+        case .editMessage: return isFull ? .stateFull : nil
+        case .markRead(_, let user, _):
+            if isFull { return .stateFull }
+            return user ?? connections[position].access?.user == nil ? .invalidRequest : nil
+        case .signal(let signal):
+            return signal.user ?? connections[position].access?.user == nil ? .invalidRequest : nil
         default: return nil
         }
     }
 
     /// Whether the room remembers the message's ID; nil if the node lags, so that this is unknown.
     private func isRetry(_ request: ChatRequest, _ step: ChatStep) -> Bool? {
-        guard case .sendMessage(let room, let user, _, let id?) = request else { return false }
+        guard case .sendMessage(let room, let user, _, let id?) = request.basic else {
+            return false
+        }
         guard step.before == step.model.index else { return nil }
         guard let number = step.model.find(room) else { return false }
         return step.model.records[number].messageIDs[MessageIDModel.key(user, id)] != nil
@@ -139,7 +162,9 @@ extension ChatViews {
             return step.isUnavailable
                 || request.needsMembership && connections[position].mayBeExpiring
         case .roomLimit:
-            guard !step.isOpen, case .createRoom(let name, _, _) = request else { return false }
+            guard !step.isOpen, case .createRoom(let name, _, _) = request.basic else {
+                return false
+            }
             let limit = step.limits.roomLimit
             return limit > 0 && step.model.rooms(at: step.before).count >= limit - limit / 10
                 && step.model.room(named: name, at: step.before) == nil
@@ -150,8 +175,9 @@ extension ChatViews {
             let size = ClientRequest.chat(request).encoded().count + 4_096
             let reach = size * step.node.pointee.state.members.count + limit / 10
             guard let used = step.usedBytes else { return true }
-            switch request {
-            case .createRoom, .joinRoom: return !step.isOpen && used + reach >= limit
+            switch request.basic {
+            case .createRoom, .joinRoom, .editMessage, .markRead:
+                return !step.isOpen && used + reach >= limit
             case .sendMessage where step.isOpen:
                 return used >= limit && isRetry(request, step) != true
             case .sendMessage: return used + reach >= limit

@@ -21,6 +21,8 @@ extension ChatViews {
                 isCorrect = isList(reply, query, pending, position, step, &cursors)
             } else if pending.isForwarded {
                 isCorrect = calls[0].takeReply(reply, to: id)
+            } else if let verdict = isLocalAnswer(reply, to: pending, position, step) {
+                isCorrect = verdict
             } else {
                 isCorrect = isOutcome(reply, of: pending, position, step)
             }
@@ -50,8 +52,8 @@ extension ChatViews {
             let execution = step.model.executions[number]
             return !usedExecutions.contains(number)
                 && (execution.client.map { $0 == id } ?? step.isOwn(execution.session))
-                && pending.request.isCarriedOut(by: execution.command)
-                && expectedReply(to: pending, execution, step) == reply.withoutAwayCluster
+                && pending.request.isCarriedOut(by: execution.command, for: execution.key)
+                && expectedReply(to: pending, execution, position, step) == reply.withoutAwayCluster
         }
         if case .deletionBegun(_, let transaction?, nil) = reply, pending.transaction == nil {
             var begun = pending
@@ -64,8 +66,10 @@ extension ChatViews {
             matches.count > 1
             && connections[position].abandoned.contains { $0.request.room == pending.request.room }
         let index = matches.first.map { step.learned(step.model.executions[$0].index) }
-        // A creation does not name its client, so its execution may be another client's.
-        if let first = matches.first, pending.request.room != nil { usedExecutions.append(first) }
+        // A command that does not name its client may be another client's.
+        if let first = matches.first, step.model.executions[first].client != nil {
+            usedExecutions.append(first)
+        }
         switch reply {
         case .joined(let joined):
             // One answer of another cluster serves all equal joins.
@@ -73,11 +77,14 @@ extension ChatViews {
             let isShared = step.isFederated && (index == nil || isMirror && pending.hasTwin)
             guard let index = index ?? (isShared ? sharedJoin(joined, pending, id, step) : nil)
             else { return false }
-            subscribe(position, joined, at: index, isUncertain: isAmbiguous || isShared, step)
+            let view = subscribe(
+                position, joined, at: index, isUncertain: isAmbiguous || isShared, step)
+            connections[position].views[view].join(with: pending.request)
             return true
-        case .left(let room, _):
+        case .left(let room, let user):
             guard let index else { return false }
-            unsubscribe(position, from: room, at: index, isUncertain: isAmbiguous, step)
+            unsubscribe(
+                position, as: TextKey(user), from: room, at: index, isUncertain: isAmbiguous, step)
             return true
         default: return index != nil
         }
@@ -85,10 +92,14 @@ extension ChatViews {
 
     /// The reply to a request whose command was executed; nil if the request goes on.
     private func expectedReply(
-        to pending: Request, _ execution: RoomModel.Execution, _ step: ChatStep
+        to pending: Request, _ execution: RoomModel.Execution, _ position: Int, _ step: ChatStep
     ) -> ChatReply? {
         let index = step.learned(execution.index)
-        switch (pending.request, execution.outcome) {
+        func isExcluded(_ user: String, from id: UniqueID, at index: LogIndex) -> Bool {
+            step.failure(in: id, as: user, connections[position].access, at: index) == .unauthorized
+        }
+        switch (pending.request.basic, execution.outcome) {
+        case (_, .success(.room(let answer))): return Self.reply(to: pending.request, answer)
         case (.createRoom, .success(.roomCreated(let id))):
             guard let room = step.model.room(id, at: index) else {
                 return .createFailed(.roomNotFound)
@@ -99,9 +110,17 @@ extension ChatViews {
             return .roomCreated(
                 step.summary(room, at: index), createdAt: room.creation.at,
                 members: room.members.map(\.text))
-        case (.createRoom(let name, _, _), .failure):
-            return .createFailed(.nameTaken, room: step.model.room(named: name, at: index))
-        case (.joinRoom(let room, _, _, _), .success(.joined)):
+        case (.createRoom(let name, let creator, _), .failure):
+            let other = step.model.room(named: name, visibleTo: RoomRequester(creator), at: index)
+            return .createFailed(.nameTaken, room: other)
+        case (.joinRoom(let room, let user, _, _), .failure(.unauthorized)):
+            guard isExcluded(user, from: room, at: execution.index) else { return nil }
+            return .joinFailed(room: room, .unauthorized)
+        case (.joinRoom(let room, let user, _, _), .success(.joined)):
+            // A snapshot may have brought the join together with the user's removal.
+            if isExcluded(user, from: room, at: index) {
+                return .joinFailed(room: room, .unauthorized)
+            }
             return joinReply(to: pending.request, at: index, step).map { .joined($0) }
                 ?? .joinFailed(room: room, .roomNotFound)
         case (.joinRoom(let room, _, _, _), .failure(.roomNotFound)):
@@ -134,29 +153,38 @@ extension ChatViews {
         }
     }
 
-    /// The answer to a join, as in "Rejoin without gaps" of docs/Protocols.md.
-    private func joinReply(
-        to request: ChatRequest, at index: LogIndex, _ step: ChatStep
-    ) -> JoinReply? {
-        guard case .joinRoom(let id, _, var since, let limit) = request,
-            let room = step.model.room(id, at: index)
-        else { return nil }
-        // No simulated cluster was restored, so the current epoch is 0.
-        if let given = since, given >> 40 == 0xFF_FFFF { since = given & (1 << 40 - 1) }
+    /// The answer to a join or a watch, as in "Rejoin without gaps" of docs/Protocols.md.
+    func joinReply(to request: ChatRequest, at index: LogIndex, _ step: ChatStep) -> JoinReply? {
+        guard let room = request.room.flatMap({ step.model.room($0, at: index) }) else {
+            return nil
+        }
+        var (start, revision) = (DeliveryStart(), UInt64?.none)
+        switch request {
+        case .joinRoom(_, _, let since, let limit):
+            start = DeliveryStart(since: since, limit: limit)
+        case .joinWithUpdates(_, _, let requested), .watchRoom(_, _, let requested):
+            start = requested
+            // A revision of another epoch is beyond all of this one.
+            revision = min(requested.revision?.inFirstEpoch ?? .max, room.revision)
+        default: return nil
+        }
+        let (since, limit) = (start.since?.inFirstEpoch, start.limit)
         let last = max(room.history.last, room.hostLast)
         let firstMissed = min(since ?? 0, last) + 1
         let firstWanted = max(firstMissed, last + 1 - min(limit ?? last, last))
         let from = max(firstWanted, room.history.first)
-        return JoinReply(
+        var reply = JoinReply(
             room: step.summary(room, at: index), members: room.members.map(\.text),
             historyFrom: from, historyComplete: from == (since == nil ? firstWanted : firstMissed))
+        reply.revision = revision
+        return reply
     }
 
     /// An entry of this step after which the client was a member, and this was the right answer.
     private func sharedJoin(
         _ reply: JoinReply, _ pending: Request, _ id: ConnectionID, _ step: ChatStep
     ) -> LogIndex? {
-        guard case .joinRoom(let room, let user, _, _) = pending.request,
+        guard case .joinRoom(let room, let user, _, _) = pending.request.basic,
             let number = step.model.number(of: room)
         else { return nil }
         return step.model.records[number].changes(in: step.entries).first {
@@ -191,7 +219,7 @@ extension ChatViews {
     ) -> Bool {
         if error == .unavailable || error == .outcomeUnknown, step.mayAbandon(since: pending.since)
         {
-            return error == .unavailable || pending.request.roomQuery == nil
+            return error == .unavailable || !pending.request.readsState
         }
         guard let room = pending.request.room else { return false }
         guard step.isOpen else {
@@ -200,13 +228,13 @@ extension ChatViews {
             return mayRefuse(pending.request, with: error, position, step) || error == .unavailable
                 || error == limitError(of: pending.request, position, at: step.after, step)
         }
-        guard step.isFederated, case .joinRoom = pending.request else { return false }
+        guard step.isFederated, case .joinRoom = pending.request.basic else { return false }
         let id = connections[position].id
         let refusals = step.executions(after: pending.index).map { step.model.executions[$0] }
             .filter { $0.client == id && pending.request.isCarriedOut(by: $0.command) }
         // One refusal of the host serves all equal joins.
         let failure = ChatReply.joinFailed(room: room, error)
-        if refusals.contains(where: { expectedReply(to: pending, $0, step) == failure }) {
+        if refusals.contains(where: { expectedReply(to: pending, $0, position, step) == failure }) {
             return true
         }
         return refusals.contains { $0.outcome == .failure(.roomNotFound) }

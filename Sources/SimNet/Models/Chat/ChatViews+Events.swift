@@ -1,6 +1,6 @@
 // The events and the history of a room go to exactly its clients, as soon as they are due.
 extension ChatViews {
-    private enum Need {
+    enum Need {
         case required, optional, forbidden
     }
 
@@ -9,39 +9,55 @@ extension ChatViews {
 
     // MARK: Subscriptions
 
+    /// Starts the delivery over, and returns the position of the view. The connection stays the
+    /// member or watcher that it was.
     mutating func subscribe(
         _ position: Int, _ reply: JoinReply, at index: LogIndex, isUncertain: Bool, _ step: ChatStep
-    ) {
-        guard let number = step.model.number(of: reply.room.id) else { return }
-        connections[position].views.removeAll { $0.number == number }
-        connections[position].views.append(
-            View(
-                number: number, room: reply.room.id,
-                nextEvent: step.model.records[number].events.partitionPoint { $0.index > index },
-                nextMessage: reply.historyFrom, isUncertain: isUncertain))
+    ) -> Int {
+        guard let number = step.model.number(of: reply.room.id) else {
+            preconditionFailure("the reply equals that of the model, which has the room")
+        }
+        var view = View(
+            number: number, room: reply.room.id,
+            nextEvent: step.model.records[number].events.partitionPoint { $0.index > index },
+            nextMessage: reply.historyFrom, isUncertain: isUncertain)
+        view.revision = reply.revision ?? reply.room.details?.revision ?? 0
+        if let known = connections[position].views.firstIndex(where: { $0.number == number }) {
+            let old = connections[position].views.remove(at: known)
+            (view.isJoined, view.watcher) = (old.isJoined, old.watcher)
+            view.usersWithUpdates = old.usersWithUpdates
+            if old.isUncertain, old.isFollower || reply.revision != nil { view.isUncertain = true }
+        }
+        connections[position].views.append(view)
+        return connections[position].views.count - 1
     }
 
-    /// A connection stays subscribed while any of its users is in the room.
+    /// A connection stays subscribed while it watches the room or any of its users is in it.
     mutating func unsubscribe(
-        _ position: Int, from room: UniqueID, at index: LogIndex, isUncertain: Bool,
+        _ position: Int, as user: TextKey, from room: UniqueID, at index: LogIndex,
+        isUncertain: Bool,
         _ step: ChatStep
     ) {
         guard let view = connections[position].views.firstIndex(where: { $0.room == room }) else {
             return
         }
         let number = connections[position].views[view].number
+        connections[position].views[view].usersWithUpdates.removeAll { $0 == user }
         if isUncertain {
             connections[position].views[view].isUncertain = true
         } else if !step.model.records[number].hasSeat(connections[position].id, at: index) {
-            connections[position].views.remove(at: view)
+            connections[position].views[view].endMembership()
+            if connections[position].views[view].watcher == nil {
+                connections[position].views.remove(at: view)
+            }
         }
     }
 
-    private func view(
+    func view(
         of room: UniqueID, _ position: Int, _ what: @autoclosure () -> String, _ step: ChatStep
     ) throws(Violation) -> Int {
         let view = connections[position].views.firstIndex {
-            $0.room == room && $0.removedUsers.isEmpty
+            $0.room == room && ($0.removedUsers.isEmpty || $0.watcher != nil)
         }
         guard let view else {
             throw step.violation(
@@ -56,7 +72,7 @@ extension ChatViews {
         return view.isUncertain || record.jumps.contains { $0 > step.before && $0 <= step.after }
             || record.changes(in: step.entries).contains { index in
                 guard let room = record.state(at: index) else { return true }
-                return !room.hasSeat(id) || view.nextMessage < room.history.first
+                return view.isJoined && !room.hasSeat(id) || view.nextMessage < room.history.first
             }
     }
 
@@ -71,7 +87,9 @@ extension ChatViews {
                 let record = step.model.records[view.number]
                 let (old, new) = (record.state(at: step.before), record.state(at: snapshot))
                 var skipped: [ChatReply] = []
-                if let old, let new {
+                var stays = true
+                if let new { (skipped, stays) = skipRemovals(from: old, to: new, number, position) }
+                if let old, let new, stays {
                     let count = new.members.count
                     skipped += old.members.filter { !new.members.contains($0) }.map {
                         .memberLeft(
@@ -81,18 +99,20 @@ extension ChatViews {
                     skipped += new.members.filter { !old.members.contains($0) }.map {
                         .memberJoined(room: view.room, user: $0.text, memberCount: count, at: at)
                     }
-                } else if let old, old.host == nil {
+                } else if let old, new == nil, old.host == nil {
                     skipped = [.roomDeleted(room: view.room, name: old.creation.name)]
                 }
                 connections[position].views[number].skipped = skipped
+                connections[position].views[number].isLive = false
                 connections[position].views[number].nextEvent =
                     record.events.partitionPoint { $0.index > snapshot }
             }
         }
     }
 
+    /// A notification that `isPersonal` tells a removed user that nothing more follows.
     mutating func onNotification(
-        _ reply: ChatReply, _ position: Int, _ step: ChatStep
+        _ reply: ChatReply, isPersonal: Bool, _ position: Int, _ step: ChatStep
     ) throws(Violation) {
         guard let room = reply.notifiedRoom else {
             throw step.violation("\(reply) is not a room event")
@@ -102,8 +122,15 @@ extension ChatViews {
         try step.require(
             isExpected, "\(reply) goes to \(connections[position].id), and no such event is due")
         switch reply {
-        case .newMessage: connections[position].views[view].nextMessage += 1
-        case .roomDeleted: connections[position].views.remove(at: view)
+        case .newMessage:
+            connections[position].views[view].nextMessage += 1
+            connections[position].views[view].isLive = true
+        case .messageChanged(_, let message):
+            connections[position].views[view].revision = message.revision
+            connections[position].views[view].isLive = true
+        case .watchEnded: endWatch(position, of: room)
+        case .memberLeft where isPersonal, .roomDeleted:
+            connections[position].views.remove(at: view)
         default: break
         }
     }
@@ -133,7 +160,9 @@ extension ChatViews {
         {
             let event = step.model.records[number].events[next]
             next += 1
-            let need = need(of: event, view, position, step)
+            let need =
+                event.removal.map { apply($0, of: event, view, position, step) }
+                ?? need(of: event, view, position, step)
             if need != .forbidden, event.notification == reply { return true }
             try step.require(need != .required, "\(id) is not told \(event.notification)")
         }
@@ -145,16 +174,23 @@ extension ChatViews {
     ) -> Need {
         let id = connections[position].id
         guard event.cause != id else { return .forbidden }
+        let view = connections[position].views[view]
+        let record = step.model.records[view.number]
         switch event.notification {
         case .newMessage(_, let message):
-            guard message.sequence == connections[position].views[view].nextMessage else {
-                return .forbidden
+            guard message.sequence == view.nextMessage else { return .forbidden }
+            // A client that lacks changes gets the message with its history.
+            if view.isFollower, !view.isLive,
+                view.revision < record.state(at: event.index)?.revision ?? 0
+            {
+                return .optional
             }
             // A batch of history may have ended just before a message of the same step.
-            return connections[position].views[view].batch.count > 0 ? .optional : .required
+            return view.batch.count > 0 ? .optional : .required
+        case .messageChanged(_, let message):
+            return need(ofChange: message, at: event.index, view, step)
         case .memberJoined(_, let user, _, _), .memberLeft(_, let user, _, _, _):
-            let number = connections[position].views[view].number
-            guard let room = step.model.records[number].state(at: event.index), room.hasSeat(id)
+            guard let room = record.state(at: event.index), room.hasSeat(id) || view.watcher != nil
             else { return .optional }
             // A host's report about a user may arrive after that user has joined again.
             if room.host != nil, room.hasSeat(id, as: user) { return .forbidden }
@@ -181,19 +217,27 @@ extension ChatViews {
         try step.require(
             isKept && message.sequence == view.nextMessage,
             "\(id) gets \(message) instead of number \(view.nextMessage) of room \(room)")
+        try countInBatch(message, number, position, step)
+        connections[position].views[number].nextMessage += 1
+    }
+
+    /// A client catches up in batches, as fast as it reads them.
+    mutating func countInBatch(
+        _ message: ChatMessage, _ number: Int, _ position: Int, _ step: ChatStep
+    ) throws(Violation) {
+        let (id, view) = (connections[position].id, connections[position].views[number])
         try step.require(
             connections[position].backlog == 0, "\(id) gets history before it has read the last")
         historyCount += 1
         // A mirror that skips messages starts its clients' histories over.
-        if record.jumps.isEmpty, step.snapshot == nil {
+        if step.model.records[view.number].jumps.isEmpty, step.snapshot == nil {
             try step.require(
                 !isFull(view.batch, step) && view.resumeAt.map { $0 <= step.now } != false
                     && historyCount <= step.limits.historyPerTick + step.limits.historyBatch,
                 "\(id) gets too much history at once")
         }
-        connections[position].views[number].nextMessage += 1
-        connections[position].views[number].batch =
-            (view.batch.count + 1, view.batch.bytes + message.content.utf8.count)
+        let bytes = message.content.utf8.count + (message.data?.count ?? 0)
+        connections[position].views[number].batch = (view.batch.count + 1, view.batch.bytes + bytes)
     }
 
     private func isFull(_ batch: (count: Int, bytes: Int), _ step: ChatStep) -> Bool {
@@ -208,7 +252,8 @@ extension ChatViews {
         if step.snapshot != nil { historyCount = 0 }
         for position in connections.indices {
             for view in connections[position].views.indices.reversed() {
-                if !connections[position].views[view].removedUsers.isEmpty {
+                let removed = exchange(&connections[position].views[view].removedUsers, with: [])
+                if !removed.isEmpty, connections[position].views[view].watcher == nil {
                     connections[position].views.remove(at: view)
                 } else if !connections[position].views[view].isUncertain {
                     if step.before != step.after { try checkMembership(view, position, step) }
@@ -236,7 +281,9 @@ extension ChatViews {
     ) throws(Violation) {
         try advance(view, position, until: nil, step)
         let (id, number) = (connections[position].id, connections[position].views[view].number)
-        if step.model.records[number].hasSeat(id, at: step.after) { return }
+        guard connections[position].views[view].isJoined,
+            !step.model.records[number].hasSeat(id, at: step.after)
+        else { return }
         // An idle client is told of its removal only when the node knows the outcome.
         connections[position].noteIdleness(step)
         try step.require(
@@ -250,9 +297,14 @@ extension ChatViews {
     ) throws(Violation) {
         let number = connections[position].views[view].number
         let batch = exchange(&connections[position].views[view].batch, with: (0, 0))
+        let isFollower = connections[position].views[view].isFollower
+        let revision = connections[position].views[view].revision
         guard let state = step.model.records[number].position(at: step.after),
             connections[position].views[view].nextMessage
                 <= step.model.records[number].states[state].history.last
+                || isFollower
+                    && step.model.records[number].firstChange(after: revision, at: step.after)
+                        != nil
         else { return connections[position].views[view].resumeAt = nil }
         if batch.count > 0 {
             connections[position].views[view].resumeAt = step.now + Self.batchPause
@@ -261,8 +313,10 @@ extension ChatViews {
                 "\(connections[position].id) gets only \(batch.count) messages of its history")
         }
         guard connections[position].backlog == 0, !awaitsTick else { return }
+        // A follower may have just had a batch for changes of messages that are no longer kept.
+        let latest = isFollower ? step.now + Self.batchPause : step.now
         try step.requireTick(
-            by: connections[position].views[view].resumeAt ?? step.now, "the next batch of history")
+            by: connections[position].views[view].resumeAt ?? latest, "the next batch of history")
     }
 
     // MARK: Presence
@@ -290,11 +344,16 @@ extension ChatViews {
                     + "are in, and that contradicts the model", checker: PresenceChecker.name)
         }
         connections[position].views[view].removedUsers.append(TextKey(user))
+        connections[position].views[view].endMembership()
     }
 
     /// A node that has nothing left to do has removed all clients that are gone or idle.
-    func checkPresence(_ step: ChatStep) throws(Violation) {
+    mutating func checkPresence(_ step: ChatStep) throws(Violation) {
         guard let session, !isDraining, step.isIdle else { return }
+        for position in connections.indices where connections[position].mayAwaitSignal {
+            connections[position].mayAwaitSignal = false
+            connections[position].activeAt.latest = step.now
+        }
         for record in step.model.records {
             guard let state = record.position(at: step.after) else { continue }
             for seat in record.states[state].seats where seat.connection.session == session {
@@ -310,7 +369,7 @@ extension ChatViews {
         let longest = timeout + step.limits.cleanupInterval + .milliseconds(250)
         for connection in connections where connection.requests.isEmpty {
             let idle = step.now - connection.activeAt.latest
-            for view in connection.views where !view.isUncertain {
+            for view in connection.views where view.isJoined && !view.isUncertain {
                 try step.require(
                     idle <= longest
                         && step.model.records[view.number].hasSeat(connection.id, at: step.after),
@@ -349,7 +408,7 @@ extension ChatReply {
         switch self {
         case .newMessage(let room, _), .memberJoined(let room, _, _, _),
             .memberLeft(let room, _, _, _, _), .deletionBegun(let room, _, _),
-            .roomDeleted(let room, _):
+            .roomDeleted(let room, _), .messageChanged(let room, _), .watchEnded(let room):
             room
         default: nil
         }

@@ -75,13 +75,15 @@ extension ChatViews {
                 || connections[position].access?.allows(Permission("room", name, isWrite: false))
                     == true
         }
+        let token = connections[position].access
         let hosted = step.model.rooms(at: index).filter {
-            $0.host == nil && isWanted($0.creation.name)
+            $0.host == nil && query.name?.hasSameBytes($0.creation.name) != false
+                && step.isListed($0, as: query.user, token)
         }
         let others = query.isGlobal ? foreign.filter { isWanted($0.name) } : []
         var rest: [(summary: RoomSummary, created: LogIndex?)] = []
         for room in hosted where room.createdIndex > start.created {
-            let summary = step.summary(room, at: index)
+            let summary = step.summary(room, for: query.user ?? token?.user, at: index)
             guard query.isGlobal || query.name != nil || summary.admin == .node(step.id) else {
                 continue
             }

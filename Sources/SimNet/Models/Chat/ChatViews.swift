@@ -11,9 +11,11 @@ struct ChatViews: Sendable {
         let serial: Int
         let arrivedAt: Instant
         let uptime: Interval
-        /// Equal requests in flight cannot be told apart, so they share the following four values.
+        /// Equal requests in flight cannot be told apart, so they share the following five values.
         var since: Instant
         var index: LogIndex
+        /// The last entry that any node had applied.
+        var committed: LogIndex
         var walls: [WallTime]
         var wasUnavailable = false
         var hasTwin = false
@@ -43,6 +45,15 @@ struct ChatViews: Sendable {
         var removedUsers: [TextKey] = []
         /// Two commands could have caused the last answer, so it is unknown which events are due.
         var isUncertain = false
+        /// False if the connection only watches the room.
+        var isJoined = false
+        /// On whose behalf the connection watches the room, if it does.
+        var watcher: RoomRequester?
+        var usersWithUpdates: [TextKey] = []
+        /// It has been told the changes up to this one.
+        var revision: UInt64 = 0
+        /// It has got a message or a change as that was applied, so it has nothing to catch up with.
+        var isLive = false
     }
 
     struct Connection: Sendable {
@@ -63,6 +74,12 @@ struct ChatViews: Sendable {
         var mayBeExpiring = false
         /// It also uses other services.
         var isMixed = false
+        /// The query about rooms that it has sent like one to any other service.
+        var query: ChatQuery?
+        /// The users as whom it listens.
+        var listened: [TextKey] = []
+        /// A signal may wait for the leader. It gets no answer, but its end counts as activity.
+        var mayAwaitSignal = false
     }
 
     /// Sorted by ID. Connections of other clients appear only if they have a token.
@@ -82,13 +99,15 @@ struct ChatViews: Sendable {
     var usedExecutions: [Int] = []
     /// At most one, if the node is federated.
     var calls: [CallViews] = []
+    /// Oldest first.
+    var signals: [AcceptedSignal] = []
 
     func index(of id: ConnectionID) -> Int? {
         let position = connections.partitionPoint { $0.id >= id }
         return position < connections.count && connections[position].id == id ? position : nil
     }
 
-    private mutating func open(_ id: ConnectionID, _ now: Instant) -> Int {
+    mutating func open(_ id: ConnectionID, _ now: Instant) -> Int {
         if let known = index(of: id) { return known }
         let position = connections.partitionPoint { $0.id >= id }
         connections.insert(Connection(id: id, activeAt: (now, now)), at: position)
@@ -109,9 +128,16 @@ struct ChatViews: Sendable {
         case .request(let id, .chat(.call(let call, let context))):
             guard !calls.isEmpty else { break }
             refusal = try calls[0].onCall(call, context, from: id, effects, step)
+        case .request(let id, .chat(.postSignal(let signal))):
+            onServiceRequest(ServiceMessage(signal), from: id, step.now)
+            try onSignal(signal, from: open(id, step.now), isPosted: true, effects, step)
         case .request(let id, .chat(let request)):
             refusal = try onRequest(request, open(id, step.now), effects, wall, cursors, step)
-        case .request(let id, _): if let known = index(of: id) { connections[known].isMixed = true }
+        case .request(let id, .service(let message, _)):
+            onServiceRequest(message, from: id, step.now)
+        case .request(let id, _): onServiceRequest(nil, from: id, step.now)
+        case .peer(let peer, .signal(let signal, let index)):
+            try onSignal(signal, after: index, from: peer, effects, step)
         case .access(let id, let access, _): connections[open(id, step.now)].access = access
         case .disconnected(let id): if let known = index(of: id) { connections.remove(at: known) }
         case .backlog(let id, let bytes): try onBacklog(bytes, of: id, effects, step)
@@ -155,8 +181,22 @@ struct ChatViews: Sendable {
             try onHistory(message, in: room, position(of: id, step), step)
         case .reply(let id, .chat(.memberLeft(let room, let user, let count, .inactive, let at))):
             try onRemoval(of: user, from: room, count, at, position(of: id, step), step)
+        case .reply(let id, .chat(.messageChanged(let room, let message))):
+            try onMissedChange(message, in: room, position(of: id, step), step)
+        case .reply(let id, .chat(.requestFailed(.signal(let target), let error))):
+            try onSignalFailed(to: target, error, position(of: id, step), step)
         case .reply(let id, .chat(let reply)):
-            try onAnswer(.chat(reply), position(of: id, step), step, &cursors)
+            switch reply {
+            case .watchEnded, .memberLeft:
+                try onNotification(reply, isPersonal: true, position(of: id, step), step)
+            default: try onAnswer(.chat(reply), position(of: id, step), step, &cursors)
+            }
+        case .reply(let id, .answered(let answer)) where answer.service == Chat.number:
+            try onServiceAnswer(answer, to: id, step, &cursors)
+        case .send(let peer, .signal(let signal, let index)):
+            try onSignalSent(signal, after: index, to: peer, step)
+        case .deliver(let ids, .chat(.signal(let signal))):
+            try onSignalDelivered(signal, to: ids, step)
         case .reply(let id, .failed(let error)):
             guard let known = index(of: id) else { return 0 }
             let hasList = connections[known].requests.contains { $0.request.roomQuery != nil }
@@ -167,7 +207,7 @@ struct ChatViews: Sendable {
                 if ServerMessage.chat(reply).isRoomList {
                     try onAnswer(.chat(reply), position(of: id, step), step, &cursors)
                 } else {
-                    try onNotification(reply, position(of: id, step), step)
+                    try onNotification(reply, isPersonal: false, position(of: id, step), step)
                 }
             }
             return ids.count
@@ -318,6 +358,12 @@ extension ChatViews.Connection {
         case .leave(_, let user, _, _) where step.isFederated && users.contains(TextKey(user)):
             return true
         case .join(_, _, _, let time), .leave(_, _, _, let time): at = time
+        case .joinAsModerator(let room, let user, _, let time):
+            let state = step.model.room(room, at: step.before)
+            guard state == nil || step.requester(user, access, in: state).role == .moderator else {
+                return false
+            }
+            at = time
         case .send(let submission): at = submission.at
         case .deleteRoom(let deletion):
             guard deletion.participants == step.federation.peers else { return false }

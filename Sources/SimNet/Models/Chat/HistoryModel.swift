@@ -6,10 +6,12 @@ struct HistoryModel: Sendable {
     private struct Block: Sendable {
         var count = 0
         var encodedBytes = 0
+        /// The size of its messages that were edited or deleted. They are stored separately.
+        var changedBytes = 0
         let firstStamp: ClusterTime
         var lastStamp: ClusterTime
 
-        var byteCount: Int { 128 + encodedBytes + 4 * count }
+        var byteCount: Int { 128 + encodedBytes + changedBytes + 4 * count }
     }
 
     private var blocks: [Block] = []
@@ -24,7 +26,8 @@ struct HistoryModel: Sendable {
     var first: UInt64 { last + 1 - UInt64(count) }
 
     mutating func append(_ message: ChatMessage, at stamp: ClusterTime, _ limits: StateLimits) {
-        let (user, content) = (message.user.utf8.count, message.content.utf8.count)
+        let user = message.user.utf8.count
+        let content = message.content.utf8.count + (message.data?.count ?? 0)
         let isOpen = blocks.last.map { block in
             block.encodedBytes + user + content + 40 <= limits.historyBlockBytes
                 && (limits.historyAge == .zero || stamp - block.firstStamp <= limits.historyAge / 8)
@@ -34,8 +37,8 @@ struct HistoryModel: Sendable {
             block = blocks.removeLast()
             byteCount -= block.byteCount
         }
-        // An ID, a time, and two strings with their lengths.
-        block.encodedBytes += 24 + Self.encodedSize(user) + Self.encodedSize(content)
+        // An ID, a time, the user and the payload.
+        block.encodedBytes += 24 + Self.encodedSize(user) + Self.encodedPayload(of: message)
         block.count += 1
         block.lastStamp = stamp
         blocks.append(block)
@@ -50,6 +53,26 @@ struct HistoryModel: Sendable {
         }
     }
 
+    /// The first change of a message leaves an empty text in its block.
+    mutating func replace(_ old: ChatMessage, with new: ChatMessage) {
+        func size(_ changed: ChatMessage) -> Int {
+            96 + (changed.isDeleted ? 0 : changed.content.utf8.count + (changed.data?.count ?? 0))
+        }
+        var (block, end) = (0, first + UInt64(blocks[0].count))
+        while end <= old.sequence {
+            block += 1
+            end += UInt64(blocks[block].count)
+        }
+        byteCount -= blocks[block].byteCount
+        if old.revision == 0 {
+            blocks[block].encodedBytes -= Self.encodedPayload(of: old) - 1
+        } else {
+            blocks[block].changedBytes -= size(old)
+        }
+        blocks[block].changedBytes += size(new)
+        byteCount += blocks[block].byteCount
+    }
+
     func hasExpired(at stamp: ClusterTime, age: Interval) -> Bool {
         blocks.first.map { stamp - $0.lastStamp >= age } ?? false
     }
@@ -58,6 +81,12 @@ struct HistoryModel: Sendable {
         let block = blocks.removeFirst()
         count -= block.count
         byteCount -= block.byteCount
+    }
+
+    /// Two more bytes announce the data.
+    private static func encodedPayload(of message: ChatMessage) -> Int {
+        encodedSize(message.content.utf8.count)
+            + (message.data.map { 2 + encodedSize($0.count) } ?? 0)
     }
 
     private static func encodedSize(_ length: Int) -> Int {

@@ -72,7 +72,21 @@ extension RoomModel {
             ?? Self.differs("the host", room.host, model.host)
             ?? Self.differs("the vote", room.prepared, model.prepared)
             ?? difference(from: room.deletion, model.deletion)
-            ?? historyDifference(from: room, number)
+            ?? Self.differs("the users", room.users?.map(\.key), model.users)
+            ?? Self.differs("the readers", room.readPositions.map(\.key), model.readPositions.keys)
+            ?? Self.differs(
+                "the read positions", room.readPositions.map(\.value), model.readPositions.values)
+            ?? historyDifference(from: room, number) ?? changeDifference(from: room.history, number)
+    }
+
+    private func changeDifference(from history: History, _ number: Int) -> String? {
+        let last = records[number].revisions.last
+        return Self.differs("the revision", history.revision, self[number].revision)
+            ?? last.flatMap {
+                Self.differs(
+                    "the changed message", history[$0.sequence],
+                    records[number].message($0.sequence, at: index))
+            }
     }
 
     private func historyDifference(from room: Room, _ number: Int) -> String? {
@@ -104,6 +118,8 @@ extension RoomModel {
         bytes += creation.description.utf8.count + (self[number].owner?.utf8.count ?? 0)
         for seat in self[number].seats { bytes += 112 + seat.user.text.utf8.count }
         for user in self[number].members { bytes += 32 + user.text.utf8.count }
+        for user in self[number].users ?? [] { bytes += 96 + user.text.utf8.count }
+        for user in self[number].readPositions.keys { bytes += 48 + user.text.utf8.count }
         return bytes + self[number].history.byteCount + records[number].messageIDs.byteCount
     }
 

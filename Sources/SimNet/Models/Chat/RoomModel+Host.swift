@@ -13,13 +13,15 @@ extension RoomModel {
         case .leave(let call, let room, let user, let reason, let at):
             return try leave(room, TextKey(user), admit(call, to: room, at).guest, reason, at)
         case .send(let from, let submission):
-            return try send(submission, via: guest(from: from))
+            let guest = guest(from: from)
+            guard findShared(submission.room) != nil else { throw .roomNotFound }
+            return try send(submission, via: guest)
         case .message(let call, let room, let message):
             onBroadcast(message, in: try mirror(room, for: call))
         case .memberEvent(let call, let room, let event):
             try onBroadcast(event, in: mirror(room, for: call), call)
         case .prepareDeletion(let room, let transaction, let coordinator):
-            guard let number = find(room) else { break }
+            guard let number = findShared(room) else { break }
             guard self[number].host == coordinator else { throw .invalidState }
             self[number].prepared = transaction
         case .finishDeletion(let room, let transaction, let isCommitted, let from):
@@ -49,6 +51,11 @@ extension RoomModel {
         return .done
     }
 
+    /// A private room does not exist for other clusters.
+    func findShared(_ room: UniqueID) -> Int? {
+        find(room).flatMap { self[$0].isPrivate ? nil : $0 }
+    }
+
     // MARK: Guests
 
     private mutating func guest(from name: ClusterName) -> MemberConnection {
@@ -69,7 +76,7 @@ extension RoomModel {
         // A new stream means that the cluster has lost its data.
         if stream != 0, call.stream != 0, call.stream != stream { endVisit(of: call.caller, at) }
         let isNew = federation[call.caller].accept(call)
-        guard let number = find(room), self[number].host == nil else { throw .roomNotFound }
+        guard let number = findShared(room), self[number].host == nil else { throw .roomNotFound }
         guard isNew else { throw .superseded }
         return (number, guest(from: call.caller))
     }

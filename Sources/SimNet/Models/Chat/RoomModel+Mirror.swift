@@ -257,7 +257,7 @@ extension RoomModel {
     mutating func finishDeletion(
         of room: UniqueID, _ transaction: UniqueID, isCommitted: Bool, from: ClusterName?
     ) throws(Refusal) {
-        guard let number = find(room) else {
+        guard let number = findShared(room) else {
             if isCommitted, isJoinInFlight(room) { throw .hostUnavailable }
             return
         }

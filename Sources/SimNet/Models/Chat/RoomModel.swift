@@ -9,12 +9,14 @@ struct RoomModel: Sendable {
         let index: LogIndex
         let session: SessionID
         /// The number in that session; nil for a host's answer to a join, which is recorded as
-        /// another execution of that join.
+        /// another execution of that join, and for a room command, which may be part of a batch.
         let sequence: UInt64?
         /// The client that the command is about.
         let client: ConnectionID?
         let command: ChatCommand
         let outcome: Result<ChatAnswer, Refusal>
+        /// The key of a room command.
+        var key: String?
     }
 
     struct Decision: Sendable {
@@ -44,6 +46,8 @@ struct RoomModel: Sendable {
     /// The entries that ended a node's session.
     private(set) var endedSessions: [(index: LogIndex, session: SessionID)] = []
     var federation = FederationModel()
+    /// The states of messages that edits and deletions have replaced, oldest first.
+    var replaced: [ChatMessage] = []
 
     /// The room at which the next search for old messages begins.
     private var sweepCursor = UniqueID.minimum
@@ -74,6 +78,15 @@ struct RoomModel: Sendable {
     func room(named name: String, at index: LogIndex) -> UniqueID? {
         rooms(at: index).first { $0.host == nil && $0.creation.name.hasSameBytes(name) }?.creation
             .id
+    }
+
+    /// The ID of a private room is revealed only to those who may use it.
+    func room(named name: String, visibleTo requester: RoomRequester, at index: LogIndex)
+        -> UniqueID?
+    {
+        room(named: name, at: index).flatMap {
+            room($0, at: index)?.failure(for: requester) == nil ? $0 : nil
+        }
     }
 
     /// The position of a room in `records`, if it exists now.
@@ -138,6 +151,11 @@ struct RoomModel: Sendable {
             insert(.init(index: index, creation: creation, createdIndex: index, owner: caller))
             return .roomCreated(creation.id)
         case .join(let room, let user, _, let at):
+            if let number = find(room), self[number].isPrivate, !self[number].lists(user) {
+                throw .unauthorized
+            }
+            return try requestJoin(room, at: nil, TextKey(user), connection, at)
+        case .joinAsModerator(let room, let user, _, let at):
             return try requestJoin(room, at: nil, TextKey(user), connection, at)
         case .leave(let room, let user, _, let at):
             forgetRequesters { $0 == room && $1.hasSameBytes(user) && $2 == connection }
@@ -153,7 +171,7 @@ struct RoomModel: Sendable {
             decide(number, verdict, notifying: guestClusters(of: number))
         case .setHistoryLimits(let history): limits.history = history
         case .federation(let operation): return try execute(operation, via: connection)
-        case .joinAsModerator, .room: throw .malformed
+        case .room: preconditionFailure("`ServiceModel` executes room commands")
         }
         return .done
     }
@@ -189,9 +207,14 @@ struct RoomModel: Sendable {
     private mutating func beginDeletion(
         _ request: RoomDeletion, by requester: MemberConnection
     ) throws(Refusal) -> ChatAnswer {
+        var request = request
         guard let number = find(request.room) else { throw .roomNotFound }
         guard self[number].host == nil, self[number].deletion == nil else { throw .invalidState }
         guard self[number].creation.creator.hasSameBytes(request.user) else { throw .unauthorized }
+        if self[number].isPrivate {
+            guard self[number].lists(request.user) else { throw .unauthorized }
+            request.participants = []
+        }
         let deletion = RoomRecord.OpenDeletion(request: request, requester: requester, since: stamp)
         self[number].deletion = deletion
         notify(
@@ -201,7 +224,7 @@ struct RoomModel: Sendable {
         return .deletionBegun(transaction: request.transaction)
     }
 
-    private mutating func decide(
+    mutating func decide(
         _ number: Int, _ verdict: DeletionVerdict, notifying guests: [ClusterName]
     ) {
         guard let request = self[number].deletion?.request else { return }
@@ -220,7 +243,7 @@ struct RoomModel: Sendable {
         }
     }
 
-    private mutating func notify(_ number: Int, _ reply: ChatReply, cause: ConnectionID? = nil) {
+    mutating func notify(_ number: Int, _ reply: ChatReply, cause: ConnectionID? = nil) {
         records[number].events.append(.init(index: index, notification: reply, cause: cause))
     }
 
@@ -316,7 +339,6 @@ struct RoomModel: Sendable {
 
     // MARK: Messages
 
-    /// Adds a message, unless its client message ID is still remembered.
     mutating func send(
         _ new: MessageSubmission, via connection: MemberConnection
     ) throws(Refusal) -> ChatAnswer {
@@ -325,26 +347,34 @@ struct RoomModel: Sendable {
         guard self[number].seats.contains(where: { $0.connection == connection && $0.user == user })
         else { throw .notMember }
         guard self[number].host == nil else { throw .hostUnavailable }
+        guard let message = add(new, to: number) else { throw .nameTaken }
+        return .sent(room: new.room, id: message.id, sequence: message.sequence, at: message.at)
+    }
+
+    /// Adds a message, or returns the original if its client message ID is still remembered. Nil if
+    /// that is another message.
+    mutating func add(_ new: MessageSubmission, to number: Int) -> ChatMessage? {
         let key = new.clientMessageID.map { MessageIDModel.key(new.user, $0) }
         if let original = key.flatMap({ records[number].messageIDs[$0] }),
             stamp - original.stamp < limits.messageKeyLife
         {
             let first = original.message
             // Different content is noticed only while the history has the original.
-            let isKept = first.sequence >= self[number].history.first
-            if version >= 8, isKept, first.content != new.content { throw .nameTaken }
-            return .sent(room: new.room, id: first.id, sequence: first.sequence, at: first.at)
+            let isKept = records[number].message(first.sequence, at: index)?.revision == 0
+            let differs = first.content != new.content || first.data != new.data
+            return version >= 8 && isKept && differs ? nil : first
         }
-        let message = ChatMessage(
+        var message = ChatMessage(
             id: new.id, sequence: self[number].history.last + 1, user: new.user,
             content: new.content, at: new.at)
+        message.data = new.data
         append(message, to: number)
         if let key {
             records[number].messageIDs.remember(
                 .init(message: message, stamp: stamp), as: key, limits)
             earliestSweep = earliest(earliestSweep, records[number].messageIDs.sweepAt)
         }
-        return .sent(room: new.room, id: new.id, sequence: message.sequence, at: new.at)
+        return message
     }
 
     mutating func append(_ message: ChatMessage, to number: Int) {
@@ -388,13 +418,12 @@ extension ChatCommand {
     fileprivate var connection: ConnectionID? {
         switch self {
         case .join(_, _, let connection, _), .leave(_, _, let connection, _),
-            .disconnect(let connection, _, _),
+            .disconnect(let connection, _, _), .joinAsModerator(_, _, let connection, _),
             .federation(.joinForeign(_, _, _, let connection, _)):
             connection
         case .send(let submission): submission.connection
         case .deleteRoom(let deletion): deletion.connection
-        case .createRoom, .decideDeletion, .setHistoryLimits, .federation: nil
-        case .joinAsModerator, .room: nil
+        case .createRoom, .decideDeletion, .setHistoryLimits, .federation, .room: nil
         }
     }
 }

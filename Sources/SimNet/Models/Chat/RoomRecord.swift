@@ -36,6 +36,35 @@ struct RoomRecord: Sendable {
         var deletion: OpenDeletion?
         /// The deletion for which a mirror's cluster has voted.
         var prepared: UniqueID?
+        /// The list of a private room, ascending.
+        var users: [TextKey]?
+        var readPositions = SortedMap<TextKey, UInt64>()
+        /// The number of edits and deletions.
+        var revision: UInt64 = 0
+
+        var isPrivate: Bool { users != nil }
+
+        func lists(_ user: String?) -> Bool {
+            user.map { users?.contains(TextKey($0)) == true } ?? false
+        }
+
+        mutating func list(_ user: TextKey) {
+            guard let listed = users, !listed.contains(user) else { return }
+            users?.insert(user, at: listed.count { $0 < user })
+        }
+
+        /// Why the requester cannot use the room without joining it, if at all.
+        func failure(for requester: RoomRequester) -> RoomFailure? {
+            if host != nil { return .invalidState }
+            let isExcluded = isPrivate && requester.role != .moderator && !lists(requester.user)
+            return isExcluded ? .unauthorized : nil
+        }
+
+        func details(for user: String?) -> RoomDetails {
+            RoomDetails(
+                isPrivate: isPrivate, lastSequence: history.last, revision: revision,
+                readSequence: user.map { readPositions[TextKey($0)] ?? 0 })
+        }
 
         func hasSeat(_ user: TextKey) -> Bool { seats.contains { $0.user == user } }
 
@@ -50,12 +79,24 @@ struct RoomRecord: Sendable {
         let notification: ChatReply
         /// The client that caused it, which gets an answer instead.
         var cause: ConnectionID?
+        /// Set if the notification is only for the clients of a removed user.
+        var removal: Removal?
+    }
+
+    /// A user's removal from a private room.
+    struct Removal: Sendable {
+        let user: TextKey
+        /// The connections through which the user had joined.
+        let clients: [ConnectionID]
     }
 
     let id: UniqueID
     /// Ascending by index. A mirror may be removed and created again.
     var states: [State]
+    /// As they were sent.
     var messages: [ChatMessage] = []
+    /// The changed message after each edit or deletion. Revision 1 is at position 0.
+    var revisions: [ChatMessage] = []
     var events: [Event] = []
     /// The entries at which a mirror's history skipped or discarded messages.
     var jumps: [LogIndex] = []
@@ -74,13 +115,24 @@ struct RoomRecord: Sendable {
         position(at: index).map { states[$0].hasSeat(client, as: user) } ?? false
     }
 
-    /// The message with this number, if the room kept it after that entry.
+    /// The message with this number as it was after that entry, if the room kept it.
     func message(_ sequence: UInt64, at index: LogIndex) -> ChatMessage? {
         guard let position = position(at: index), sequence >= states[position].history.first,
             sequence <= states[position].history.last
         else { return nil }
         let age = Int(states[position].history.last - sequence)
-        return messages[states[position].messageCount - 1 - age]
+        return revisions[..<Int(states[position].revision)].last { $0.sequence == sequence }
+            ?? messages[states[position].messageCount - 1 - age]
+    }
+
+    /// Of the messages kept after an entry, the one whose last change is the first after `revision`.
+    func firstChange(after revision: UInt64, at index: LogIndex) -> ChatMessage? {
+        guard let position = position(at: index), revision < states[position].revision else {
+            return nil
+        }
+        return revisions[Int(revision)..<Int(states[position].revision)].first {
+            message($0.sequence, at: index)?.revision == $0.revision
+        }
     }
 
     /// The first of these entries, and those after it that changed the room.

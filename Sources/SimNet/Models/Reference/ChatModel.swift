@@ -10,7 +10,7 @@ struct ChatModel: Sendable {
     var members: [Member] = []
     /// The open sessions, oldest first.
     var sessions: [OpenSession] = []
-    /// The model of all services other than chat.
+    /// The model of all services.
     var services: ServiceModel
     /// The current cluster version.
     private(set) var version = NodeConfiguration.oldestVersion
@@ -18,12 +18,14 @@ struct ChatModel: Sendable {
     var starts: [NodeStart] = []
     /// The nodes with a session, as of each entry that changed the set.
     var liveNodes: [(from: LogIndex, nodes: [NodeID])] = []
-    var rooms: RoomModel
+    var rooms: RoomModel {
+        _read { yield services.rooms }
+        _modify { yield &services.rooms }
+    }
 
     init(limits: StateLimits, connectionIDs: ConnectionIDMap) {
         self.limits = limits
-        services = ServiceModel(limits: limits)
-        rooms = RoomModel(limits: limits, connectionIDs: connectionIDs)
+        services = ServiceModel(limits: limits, connectionIDs: connectionIDs)
     }
 
     // MARK: Entries
@@ -59,7 +61,8 @@ struct ChatModel: Sendable {
         case .openClientSession: openClientSession()
         case .expireSessions(let at): expireSessions(at)
         case .service(let message):
-            if let chat = message.command(to: Chat.self) {
+            // Only room commands have a key.
+            if message.key.isEmpty, let chat = message.command(to: Chat.self) {
                 let node = sessions.last { $0.id == command.session }?.node
                 rooms.execute(chat, of: command, node: node)
             } else {

@@ -79,7 +79,7 @@ extension ModelChecker {
             return node.pointee.configuration.access == .closed
         case (.majorityAtRisk, .service(let message, _)): return message.service == Members.number
         case (.nameTaken, _), (.notMember, _), (.roomNotFound, _), (.unauthorized, _),
-            (.invalidState, _), (.deletionFailed, _), (.majorityAtRisk, _):
+            (.invalidState, _), (.deletionFailed, _), (.majorityAtRisk, _), (.messageNotFound, _):
             return false
         case (.sessionExpired, .service(_, let numbering?)):
             return numbering.session.rawValue <= model.index.rawValue
@@ -102,7 +102,18 @@ extension ModelChecker {
             return used + size * node.pointee.state.members.count >= limits.stateBytes / 10 * 9
         case (.rateLimited, _):
             return limits.rateLimit | limits.callerRate | limits.callerConnections > 0
+        case (.roomLimit, .service(let message, _)):
+            // A closed node keeps the last tenth for callers with few rooms.
+            let reserve = node.pointee.configuration.access == .closed ? limits.roomLimit / 10 : 0
+            return message.createsRoom && limits.roomLimit > 0
+                && [step.entries.lowerBound, step.entries.upperBound].contains {
+                    model.rooms.rooms(at: $0).count >= limits.roomLimit - reserve
+                }
         case (.roomLimit, _), (.roomFull, _): return false
+        case (.overloaded, .service(let message, _))
+        where message.createsRoom && limits.roomLimit > 0
+            && node.pointee.configuration.access == .closed:
+            return true
         case (.overloaded, .service):
             // The requests in flight on all nodes together might reach into the state's reserve.
             let inFlight = node.pointee.pendingBytes + pending.request.encoded().count + 4_096
@@ -122,7 +133,6 @@ extension ModelChecker {
         case (.invalidRequest, _), (.unavailable, _), (.outcomeUnknown, _),
             (.overloaded, _), (.alreadyAcknowledged, _):
             return true
-        case (.messageNotFound, _): return false
         }
     }
 }
@@ -140,6 +150,16 @@ extension ModelChecker.PendingRequest {
             (.watch(let sent, _, _), .serviceFailed(let service, let key, _)):
             service == sent.service && key == sent.key
         default: false
+        }
+    }
+}
+
+extension ServiceMessage {
+    fileprivate var createsRoom: Bool {
+        if case .create? = (batch?.commands.first ?? self).roomCommand?.action {
+            true
+        } else {
+            false
         }
     }
 }

@@ -95,6 +95,10 @@ extension ClientRequest {
             if case .remove? = command.command(to: Cache.self) { return true }
             if let change = command.command(to: Queues.self) { return change.addsNothing }
             if command.command(to: Images.self) == .remove { return true }
+            switch command.roomCommand?.action {
+            case .deleteRoom?, .deleteMessage?, .removeUser?: return true
+            default: break
+            }
             switch command.command(to: Locks.self) {
             case .renew?, .release?: return true
             case .acquire?, nil: return false

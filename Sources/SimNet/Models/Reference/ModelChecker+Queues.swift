@@ -79,10 +79,11 @@ extension ModelChecker {
 }
 
 extension ServiceMessage {
-    /// The command without what a node may add or drop before it logs it. `JobProposalChecker` judges
-    /// those changes.
+    /// The command without what a node may add or drop before it logs it. `JobProposalChecker` and
+    /// `RequestedCommands` judge those changes.
     var withoutAdaptations: ServiceMessage {
-        service == Queues.number ? Queues.identity(of: withoutRefund) : self
+        if let command = roomCommand { return .room(key, RoomCommand(command.action, by: nil)) }
+        return service == Queues.number ? Queues.identity(of: withoutRefund) : self
     }
 }
 

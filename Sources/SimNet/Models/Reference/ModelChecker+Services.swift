@@ -98,7 +98,9 @@ extension ModelChecker {
             return true
         }
         let stepTime = step.timing
-        guard ServiceModel.covers(sent.service), !step.didInstallSnapshot,
+        // `ChatViews` judges the queries about rooms.
+        guard ServiceModel.covers(sent.service), sent.service != Chat.number,
+            !step.didInstallSnapshot,
             model.services.lastChange(of: sent) <= index
         else { return true }
         let time = model.services.time(of: answer, since: stepTime.stamp) ?? stepTime.stamp

@@ -87,6 +87,9 @@ package struct ModelChecker: Checker {
         case .disconnected(let connection): clientViews.update(id) { $0.remove(connection) }
         case .drain: clientViews.update(id) { $0.drainingSince = $0.drainingSince ?? now }
         case .request(_, .images): break
+        case .request(let connection, .chat(.postSignal(let signal))):
+            willStep(
+                id, .request(connection, .service(ServiceMessage(signal), request: nil)), at: now)
         case .request(let connection, .chat):
             clientViews.update(id) { clientViews in
                 guard let index = clientViews.index(of: connection) else { return }
@@ -229,7 +232,8 @@ package struct ModelChecker: Checker {
                 didInstallSnapshot: false)
             // Another node may have applied more.
             guard model.index == node.state.applied.index else { continue }
-            try compareRooms(of: node)
+            try compareRooms(
+                of: node, withSnapshot: node.configuration.id == nodes[0].configuration.id)
             try withUnsafePointer(to: node) { (node) throws(Violation) in
                 try compareServices(step, node)
             }

@@ -42,6 +42,8 @@ struct ServiceModel: Sendable {
     private(set) var locks = LockModel()
     private(set) var queues = QueueModel()
     var images = ImageModel()
+    /// It is here because a batch may roll it back.
+    var rooms: RoomModel
     private(set) var cache = SortedMap<TextKey, CachedValue>()
     private var lastCacheVersion: UInt64 = 0
     private(set) var registers = SortedMap<TextKey, RegisterValue>()
@@ -75,7 +77,8 @@ struct ServiceModel: Sendable {
         let expiresAt: ClusterTime
     }
 
-    init(limits: StateLimits = StateLimits()) {
+    init(limits: StateLimits, connectionIDs: ConnectionIDMap) {
+        rooms = RoomModel(limits: limits, connectionIDs: connectionIDs)
         entry.limits = limits
         locks.limits = limits
         images.limits = limits
@@ -83,7 +86,7 @@ struct ServiceModel: Sendable {
 
     static func covers(_ service: UInt8) -> Bool {
         [0, Registers.number, Locks.number, Queues.number, Cache.number].contains(service)
-            || service == Images.number || service == Bulk.service
+            || service == Images.number || service == Chat.number || service == Bulk.service
     }
 
     // MARK: Entries
@@ -159,6 +162,12 @@ struct ServiceModel: Sendable {
         }
         if let change = command.command(to: Images.self) {
             return images.apply(change, to: TextKey(command.key), entry).encoded
+        }
+        if let change = command.roomCommand {
+            let answer = rooms.execute(
+                change, for: command.key, in: commandID.session, caller: images.caller)
+            let bytes = ChatAnswer.room(answer).encoded()
+            return if case .failed = answer { .refused(bytes) } else { .done(bytes) }
         }
         if let change = command.command(to: Cache.self) {
             return apply(change, to: TextKey(command.key)).encoded
@@ -281,7 +290,10 @@ struct ServiceModel: Sendable {
 
     /// A retry at another node is the same request, even if that node adapts it differently.
     private static func identity(of command: ServiceMessage) -> ServiceMessage {
-        command.command(to: Queues.self).map { .queue(command.key, $0.plain) } ?? command
+        if let change = command.roomCommand {
+            return .room(command.key, RoomCommand(change.action, by: change.requester.user))
+        }
+        return command.command(to: Queues.self).map { .queue(command.key, $0.plain) } ?? command
     }
 
     /// True if one more idempotency key can be stored. The last tenth of the table is for callers

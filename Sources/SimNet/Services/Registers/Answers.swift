@@ -63,7 +63,7 @@ public struct Answers: Equatable, Sendable {
                     client: client, question: .says, about: room ?? "?", name: name,
                     word: Answers.unknown))
             return nil
-        case .refused: return nil
+        case .refused, .followed: return nil
         case .acknowledged(_, let name, _, let sequence):
             return finish(client, name, Answers.done).map { "\($0), number \(sequence)" }
         case .joined(_, let first, _, let since):

@@ -43,7 +43,7 @@ struct LinearizabilityChecker: ServiceChecker {
             registers[location.register].complete(location.operation, answer)
         case .abandoned(let operation):
             open[OperationID(client: client, operation: operation)] = nil
-        case .submitted, .refused, .acknowledged, .joined, .received, .detached:
+        case .submitted, .refused, .acknowledged, .joined, .received, .detached, .followed:
             break
         }
     }

@@ -61,11 +61,17 @@ public struct Clusters: Sendable {
             let nodes = (1...options.nodes).map { NodeID(UInt32($0)) }
             // Rooms have the same names in all clusters, so a client that looks for one may find
             // any of them.
-            let guests = (0..<stream.int(in: 3..<5)).map { number in
+            let hasUpdates = options.load.hasChatUpdates
+            var guests = (0..<(hasUpdates ? 3 : stream.int(in: 3..<5))).map { number in
                 Workload.guest(
                     number, "\(names[index].text)\(number)", in: ["garden", "harbour", "market"],
-                    nodes, erratic: number == 2 ? .init(isFederated: true) : nil,
+                    nodes,
+                    erratic: number == 2 ? .init(isFederated: true, usesUpdates: hasUpdates) : nil,
                     stream: stream.split())
+            }
+            if hasUpdates {
+                guests += Workload.followerAndBackend(
+                    from: guests.count, of: names[index].text, nodes, &stream)
             }
             return World(
                 seed: seed, options: options, plan: Plan.draw(options, seed: seed),
@@ -120,7 +126,7 @@ public struct Clusters: Sendable {
         for (name, count) in zip(ClusterCheckers.names, exercised) {
             statistics.checkers.append(Statistics.Count(name: name, count: UInt64(count)))
         }
-        statistics.add(chat: UInt64(checkers.chatExercised))
+        for (name, count) in checkers.observationCounts { statistics.add(count, to: name) }
         return RunResult(
             seed: seed, options: worlds[0].options, verdict: verdict ?? .held,
             simulated: Interval(nanoseconds: now), digest: digest.value, statistics: statistics)
@@ -300,11 +306,9 @@ public struct Clusters: Sendable {
 }
 
 extension Statistics {
-    /// Adds the `chat` checker's comparisons across clusters to those within each cluster.
-    fileprivate mutating func add(chat count: UInt64) {
-        guard let index = checkers.firstIndex(where: { $0.name == ChatChecker.name }) else {
-            return
-        }
-        checkers[index].count += count
+    /// Adds a checker's comparisons across clusters to those within each cluster.
+    fileprivate mutating func add(_ count: Int, to checker: String) {
+        guard let index = checkers.firstIndex(where: { $0.name == checker }) else { return }
+        checkers[index].count += UInt64(count)
     }
 }

@@ -12,6 +12,7 @@ public struct ClusterCheckers: Sendable {
     /// The most advanced state of each cluster.
     private(set) var states: [ReplicatedState]
     private var chat = ChatChecker()
+    private var conversation = ConversationChecker()
     /// The messages of each room by number, as its host has them.
     private var messages: [UniqueID: [UInt64: ChatMessage]] = [:]
     /// The host of each room, also of deleted ones.
@@ -31,7 +32,9 @@ public struct ClusterCheckers: Sendable {
     }
 
     /// The number of client observations that were compared with others.
-    package var chatExercised: Int { chat.exercised }
+    package var observationCounts: [(name: String, count: Int)] {
+        [(ChatChecker.name, chat.exercised), (ConversationChecker.name, conversation.exercised)]
+    }
 
     // MARK: Mirrors
 
@@ -47,6 +50,9 @@ public struct ClusterCheckers: Sendable {
         states[cluster] = state
         for (id, room) in state.rooms.table where room.host != ErraticPeer.name {
             if room.host == nil { hosts[id] = cluster }
+            if room.host != nil, hosts[id].flatMap({ states[$0].room(id) })?.isPrivate == true {
+                throw Violation("mirror", "\(clusters[cluster]) mirrors the private room \(id)")
+            }
             let next = (lastCompared[cluster][id] ?? 0) + 1
             guard room.history.lastSequence >= next else { continue }
             lastCompared[cluster][id] = room.history.lastSequence
@@ -67,7 +73,7 @@ public struct ClusterCheckers: Sendable {
     ) throws(Violation) {
         exercised[0] += 1
         if let original = messages[room]?[message.sequence] {
-            guard original == message else {
+            guard message.isPlain, original.isVersion(of: message) else {
                 throw Violation(
                     "mirror",
                     "number \(message.sequence) of room \(room) is \(message.id) in"
@@ -134,6 +140,7 @@ public struct ClusterCheckers: Sendable {
         _ client: ClientID, _ what: Observation, at now: Instant
     ) throws(Violation) {
         try chat.observed(client, what, at: now)
+        try conversation.observed(client, what)
     }
 
     /// The erratic peer forwards a message.

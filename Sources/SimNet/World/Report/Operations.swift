@@ -34,7 +34,7 @@ struct Operations: Sendable {
                 Key(client: client, text: id), "send \(id) to \(ReportText.text(room))", host, now)
         case .acknowledged(_, let id, _, let sequence):
             end(Key(client: client, text: id), .done, "acknowledged as #\(sequence)", now)
-        case .refused, .joined, .received, .detached: break
+        case .refused, .joined, .received, .detached, .followed: break
         }
     }
 
@@ -44,13 +44,12 @@ struct Operations: Sendable {
         switch request {
         case .chat(.listRooms), .chat(.findRooms): kind = "list"
         case .chat(.discoverRooms): kind = "discover"
-        case .chat(.createRoom): kind = "create"
-        case .chat(.joinRoom): kind = "join"
+        case .chat(.createRoom), .chat(.createPrivateRoom): kind = "create"
+        case .chat(.joinRoom), .chat(.joinWithUpdates): kind = "join"
         case .chat(.leaveRoom): kind = "leave"
         case .openSession: kind = "session"
         case .chat(.deleteRoom): kind = "delete"
-        case .chat(.sendMessage), .chat(.call), .service, .watch, .images: return
-        default: return
+        case .chat, .service, .watch, .images: return
         }
         while unnamed.count <= client { unnamed.append([]) }
         unnamed[client].append((kind, all.count))
@@ -84,11 +83,7 @@ struct Operations: Sendable {
             // acknowledgement.
             guard let id, let found = open[Key(client: client, text: id)] else { return }
             finish(found, outcome(error), "\(error)", now)
-        case .chat(.deletionBegun), .chat(.roomDeleted), .chat(.messageSent), .chat(.newMessage),
-            .chat(.memberJoined), .chat(.memberLeft),
-            .chat(.answer), .answered, .serviceFailed, .images:
-            break
-        default: break
+        case .chat, .answered, .serviceFailed, .images: break
         }
     }
 
@@ -137,9 +132,8 @@ struct Operations: Sendable {
             .unavailable, .overloaded, .stateFull, .alreadyAcknowledged, .rateLimited, .roomLimit,
             .roomFull, .unauthorized,
             .invalidState, .deletionFailed,
-            .majorityAtRisk, .unauthenticated, .forbidden:
+            .majorityAtRisk, .unauthenticated, .forbidden, .messageNotFound:
             .refused
-        case .messageNotFound: .refused
         }
     }
 }

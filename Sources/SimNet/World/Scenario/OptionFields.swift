@@ -179,6 +179,7 @@ public struct OptionField: Sendable {
         OptionField("stretch", \.load.stretch, in: 1...10_000),
         OptionField("shared-users", \.load.sharesUsers),
         OptionField("erratic-chat", \.load.hasErraticChat),
+        OptionField("chat-updates", \.load.hasChatUpdates),
         OptionField("vanishes", \.load.vanishes),
         OptionField("http", \.load.speaksHTTP),
         OptionField("tokens", \.load.tokens),

@@ -133,7 +133,7 @@ public struct ScenarioRun: Sendable {
         case .submitted(let room, _), .refused(let room, _), .acknowledged(let room, _, _, _),
             .joined(let room, _, _, _), .received(let room, _):
             return chat.name(of: room)
-        case .invoked, .returned, .abandoned, .detached: return nil
+        case .invoked, .returned, .abandoned, .detached, .followed: return nil
         }
     }
 

@@ -1,0 +1,123 @@
+// The rights for chat.
+extension PermissionModel {
+    /// What a request does in a room.
+    private enum Use {
+        case read, write
+        /// Changes the list of a private room.
+        case moderate
+    }
+
+    static func needs(of request: ChatRequest, _ node: UnsafePointer<Node>) -> Needs? {
+        if let (key, command) = request.roomCommand { return needs(of: command, key, node) }
+        switch request {
+        case .listRooms, .discoverRooms, .findRooms: return needs(toActAs: request.roomQuery?.user)
+        case .createRoom(let name, let user, _):
+            return needs(
+                of: RoomCommand(.create(description: "", users: nil), by: user), name, node)
+        case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
+            return needs(.read, room, as: user, mayBeForeign: true, node)
+        case .deleteRoom(let room, let user):
+            return needs(.write, room, as: user, mayBeForeign: true, node)
+        case .sendMessage(let id, let user, _, _), .sendMessageWithData(let id, let user, _, _, _):
+            var needs = needs(.write, id, as: user, mayBeForeign: true, node)
+            // A moderator who may only read can join a private room, but not write to it.
+            if let room = node.pointee.state.room(id), room.isPrivate, !room.lists(user) {
+                needs.writeIfReadable = Right("moderate", room.name, isWrite: false, subject: user)
+            }
+            return needs
+        case .leaveRoom(_, let user), .listen(let user): return needs(toActAs: user)
+        case .unwatchRoom, .unlisten: return Needs()
+        case .watchRoom(let room, let user, _), .getHistory(let room, let user, _):
+            return needs(.read, room, as: user, node)
+        case .signal(let signal), .postSignal(let signal): return needs(of: signal, node)
+        case .call(let call, let context): return needs(of: call, context)
+        case .createPrivateRoom, .editMessage, .deleteMessage, .markRead: return nil
+        }
+    }
+
+    /// Nil unless the message is a client's command or query for chat.
+    static func needs(ofChat message: ServiceMessage, _ node: UnsafePointer<Node>) -> Needs? {
+        if let command = message.roomCommand { return needs(of: command, message.key, node) }
+        guard let query = message.chatQuery else { return nil }
+        switch query.subject {
+        case .rooms: return needs(toActAs: query.requester.user)
+        case .signal(let signal): return needs(of: signal, node)
+        case .room, .history, .members, .users:
+            return needs(.read, UniqueID(message.key), as: query.requester.user, node)
+        }
+    }
+
+    /// True if a token may see what is in a room, as the user that a request names, if any.
+    static func mayRead(_ room: Room, as user: String?, _ token: Access) -> Bool {
+        if grants(token, Right("moderate", room.name, isWrite: false, subject: user)) {
+            return true
+        }
+        return room.isPrivate
+            ? room.lists(user ?? token.user)
+            : grants(token, Right("room", room.name, isWrite: false))
+    }
+
+    private static func needs(
+        of command: RoomCommand, _ key: String, _ node: UnsafePointer<Node>
+    ) -> Needs {
+        let user = command.requester.user
+        switch command.action {
+        case .create(_, let users):
+            var needs = needs(toActAs: user)
+            needs.alternatives.append(
+                users == nil
+                    ? [Right("room", key), Right("moderate", key, subject: user)]
+                    : [Right("moderate", key)])
+            return needs
+        case .markRead: return needs(.read, UniqueID(key), as: user, node)
+        case .addUser, .removeUser: return needs(.moderate, UniqueID(key), as: user, node)
+        case .deleteRoom, .publish, .edit, .deleteMessage:
+            return needs(.write, UniqueID(key), as: user, node)
+        }
+    }
+
+    private static func needs(of signal: Signal, _ node: UnsafePointer<Node>) -> Needs {
+        guard case .room(let room) = signal.target else { return needs(toActAs: signal.user) }
+        return needs(.write, room, as: signal.user, node)
+    }
+
+    private static func needs(toActAs user: String?) -> Needs {
+        Needs(alternatives: user.map { [[Right("user", $0)]] } ?? [])
+    }
+
+    /// A room that does not exist is reported to anybody, unless another cluster may have it.
+    private static func needs(
+        _ use: Use, _ id: UniqueID?, as user: String?, mayBeForeign: Bool = false,
+        _ node: UnsafePointer<Node>
+    ) -> Needs {
+        var needs = needs(toActAs: user)
+        let room = id.flatMap { node.pointee.state.room($0) }
+        let moderation = Right("moderate", room?.name, isWrite: use != .read, subject: user)
+        needs.isUncertain = room == nil
+        guard room != nil || mayBeForeign else { return needs }
+        if use == .moderate {
+            needs.alternatives.append([Right("moderate", room?.name)])
+        } else if room?.isPrivate != true {
+            needs.alternatives.append([
+                Right("room", room?.name, isWrite: use != .read), moderation,
+            ])
+        } else if user == nil {
+            // The room's list decides about the token's user.
+            needs.alternatives.append([moderation, .anyUser])
+        }
+        return needs
+    }
+
+    private static func needs(of call: FederationCall, _ context: CallContext) -> Needs {
+        var clusters = context.caller.map { [$0] } ?? []
+        switch call {
+        case .joinRoom(_, _, let cluster), .leaveRoom(_, _, let cluster),
+            .forwardMessage(_, _, _, let cluster), .memberDisconnected(_, _, let cluster, _),
+            .prepareDeletion(_, _, let cluster):
+            clusters.append(cluster)
+        default: break
+        }
+        let names: [String?] = clusters.isEmpty ? [nil] : clusters.map(\.text)
+        return Needs(alternatives: names.map { [Right("peer", $0)] })
+    }
+}

@@ -1,0 +1,146 @@
+// Who acts in a room, and what they read there, as in docs/Chat.md and docs/Access.md.
+extension ChatStep {
+    /// On whose behalf a request acts that names this user, or none.
+    func requester(
+        _ user: String?, _ token: Access?, in room: RoomRecord.State?, isWrite: Bool = false
+    ) -> RoomRequester {
+        guard !isOpen else { return RoomRequester(user, role: user == nil ? .moderator : .user) }
+        let isItself = user.map { token?.user?.hasSameBytes($0) == true } ?? true
+        let moderation = Permission("moderate", room?.creation.name, isWrite: isWrite)
+        let isModerator = isItself && token?.allows(moderation) == true
+        return RoomRequester(user ?? token?.user, role: isModerator ? .moderator : .user)
+    }
+
+    /// Why a caller cannot use a room after this entry, if at all.
+    func failure(
+        in id: UniqueID?, as user: String?, _ token: Access?, isWrite: Bool = false,
+        at index: LogIndex
+    ) -> RoomFailure? {
+        guard let room = id.flatMap({ model.room($0, at: index) }) else { return .roomNotFound }
+        return room.failure(for: requester(user, token, in: room, isWrite: isWrite))
+    }
+
+    /// True if a hosted room is in the caller's lists.
+    func isListed(_ room: RoomRecord.State, as user: String?, _ token: Access?) -> Bool {
+        let requester = requester(user, token, in: room)
+        if requester.role == .moderator { return true }
+        if room.isPrivate { return room.lists(requester.user) }
+        return isOpen
+            || token?.allows(Permission("room", room.creation.name, isWrite: false)) == true
+    }
+
+    /// A page of an existing room's history. No simulated page reaches 1 MB.
+    func page(_ range: HistoryRange, of id: UniqueID) -> HistoryPage? {
+        guard let number = model.number(of: id), let room = model.room(id, at: after) else {
+            return nil
+        }
+        let (lower, upper) = (range.after?.inFirstEpoch, range.before?.inFirstEpoch)
+        let stored = (room.history.first..<room.history.last + 1).filter {
+            $0 > lower ?? 0 && $0 < upper ?? .max
+        }
+        let page = lower == nil ? stored.suffix(range.limit) : stored.prefix(range.limit)
+        return HistoryPage(
+            messages: page.compactMap { model.records[number].message($0, at: after) },
+            hasMore: page.count < stored.count, firstSequence: room.history.first,
+            lastSequence: room.history.last, revision: room.revision)
+    }
+
+    /// True if this is the answer to a query after the step's entries.
+    func isAnswer(
+        _ answer: RoomAnswer, to query: ChatQuery, of key: String, _ token: Access?,
+        _ cursors: inout [String: ChatViews.PageEnd]
+    ) -> Bool {
+        let user = query.requester.user
+        func read(_ expected: (RoomRecord.State) -> RoomAnswer?) -> Bool {
+            let id = UniqueID(key)
+            if let failure = failure(in: id, as: user, token, at: after) {
+                return answer == .failed(failure)
+            }
+            return answer == id.flatMap { model.room($0, at: after) }.flatMap(expected)
+        }
+        switch query.subject {
+        case .room: return read { .room(info($0, for: user ?? token?.user)) }
+        case .history(let range):
+            return read { room in page(range, of: room.creation.id).map { .history($0) } }
+        case .members(let paging): return read { Self.page(paging, of: $0.members) }
+        case .users(let paging):
+            return read { $0.users.map { Self.page(paging, of: $0) } ?? .failed(.invalidState) }
+        case .signal(let signal):
+            guard case .room(let id) = signal.target else { return answer == .done }
+            return [before, after].contains { index in
+                let failure = failure(in: id, as: signal.user, token, isWrite: true, at: index)
+                return answer == failure.map { .failed($0) } ?? .done
+            }
+        case .rooms(let name, let paging, _):
+            guard case .rooms(let listed, let next) = answer else { return false }
+            let start = paging.after.flatMap { cursors[$0]?.created } ?? .zero
+            let rooms = model.rooms(at: after).filter {
+                $0.host == nil && $0.createdIndex > start && isListed($0, as: user, token)
+                    && name?.hasSameBytes($0.creation.name) != false
+            }
+            let page = rooms.prefix(paging.limit)
+            if let next, let last = page.last { cursors[next] = .init(created: last.createdIndex) }
+            return listed == page.map { info($0, for: user ?? token?.user) }
+                && (next != nil) == (page.count < rooms.count)
+        }
+    }
+
+    private func info(_ room: RoomRecord.State, for user: String?) -> RoomInfo {
+        var creation = room.creation
+        if case .node(let admin) = summary(room, at: after).admin { creation.admin = admin }
+        return RoomInfo(
+            creation: creation, memberCount: room.members.count, details: room.details(for: user))
+    }
+
+    private static func page(_ paging: Paging, of names: [TextKey]) -> RoomAnswer {
+        let rest = names.filter { name in paging.after.map { name > TextKey($0) } ?? true }
+        let page = rest.prefix(paging.limit).map(\.text)
+        return .names(page, total: names.count, next: page.count < rest.count ? page.last : nil)
+    }
+}
+
+/// The room commands that clients have sent to any node. The log may have no others, and each must
+/// act as its token allows.
+struct RequestedCommands: Sendable {
+    /// By the key and the action.
+    private var callers: [[UInt8]: [(user: String?, token: Access?)]] = [:]
+    private var checkedExecutions = 0
+
+    mutating func record(_ request: ClientRequest, token: @autoclosure () -> Access?) {
+        func record(_ command: RoomCommand, for key: String) {
+            let identity = key.encoded() + command.action.encoded()
+            callers[identity, default: []].append((command.requester.user, token()))
+        }
+        switch request {
+        case .chat(let request):
+            if let (key, command) = request.roomCommand { record(command, for: key) }
+        case .service(let message, _):
+            for part in message.operations.flatMap({ $0.batch?.commands ?? [$0] }) {
+                if let command = part.roomCommand { record(command, for: part.key) }
+            }
+        case .openSession, .watch, .images: break
+        }
+    }
+
+    /// Checks the commands that the model has executed since the last call.
+    mutating func check(_ step: ChatStep) throws(Violation) {
+        defer { checkedExecutions = step.model.executions.count }
+        for number in checkedExecutions..<step.model.executions.count {
+            let execution = step.model.executions[number]
+            guard let key = execution.key, case .room(let command) = execution.command else {
+                continue
+            }
+            // The role matters only in an existing room.
+            let room = UniqueID(key).flatMap { step.model.room($0, at: execution.index.previous) }
+            let isWrite = if case .markRead = command.action { false } else { true }
+            let isRequested = callers[key.encoded() + command.action.encoded()]?.contains {
+                let expected = step.requester($0.user, $0.token, in: room, isWrite: isWrite)
+                return expected.user == command.requester.user
+                    && (room == nil || expected.role == command.requester.role)
+            }
+            try step.require(
+                isRequested == true && command.origin.node != NodeID(0),
+                "logs \(command) for \(key), which no caller with these rights has asked for")
+        }
+    }
+}

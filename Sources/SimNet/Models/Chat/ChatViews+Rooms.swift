@@ -1,0 +1,93 @@
+// The answers to requests that need no membership.
+extension ChatViews {
+    /// The query that a client of the service interface waits for, if it is about chat.
+    mutating func onServiceRequest(
+        _ message: ServiceMessage?, from id: ConnectionID, _ now: Instant
+    ) {
+        let query = message?.chatQuery
+        guard let position = query == nil ? index(of: id) : open(id, now) else { return }
+        connections[position].isMixed = true
+        connections[position].query = query
+    }
+
+    /// `ModelChecker` compares the answers to commands with their outcomes.
+    mutating func onServiceAnswer(
+        _ message: ServiceMessage, to id: ConnectionID, _ step: ChatStep,
+        _ cursors: inout [String: PageEnd]
+    ) throws(Violation) {
+        guard let position = index(of: id), let query = connections[position].query.take(),
+            let answer = message.roomAnswer
+        else { return }
+        try step.require(
+            step.isAnswer(
+                answer, to: query, of: message.key, connections[position].access, &cursors),
+            "\(answer) contradicts the model; query: \(query) of \(message.key)")
+    }
+
+    /// Judges the reply to a request that the node answers from its own state; nil for the other
+    /// requests.
+    mutating func isLocalAnswer(
+        _ reply: ChatReply, to pending: Request, _ position: Int, _ step: ChatStep
+    ) -> Bool? {
+        let token = connections[position].access
+        switch pending.request {
+        case .getHistory(let room, let user, _), .watchRoom(let room, let user, _):
+            guard step.after >= pending.committed else { return false }
+            if let failure = step.failure(in: room, as: user, token, at: step.after) {
+                return ServerMessage.chat(reply).failure == failure.error
+            }
+            if case .getHistory(_, _, let range) = pending.request {
+                return reply == step.page(range, of: room).map { .history(room: room, $0) }
+            }
+            guard case .watching(let confirmation) = reply,
+                confirmation == joinReply(to: pending.request, at: step.after, step)
+            else { return false }
+            let view = subscribe(position, confirmation, at: step.after, isUncertain: false, step)
+            connections[position].views[view].watcher =
+                step.requester(user, token, in: step.model.room(room, at: step.after))
+            return true
+        case .unwatchRoom(let room):
+            guard reply == .unwatched(room: room) else { return false }
+            endWatch(position, of: room)
+            return true
+        case .listen(let user):
+            guard reply == .listening(user: user) else { return false }
+            connections[position].listened.append(TextKey(user))
+            return true
+        case .unlisten(let user):
+            guard reply == .stoppedListening(user: user) else { return false }
+            connections[position].listened.removeAll { $0 == TextKey(user) }
+            return true
+        default: return nil
+        }
+    }
+
+    /// The reply to a request whose room command had this result.
+    static func reply(to request: ChatRequest, _ answer: RoomAnswer) -> ChatReply? {
+        switch (answer, request.room) {
+        case (.failed(.nameTaken(let room)), _): return .createFailed(.nameTaken, room: room)
+        case (.failed(let failure), _):
+            guard case .chat(let reply) = request.failure(failure.error) else { return nil }
+            return reply
+        case (.room(let room), _):
+            return .roomCreated(RoomSummary(room), createdAt: room.creation.at, members: [])
+        case (.changed(let receipt), let room?): return .changeDone(room: room, receipt)
+        case (.readPosition(let position), let room?): return .readPosition(room: room, position)
+        default: return nil
+        }
+    }
+}
+
+extension RoomFailure {
+    var error: RequestError {
+        switch self {
+        case .invalidRequest: .invalidRequest
+        case .roomNotFound: .roomNotFound
+        case .messageNotFound: .messageNotFound
+        case .nameTaken: .nameTaken
+        case .unauthorized: .unauthorized
+        case .invalidState: .invalidState
+        case .messageIDReused: .alreadyAcknowledged
+        }
+    }
+}

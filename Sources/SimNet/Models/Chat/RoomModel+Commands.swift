@@ -1,0 +1,172 @@
+// The commands that need no membership, as in docs/Chat.md: publications, edits, deletions, read
+// positions and the lists of private rooms.
+extension RoomModel {
+    /// `key` is the room's ID, or the name of a new room.
+    mutating func execute(
+        _ command: RoomCommand, for key: String, in session: SessionID, caller: String?
+    ) -> RoomAnswer {
+        let answer: RoomAnswer
+        do throws(RoomFailure) {
+            answer = try execute(command, for: key, caller: caller)
+        } catch {
+            answer = .failed(error)
+        }
+        executions.append(
+            Execution(
+                index: index, session: session, sequence: nil, client: nil, command: .room(command),
+                outcome: .success(.room(answer)), key: key))
+        return answer
+    }
+
+    private mutating func execute(
+        _ command: RoomCommand, for key: String, caller: String?
+    ) throws(RoomFailure) -> RoomAnswer {
+        let (user, origin) = (command.requester.user ?? "", command.origin)
+        func room() throws(RoomFailure) -> Int {
+            guard let number = UniqueID(key).flatMap(find) else { throw .roomNotFound }
+            if let failure = self[number].failure(for: command.requester) { throw failure }
+            return number
+        }
+        switch command.action {
+        case .create(let description, let users):
+            let creation = RoomCreation(
+                id: origin.id, name: key, creator: user, description: description,
+                admin: origin.node, at: origin.at)
+            return try create(creation, users: users, by: command.requester, caller)
+        case .deleteRoom: try deleteRoom(room(), command)
+        case .publish(let content, let data, let id):
+            let number = try room()
+            var new = MessageSubmission(
+                room: records[number].id, user: user, connection: .guest, id: origin.id,
+                content: content, clientMessageID: id, at: origin.at)
+            new.data = data
+            guard let message = add(new, to: number) else { throw .messageIDReused }
+            return .published(id: message.id, sequence: message.sequence, at: message.at)
+        case .edit(let sequence, let edit): return try change(sequence, in: room(), edit, command)
+        case .deleteMessage(let sequence): return try change(sequence, in: room(), nil, command)
+        case .markRead(let sequence): return try markRead(sequence, in: room(), by: user)
+        case .addUser(let name): try setListed(true, TextKey(name), in: room(), command)
+        case .removeUser(let name): try setListed(false, TextKey(name), in: room(), command)
+        }
+        return .done
+    }
+
+    // MARK: Rooms
+
+    private mutating func create(
+        _ creation: RoomCreation, users: [String]?, by requester: RoomRequester, _ caller: String?
+    ) throws(RoomFailure) -> RoomAnswer {
+        guard room(named: creation.name, at: index) == nil else {
+            throw .nameTaken(room: room(named: creation.name, visibleTo: requester, at: index))
+        }
+        var room = RoomRecord.State(
+            index: index, creation: creation, createdIndex: index, owner: caller)
+        if users != nil { room.users = [] }
+        for user in users ?? [] { room.list(TextKey(user)) }
+        insert(room)
+        return .room(
+            RoomInfo(
+                creation: creation, memberCount: 0, details: room.details(for: creation.creator)))
+    }
+
+    /// No other cluster votes on this deletion.
+    private mutating func deleteRoom(_ number: Int, _ command: RoomCommand) throws(RoomFailure) {
+        guard command.requester.mayAct(for: self[number].creation.creator) else {
+            throw .unauthorized
+        }
+        guard self[number].deletion == nil else { throw .invalidState }
+        let request = RoomDeletion(
+            room: records[number].id, user: command.requester.user ?? "", connection: .guest,
+            transaction: command.origin.id,
+            participants: self[number].isPrivate ? [] : command.origin.peers)
+        let deletion = RoomRecord.OpenDeletion(request: request, requester: .nobody, since: stamp)
+        self[number].deletion = deletion
+        notify(
+            number, .deletionBegun(room: request.room, transaction: nil, initiator: request.user))
+        decide(number, .commit(without: []), notifying: guestClusters(of: number))
+    }
+
+    // MARK: Messages
+
+    /// Edits a message, or deletes it if `edit` is nil.
+    private mutating func change(
+        _ sequence: UInt64, in number: Int, _ edit: MessageEdit?, _ command: RoomCommand
+    ) throws(RoomFailure) -> RoomAnswer {
+        guard let old = records[number].message(sequence.inFirstEpoch, at: index) else {
+            throw .messageNotFound
+        }
+        guard command.requester.mayAct(for: old.user) else { throw .unauthorized }
+        guard edit == nil || !old.isDeleted else { throw .messageNotFound }
+        var new = old
+        if !old.isDeleted {
+            new.revision = self[number].revision + 1
+            if let edit {
+                new.content = edit.content ?? old.content
+                if case .set(let data) = edit.data { new.data = data }
+                new.editedAt = command.origin.at
+            } else {
+                (new.content, new.data, new.editedAt, new.isDeleted) = ("[deleted]", nil, nil, true)
+            }
+            self[number].revision = new.revision
+            self[number].history.replace(old, with: new)
+            records[number].revisions.append(new)
+            replaced.append(old)
+            notify(number, .messageChanged(room: records[number].id, new))
+        }
+        return .changed(
+            ChangeReceipt(
+                id: new.id, sequence: new.sequence, revision: new.revision, editedAt: new.editedAt,
+                hasRemoteCopies: !federation.peers.isEmpty && !self[number].isPrivate))
+    }
+
+    /// A read position never moves back, and never past the last message.
+    private mutating func markRead(
+        _ sequence: UInt64, in number: Int, by user: String
+    ) throws(RoomFailure) -> RoomAnswer {
+        guard sequence.inFirstEpoch < 1 << 40 else { throw .messageNotFound }
+        let last = self[number].history.last
+        let known = self[number].readPositions[TextKey(user)] ?? 0
+        let read = max(known, min(sequence.inFirstEpoch, last))
+        if read > 0 { self[number].readPositions[TextKey(user)] = read }
+        return .readPosition(ReadPosition(user: user, readSequence: read, lastSequence: last))
+    }
+
+    // MARK: Users
+
+    private mutating func setListed(
+        _ isListed: Bool, _ user: TextKey, in number: Int, _ command: RoomCommand
+    ) throws(RoomFailure) {
+        guard command.requester.role == .moderator else { throw .unauthorized }
+        guard self[number].isPrivate else { throw .invalidState }
+        if isListed { return self[number].list(user) }
+        guard self[number].lists(user.text) else { return }
+        self[number].users?.removeAll { $0 == user }
+        self[number].readPositions[user] = nil
+        let (id, at) = (records[number].id, command.origin.at)
+        let removal = RoomRecord.Removal(
+            user: user, clients: self[number].seats.filter { $0.user == user }.map(\.client))
+        let count = self[number].members.count { $0 != user }
+        let notifications: [ChatReply] = [
+            .watchEnded(room: id),
+            .memberLeft(room: id, user: user.text, memberCount: count, reason: .removed, at: at),
+        ]
+        for notification in notifications {
+            records[number].events.append(
+                .init(index: index, notification: notification, removal: removal))
+        }
+        removeSeats(.removed, at) { $0 == id && $1.user == user }
+    }
+}
+
+extension RoomRequester {
+    /// True for a moderator, and for this author or creator.
+    fileprivate func mayAct(for owner: String) -> Bool {
+        role == .moderator || user?.hasSameBytes(owner) == true
+    }
+}
+
+extension UInt64 {
+    /// A sequence number or revision whose epoch may be the placeholder for the current one. No
+    /// simulated cluster was restored, so that is 0.
+    var inFirstEpoch: UInt64 { self >> 40 == 0xFF_FFFF ? self & (1 << 40 - 1) : self }
+}

@@ -1,0 +1,164 @@
+/// A backend that uses chat without joining. It is not among `serviceSimulations`, because it needs
+/// chat clients beside it; `ModelChecker` and `ChatChecker` judge its answers.
+package let roomSimulation = ServiceSimulation(
+    Chat.number, minVersion: RoomCommand.since, RoomWorkload.self
+) { BatchAtomicityChecker() }
+
+/// Publishes, edits, deletes and reads messages in all rooms, also in batches and bulks, and keeps
+/// a few rooms of its own, whose users come and go.
+///
+/// The `keys` of its options are the users of the chat clients.
+struct RoomWorkload: ServiceWorkload {
+    private let tag: String
+    private let options: WorkloadOptions
+    /// The rooms of the last list, and those created since.
+    private var rooms: [RoomInfo] = []
+    private var cursor: String?
+    /// The name of the current operation, and the number of texts made for it.
+    private var (name, textCount) = ("", 0)
+    private(set) var isSatisfied = false
+
+    init(_ options: WorkloadOptions, _ id: ClientID) {
+        tag = options.tag ?? "c\(id.rawValue)"
+        self.options = options
+    }
+
+    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
+        (name, textCount) = ("\(tag)-\(operation)", 0)
+        let list = ServiceMessage.room("", query: ChatQuery(.rooms(name: nil, Paging()), by: nil))
+        if isQuiescing || operation % 12 == 1 { return list }
+        let own = rooms.filter { $0.creation.creator == tag }
+        guard let kept = own.last, !prng.chance(1, in: 20) else { return creation(&prng) }
+        let room = prng.chance(1, in: 2) ? prng.pick(own) : prng.pick(rooms)
+        switch prng.below(40) {
+        case 0:
+            let command = RoomCommand(.deleteRoom, by: prng.pick([nil, tag, options.keys[0]]))
+            return .room(kept.creation.id.description, command)
+        case 1..<9: return query(about: room, &prng)
+        case 9..<18: return batch(in: room, &prng)
+        case 18..<21:
+            let commands = (0..<prng.int(in: 2..<4)).map { _ in command(in: room, &prng) }
+            return ServiceMessage(Bulk(commands.map { .message($0) }))
+        default: return command(in: room, &prng)
+        }
+    }
+
+    private func creation(_ prng: inout Prng) -> ServiceMessage {
+        let users = prng.chance(5, in: 6) ? options.keys.filter { _ in prng.chance(3, in: 4) } : nil
+        let command = ServiceMessage.room(
+            "\(tag) \(prng.below(2))",
+            RoomCommand(.create(description: prng.pick(["", "d"]), users: users), by: tag))
+        return prng.chance(1, in: 2) ? command : ServiceMessage(Batch([command], key: name))
+    }
+
+    /// A batch is rolled back if a later command fails, such as a write whose version never matches.
+    private mutating func batch(in room: RoomInfo, _ prng: inout Prng) -> ServiceMessage {
+        let isKeyed = prng.chance(1, in: 2)
+        var commands = (0..<prng.int(in: 1..<4)).map { _ in
+            command(in: room, isRetried: isKeyed, &prng)
+        }
+        if prng.chance(1, in: 2) {
+            let version: UInt64? = prng.chance(1, in: 2) ? .max : nil
+            commands.append(.cache(tag, .put(options.value(name), ifVersion: version, life: nil)))
+        }
+        return ServiceMessage(Batch(commands, key: isKeyed ? name : nil))
+    }
+
+    /// A message that `isRetried` has a client message ID, which may outlast an idempotency key.
+    private mutating func command(
+        in room: RoomInfo, isRetried: Bool = false, _ prng: inout Prng
+    ) -> ServiceMessage {
+        textCount += 1
+        let (text, user) = ("\(name).\(textCount)", prng.pick(options.keys))
+        let data = prng.chance(1, in: 2) ? options.message(text) : nil
+        let sequence = drawSequence(in: room, &prng)
+        var actor = prng.chance(2, in: 3) ? nil : user
+        let action: RoomCommand.Action
+        switch prng.below(room.details.isPrivate ? 18 : 12) {
+        case 0..<5:
+            let id = isRetried || prng.chance(1, in: 2) ? text : nil
+            action = .publish(content: text + " published", data: data, clientMessageID: id)
+            actor = prng.chance(1, in: 4) ? tag : user
+        case 5, 6: action = .edit(sequence: sequence, MessageEdit(content: "[\(text)]"))
+        case 7: action = .edit(sequence: sequence, MessageEdit(data: .set(data)))
+        case 8, 9: action = .deleteMessage(sequence: sequence)
+        case 10: (action, actor) = (.markRead(sequence: sequence), user)
+        default:
+            action = prng.chance(3, in: 5) ? .addUser(user) : .removeUser(user)
+            if prng.chance(3, in: 4) { actor = nil }
+        }
+        return .room(room.creation.id.description, RoomCommand(action, by: actor))
+    }
+
+    /// Mostly a recent message, and sometimes one that does not exist yet.
+    private func drawSequence(in room: RoomInfo, _ prng: inout Prng) -> UInt64 {
+        let last = room.details.lastSequence
+        let sequence =
+            prng.chance(1, in: 4) ? prng.below(last + 1) : last - min(last, prng.below(4))
+        return History.sequence(
+            of: sequence + 1, in: prng.chance(1, in: 20) ? 1 : History.currentEpoch)
+    }
+
+    private func query(about room: RoomInfo, _ prng: inout Prng) -> ServiceMessage {
+        let user = prng.chance(1, in: 2) ? nil : prng.pick(options.keys)
+        let paging = Paging(
+            after: prng.chance(1, in: 2) ? nil : prng.pick(options.keys), limit: prng.int(in: 1..<4)
+        )
+        let subject: ChatQuery.Subject
+        switch prng.below(options.speaksJSON ? 8 : 10) {
+        case 0: subject = .room
+        case 1: subject = .members(paging)
+        case 2: subject = .users(paging)
+        case 3, 4:
+            let named = prng.chance(1, in: 3) ? room.creation.name : nil
+            let page = Paging(after: named == nil ? cursor : nil, limit: paging.limit)
+            return .room("", query: ChatQuery(.rooms(name: named, page), by: user))
+        case 5..<8:
+            let before = prng.chance(1, in: 2) ? drawSequence(in: room, &prng) : nil
+            let after = prng.chance(1, in: 2) ? drawSequence(in: room, &prng) : nil
+            subject = .history(
+                HistoryRange(
+                    before: before?.inCurrentEpoch, after: after?.inCurrentEpoch,
+                    limit: prng.pick([1, 2, 5, 50])))
+        default:
+            let target: Signal.Target =
+                prng.chance(1, in: 2) ? .room(room.creation.id) : .user(prng.pick(options.keys))
+            return ServiceMessage(Signal(to: target, from: user ?? tag, name: name))
+        }
+        return .room(room.creation.id.description, query: ChatQuery(subject, by: user))
+    }
+
+    mutating func accept(
+        _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
+    ) -> Bool {
+        if case .done(let answers)? = answer.batchAnswer { answers.forEach { learn(from: $0) } }
+        guard case .rooms(let listed, let next)? = answer.roomAnswer else {
+            learn(from: answer)
+            return answer.service != Chat.number || answer.roomAnswer != nil
+        }
+        cursor = next
+        if case .rooms(nil, Paging(), _)? = request.chatQuery?.subject {
+            rooms = listed
+            isSatisfied = isQuiescing
+        }
+        return true
+    }
+
+    private mutating func learn(from answer: ServiceMessage) {
+        let position = rooms.firstIndex { $0.creation.id.description == answer.key }
+        switch (answer.roomAnswer, position) {
+        case (.room(let room)?, nil): rooms.append(room)
+        case (.published(_, let sequence, _)?, let position?):
+            rooms[position].details.lastSequence = sequence
+        case (.failed(.roomNotFound)?, let position?): rooms.remove(at: position)
+        default: break
+        }
+    }
+}
+
+extension UInt64 {
+    /// Both bounds of a page have the same epoch.
+    fileprivate var inCurrentEpoch: UInt64 {
+        History.sequence(of: History.numberInEpoch(of: self), in: History.currentEpoch)
+    }
+}
