@@ -83,8 +83,7 @@ public struct Cache: Service {
         }
     }
 
-    /// The entry's index is the version of the value.
-    public static func entrySharing(of command: CacheCommand) -> EntrySharing { .oncePerKey }
+    public static func entrySharing(of command: CacheCommand) -> EntrySharing { .always }
 
     /// Writes or removes a value, unless its version differs from the expected one.
     public mutating func apply(

@@ -3,7 +3,7 @@
 /// Fingerprints are random, so a tree of 100,000 would miss the processor's cache at most of its
 /// levels. Here their highest bits select a small bucket. Buckets are sorted, so a search stays
 /// logarithmic if a client forges fingerprints that share one.
-struct FingerprintIndex: Sendable {
+struct FingerprintIndex: Sequence, Sendable {
     struct Item: Comparable, Sendable {
         let fingerprint: UInt64
         let sequence: UInt64
@@ -20,7 +20,10 @@ struct FingerprintIndex: Sendable {
     private(set) var count = 0
 
     /// The bounds on the average length of a bucket.
-    private static let load = 4...24
+    private static var load: ClosedRange<Int> { 4...24 }
+
+    /// Iterates in ascending order, whatever the number of buckets.
+    func makeIterator() -> FlattenSequence<[[Item]]>.Iterator { buckets.joined().makeIterator() }
 
     /// The items with this fingerprint, oldest first.
     func items(with fingerprint: UInt64) -> ArraySlice<Item> {
@@ -48,14 +51,16 @@ struct FingerprintIndex: Sendable {
     private func position(of item: Item) -> (bucket: Int, offset: Int) {
         let bucket = Int(item.fingerprint >> (64 - bits))
         let offset = buckets[bucket].withUnsafeBufferPointer { items in
-            items.indices.partitioningIndex { items[$0] >= item }
+            // A scan loads all cache lines of a short bucket at once, and a search one by one.
+            guard items.count > 2 * Self.load.upperBound else { return items.count { $0 < item } }
+            return items.indices.partitioningIndex { items[$0] >= item }
         }
         return (bucket, offset)
     }
 
     private mutating func resize(bits: Int) {
         var resized = [[Item]](repeating: [], count: 1 << bits)
-        for item in buckets.joined() { resized[Int(item.fingerprint >> (64 - bits))].append(item) }
+        for item in self { resized[Int(item.fingerprint >> (64 - bits))].append(item) }
         (buckets, self.bits) = (resized, bits)
     }
 }

@@ -184,8 +184,7 @@ public struct CommandTraits: Equatable, Sendable {
 /// of them.
 public enum EntrySharing: Equatable, Sendable {
     case never
-    /// With commands for other keys. For example, the index is the version of a cached value, so
-    /// two writes of one key would get the same version.
+    /// Only with commands for other keys.
     case oncePerKey
     case always
 }

@@ -362,6 +362,8 @@ public struct Options: Equatable, Sendable {
         if prng.chance(1, in: 3) { limits.joinHistory = prng.int(in: 0..<20) }
         if prng.chance(1, in: 2) { segmentBytes = 1 << prng.int(in: 10..<17) }
         limits.commandsPerEntry = prng.chance(1, in: 3) ? prng.int(in: 1..<4) : 64
+        // The later a tick, the more commands share an entry.
+        if prng.chance(1, in: 3) { tickLateness = .microseconds(1 << 12) }
         raft.acknowledgesCommits = prng.chance(1, in: 4)
     }
 

@@ -14,7 +14,7 @@ struct FingerprintIndexTests {
             FingerprintIndex.Item(fingerprint: prng.next() >> shift, sequence: UInt64($0))
         }
         func expect(_ present: ArraySlice<FingerprintIndex.Item>) {
-            #expect(index.count == present.count)
+            #expect(index.count == present.count && Array(index) == present.sorted())
             for item in items {
                 let expected = present.filter { $0.fingerprint == item.fingerprint }
                 #expect(Array(index.items(with: item.fingerprint)) == expected)

@@ -38,12 +38,15 @@ struct SharedEntryTests {
 
     @Test("commands that arrive before a tick share an entry", arguments: [false, true])
     func shared(atLeader: Bool) {
-        #expect(entrySizes([job, put("a"), job, put("b")], atLeader: atLeader) == [4])
+        #expect(entrySizes([job, put("a"), job, put("a")], atLeader: atLeader) == [4])
         #expect(entrySizes([job], atLeader: atLeader) == [1])
     }
 
-    @Test("two writes of one cache key are in different entries, and so get different versions")
-    func sameKey() { #expect(entrySizes([put("a"), put("b"), put("a"), job]) == [2, 2]) }
+    @Test("an entry changes each lock once")
+    func sameLock() {
+        let releases = ["a", "b", "a", "c"].map { ServiceMessage.lock($0, .release(fence: nil)) }
+        #expect(entrySizes(releases) == [2, 2])
+    }
 
     @Test("a command that needs its own entry keeps its position")
     func order() {

@@ -233,14 +233,13 @@ public struct ReplicatedState: Equatable, Sendable {
     private mutating func run(
         _ header: RequestNumbering, _ operation: Operation?, _ entry: inout AppliedEntry
     ) {
-        let (sessionBytes, firstEffect) = (sessions.byteCount, entry.effects.count)
+        let (sessionBytes, position) = (sessions.byteCount, entry.effects.count)
+        // The outcome precedes the events that the command causes, so reserve its position.
+        entry.effects.append(.outcome(session: header.session, sequence: header.sequence, .done))
         let outcome = executeOnce(header, operation, &entry)
         if entry.isMetered { meterSession(header.session, outcome, since: sessionBytes, &entry) }
-        // Move the outcome ahead of the events that the command caused. There are rarely many.
-        entry.effects.append(.outcome(session: header.session, sequence: header.sequence, outcome))
-        for index in (firstEffect..<entry.effects.count - 1).reversed() {
-            entry.effects.swapAt(index, index + 1)
-        }
+        entry.effects[position] = .outcome(
+            session: header.session, sequence: header.sequence, outcome)
     }
 
     /// A client session and its stored outcomes are charged to the caller who uses it.

@@ -69,7 +69,7 @@ struct ProposalModel: StepModel {
                 if traits.grantsResource { grants += 1 }
                 try require(
                     Self.mayShare(part) && traits.maxWait == .zero, "shares an entry with \(part)")
-                guard part.service == Cache.number || part.service == Locks.number else { continue }
+                guard part.service == Locks.number else { continue }
                 let key = ServiceKey(part.service, TextKey(part.key))
                 try require(!earlier.contains(key), "changes \(part.key) twice in one entry")
                 keys.append(key)
