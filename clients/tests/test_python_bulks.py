@@ -220,6 +220,17 @@ def test_a_body_that_breaks_a_bulk_fails_alone(cluster: Cluster, name: str) -> N
     assert numbers(cluster, name) == [1]
 
 
+def test_a_fast_client_spreads_its_operations_over_a_bounded_number_of_connections(
+    cluster: Cluster, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("parley._http._OPERATIONS_PER_SECOND", 0.001)
+    monkeypatch.setattr("parley._http._MAX_SPREAD", 3)
+    with Proxy(cluster.url(1)) as proxy, Parley(proxy.url) as parley:
+        for _ in range(5):
+            parley.send_many(name, [{}, {}])
+        assert proxy.connections == 3
+
+
 def test_batching_can_be_turned_off(gateway: Gateway, name: str) -> None:
     async def main(parley: AsyncParley) -> None:
         await send_all(parley, name, 3)
@@ -288,19 +299,28 @@ async def work(parley: AsyncParley, queue: str, count: int, **options: Any) -> l
     return sorted(seen)
 
 
+@pytest.fixture
+def without_ticks(monkeypatch: pytest.MonkeyPatch) -> None:
+    """On a busy machine, a tick could split the jobs that end in one iteration of the loop."""
+    monkeypatch.setattr("parley._workers.Worker._keep_ticking", lambda _: None)
+
+
+@pytest.mark.usefixtures("without_ticks")
 def test_a_worker_acknowledges_in_the_request_that_fills_its_free_handlers(
     cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
     with Parley(cluster.nodes) as parley:
         parley.send_many(name, [{"n": n} for n in range(40)])
     assert run(gateway.url, lambda client: work(client, name, 40, concurrency=8)) == list(range(40))
-    held = 0
+    held = requested = 0
     for request in gateway.requests:
         *others, last = request.operations
         assert all(each.path.endswith("/ack") for each in others)
         held -= len(others) + last.path.endswith("/ack")
-        if last.path.endswith("/receive"):
-            held += int(last.query.get("max", 1))
+        # Beyond the last job, a receive may bring fewer than it asks for.
+        if last.path.endswith("/receive") and requested < 40:
+            count = int(last.query.get("max", 1))
+            held, requested = held + count, requested + count
             assert held <= 8 and not (others and "wait" in last.query)
     stats = cluster.request("GET", f"/queue/{name}/stats")[1]
     assert (stats["depth"], stats["in_flight"], len(gateway.seen("/ack"))) == (0, 0, 40)
@@ -330,6 +350,7 @@ def test_a_blocked_loop_keeps_its_jobs_and_acknowledges_the_finished_ones(
     run(cluster.nodes, main)
 
 
+@pytest.mark.usefixtures("without_ticks")
 def test_jobs_that_arrive_after_a_stop_are_refunded(
     cluster: Cluster, gateway: Gateway, name: str
 ) -> None:

@@ -2,7 +2,7 @@
 
 import asyncio
 import itertools
-from collections.abc import Iterator
+from collections.abc import Awaitable, Iterator
 from typing import Any
 
 import pytest
@@ -227,5 +227,29 @@ def test_the_chat_methods_can_be_awaited(cluster: Cluster, name: str) -> None:
             await chat.delete_room(id)
             with pytest.raises(ParleyError, match="404 from"):
                 await anext(room)
+
+    asyncio.run(main())
+
+
+def test_on_closed_nodes_a_user_has_only_their_own_permissions(closed_cluster: Cluster) -> None:
+    async def main() -> None:
+        token = closed_cluster.token("--user", "ann", "--write", "room:lobby")
+        async with (
+            AsyncParley(closed_cluster.nodes, token=closed_cluster.access) as backend,
+            AsyncParley(closed_cluster.nodes, token=token) as ann,
+        ):
+            ours = await backend.chat.create_room("ours", private=True, users=["ann"])
+            theirs = await backend.chat.create_room("theirs", private=True, users=["bob"])
+            lobby, private = await ann.room("lobby", "ann"), await ann.room("ours", "ann")
+            refused: list[Awaitable[object]] = [ann.room("theirs", "ann"), ann.chat.signals("bob")]
+            refused += [
+                ann.chat.publish(theirs.id, "ann", "a"),
+                ann.chat.publish(ours.id, "bob", "a"),
+            ]
+            allowed = ann.chat.publish(ours.id, "ann", "hello")
+            ends = await asyncio.gather(*refused, allowed, return_exceptions=True)
+            assert [getattr(end, "status", end) for end in ends] == [403, 403, 403, 403, 1]
+            assert ((await anext(private)).content, await lobby.send("hi")) == ("hello", 1)
+            assert [room.name for room in await ann.chat.rooms()] == ["ours", "lobby"]
 
     asyncio.run(main())

@@ -41,7 +41,7 @@ class Lane:
     def __init__(self) -> None:
         self._waiting: deque[Call] = deque()
         self._in_flight = 0
-        #: A task will take the waiting calls in the next iteration of the loop.
+        #: A task is about to take the waiting calls.
         self._is_starting = False
         self._timer: asyncio.TimerHandle | None = None
 
@@ -72,6 +72,8 @@ class Lane:
         self._advance(cluster, _MAX_IN_FLIGHT)
 
     async def _send_next(self, cluster: "Cluster") -> None:
+        # Calls that have a task of their own arrive one iteration after those that do not.
+        await asyncio.sleep(0)
         self._is_starting = False
         calls = [call for call in take_bulk(self._waiting) if not call.reply.future.cancelled()]
         self._advance(cluster, _USUAL_IN_FLIGHT)

@@ -23,14 +23,13 @@ Listener = Callable[[str, Data], None]
 #: The equivalent HTTP status of each error code.
 _STATUSES = {
     "UNAUTHENTICATED": 401,
-    **dict.fromkeys(["UNAUTHORIZED", "NOT_MEMBER"], 403),
+    "UNAUTHORIZED": 403,
     **dict.fromkeys(["ROOM_NOT_FOUND", "MESSAGE_NOT_FOUND"], 404),
-    "INVALID_STATE": 409,
-    "ALREADY_ACKNOWLEDGED": 422,
-    "RATE_LIMITED": 429,
+    **dict.fromkeys(["INVALID_STATE", "NOT_MEMBER"], 409),
+    **dict.fromkeys(["RATE_LIMITED", "ROOM_LIMIT", "ROOM_FULL"], 429),
     **dict.fromkeys(["UNAVAILABLE", "ADMIN_NODE_UNAVAILABLE", "OVERLOADED"], 503),
     **dict.fromkeys(["OUTCOME_UNKNOWN", "SESSION_EXPIRED"], 504),
-    **dict.fromkeys(["STATE_FULL", "ROOM_LIMIT", "ROOM_FULL"], 507),
+    "STATE_FULL": 507,
 }
 
 
@@ -180,10 +179,10 @@ class ChatConnection:
             raise outdated_error(kind, str(self.node))
         if code == "NOT_MEMBER":
             raise NotMember(detail, status=status)
-        if status in (429, 503, 504):
+        if status in (503, 504) or code == "RATE_LIMITED":
             pause = 1 if status == 429 else 0
             raise AttemptError(detail, in_doubt=status == 504, status=status, retry_after=pause)
-        raise (Full if status == 507 else ParleyError)(detail, status, str(self.node), data)
+        raise (Full if status in (429, 507) else ParleyError)(detail, status, str(self.node), data)
 
     # Responses and events
 
