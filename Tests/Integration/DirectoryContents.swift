@@ -4,10 +4,13 @@ import Foundation
 /// The test data in `Tests/Directories`, which is the same for every version. Writes the data to a
 /// cluster, and verifies it.
 struct DirectoryContents {
-    /// False for clusters of version 1, which had only chat and registers.
-    let hasServices: Bool
-    /// False before cluster version 12.
-    let hasJobs: Bool
+    /// The cluster version of the release that writes the data.
+    let version: Int
+
+    /// Version 1 had only chat and registers.
+    private var hasServices: Bool { version > 1 }
+    private var hasJobs: Bool { version >= 12 }
+    private var hasPrivateRooms: Bool { version >= 13 }
 
     private static let lines = 60
 
@@ -46,9 +49,11 @@ struct DirectoryContents {
                 for: "register_written")
         }
         if hasJobs { try writeJobs(to: "early", at: node) }
+        if hasPrivateRooms { try writePrivateRoom("early", at: node) }
         if withSnapshot { try fillLog(of: node) }
         if hasServices { try writeServices(to: node) }
         if hasJobs { try writeJobs(to: "late", at: node) }
+        if hasPrivateRooms { try writePrivateRoom("late", at: node) }
     }
 
     /// Writes until the node takes a snapshot. The values are identical, so the archive compresses
@@ -125,6 +130,30 @@ struct DirectoryContents {
         _ = try sendRequest("POST", node, "/cache/\(queue)/increment?by=7")
     }
 
+    /// Leaves an edited message with data, a deleted one, a read position and a list of users.
+    private func writePrivateRoom(_ name: String, at node: NodeProcess) throws {
+        @discardableResult
+        func put(_ method: String, _ path: String, _ body: String = "") throws -> [String: Any] {
+            let answer = try sendRequest(method, node, path, body)
+            guard answer.status < 300 else { throw LiveFailure("\(path): \(answer.status)") }
+            return answer.json
+        }
+        try eventually("the cluster supports private rooms") {
+            node.statusValue("cluster_version") ?? 0 >= 13
+        }
+        let creation = #"{"room_name": "\#(name)", "creator_id": "ann", "private": true}"#
+        let room = "/rooms/\(try put("POST", "/rooms", creation)["room_id"] as? String ?? "")"
+        try put("PUT", "\(room)/users/ann")
+        let publish = #"""
+            {"method": "POST", "path": "\#(room)/messages",
+             "body": {"username": "ann", "content": "first", "data": {"a": "é"}}}
+            """#
+        try put("POST", "/bulk", #"{"operations": [\#(publish), \#(publish), \#(publish)]}"#)
+        try put("PATCH", "\(room)/messages/1", #"{"content": "edited"}"#)
+        try put("DELETE", "\(room)/messages/2")
+        try put("PUT", "\(room)/read", #"{"username": "ann", "sequence_number": 2}"#)
+    }
+
     private func upload(
         _ method: String, _ path: String, _ fields: String, _ body: [UInt8], to node: NodeProcess
     ) throws -> HTTPAnswer {
@@ -148,7 +177,9 @@ struct DirectoryContents {
         let socket = try node.connect()
         defer { socket.close() }
         let list = try socket.request("discover_rooms", for: "global_rooms_list")
-        let rooms = list.data["rooms"] as? [[String: Any]] ?? []
+        let rooms = (list.data["rooms"] as? [[String: Any]] ?? []).filter {
+            $0["private"] as? Bool != true
+        }
         expect(rooms.count == 3, "rooms: there are \(rooms.count)")
         for (number, room) in rooms.enumerated() {
             let (name, description) = names(number)
@@ -178,7 +209,24 @@ struct DirectoryContents {
         for queue in hasJobs ? ["early", "late"] : [] {
             missing += try missingJobs(of: queue, in: node)
         }
+        for name in hasPrivateRooms ? ["early", "late"] : [] {
+            missing += try missingInPrivateRoom(name, at: node)
+        }
         return missing
+    }
+
+    private func missingInPrivateRoom(_ name: String, at node: NodeProcess) throws -> [String] {
+        func get(_ path: String) throws -> [String: Any] { try sendRequest("GET", node, path).json }
+        let rooms = try get("/rooms?name=\(name)&username=ann")["rooms"] as? [[String: Any]]
+        guard let room = rooms?.first, let id = room["room_id"] as? String,
+            room["private"] as? Bool == true, room["unread_count"] as? Int == 1,
+            room["revision"] as? Int == 2
+        else { return ["private room \(name): \(rooms ?? [])"] }
+        let messages = try get("/rooms/\(id)/messages")["messages"] as? [[String: Any]] ?? []
+        let isComplete =
+            messages.map { $0["content"] as? String } == ["edited", "[deleted]", "first"]
+            && messages.map { $0["data"] as? [String: String] } == [["a": "é"], nil, ["a": "é"]]
+        return isComplete ? [] : ["messages of \(name): \(messages)"]
     }
 
     private func missingJobs(of queue: String, in node: NodeProcess) throws -> [String] {

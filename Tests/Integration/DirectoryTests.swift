@@ -33,7 +33,7 @@ private enum OldDirectories {
 
     static func expected(in file: String) -> DirectoryContents {
         let version = Int(file.prefix { $0.isNumber }) ?? 0
-        return DirectoryContents(hasServices: version > 1, hasJobs: version >= 12)
+        return DirectoryContents(version: version)
     }
 }
 
@@ -72,7 +72,7 @@ extension Live {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             let version = node.statusValue("newest_version") ?? 1
-            let contents = DirectoryContents(hasServices: version > 1, hasJobs: version >= 12)
+            let contents = DirectoryContents(version: version)
             let kept = getenv("KEEP_DIRECTORY")
             try contents.write(to: node, withSnapshot: kept != nil && contents.hasServices)
             try node.terminate()
