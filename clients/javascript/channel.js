@@ -40,17 +40,16 @@ const WITHOUT_ERROR_TYPE = ["discover_rooms", "leave_room", "unwatch_room", "unl
 const STATUSES = {
   UNAUTHENTICATED: 401,
   UNAUTHORIZED: 403,
-  NOT_MEMBER: 403,
   ROOM_NOT_FOUND: 404,
   MESSAGE_NOT_FOUND: 404,
   NAME_TAKEN: 409,
   INVALID_STATE: 409,
   DELETION_FAILED: 409,
-  ALREADY_ACKNOWLEDGED: 422,
+  OVERLOADED: 429,
   RATE_LIMITED: 429,
-  OVERLOADED: 503,
   UNAVAILABLE: 503,
   ADMIN_NODE_UNAVAILABLE: 503,
+  NOT_MEMBER: 503,
   OUTCOME_UNKNOWN: 504,
   SESSION_EXPIRED: 504,
   ROOM_LIMIT: 507,
@@ -220,13 +219,11 @@ export class Channel {
    * @param {Json} answer
    */
   #failure(type, answer) {
-    const code = answer.error_code;
     if (isUnknownType(type, answer)) return unsupported(type, this.node);
-    const status = STATUSES[code] ?? 400;
+    const status = STATUSES[answer.error_code] ?? 400;
     const detail = answer.error ?? answer.reason ?? answer.message;
-    // After NOT_MEMBER, the room joins again.
-    if ([429, 503, 504].includes(status) || code === "NOT_MEMBER") {
-      const keepNode = code === "RATE_LIMITED" || code === "OVERLOADED";
+    if ([429, 503, 504].includes(status)) {
+      const keepNode = status === 429;
       return new AttemptError(detail, {
         status, refused: status !== 504, keepNode, retryAfter: keepNode ? 1 : 0,
       });

@@ -15,7 +15,7 @@ import pytest
 from console import MARKUP, TIMEOUT_MS, Console, call, png
 from playwright.sync_api import Browser, Locator, expect, sync_playwright
 
-from cluster import NODES, PROGRAMS, ROOT, Cluster
+from cluster import NODES, PROGRAMS, ROOT, Cluster, until
 from parley import Parley, ParleyError
 from ports import free_ports
 
@@ -140,7 +140,6 @@ def create_private_room(ann: User, *others: User) -> None:
     ann.page.get_by_label("Room name").fill("Launch")
     ann.page.get_by_label("Topic").fill("Getting version 2 out of the door")
     ann.page.get_by_role("radio", name="Private").check()
-    ann.inspect("team-chat-new-room")
     ann.press("Create")
     ann.press("People")
     ann.press("Add ben")
@@ -158,7 +157,7 @@ def talk(ann: User, ben: User, cat: User, directory: Path) -> list[str]:
     """Returns the conversation."""
     ann.say("Shall we ship on Thursday?")
     ben.act("Shall we ship", "Reply")
-    ben.say("Yes, the release notes are redy.")
+    ben.say("Yes, the release notes are nearly done.")
     expect(cat.page.locator("blockquote")).to_have_text("ann Shall we ship on Thursday?")
     (directory / "cover.png").write_bytes(png("indigo"))
     cat.page.locator("#file").set_input_files(directory / "cover.png")
@@ -168,14 +167,26 @@ def talk(ann: User, ben: User, cat: User, directory: Path) -> list[str]:
     ben.say("Do you have a minute?")
     ben.enter("launch")
     expect(ann.entry("ben")).to_have_accessible_name("ben, online, 1 unread")
-    ben.page.get_by_label("Message", exact=True).press_sequentially("Looks great", delay=250)
-    ann.sees("ben is typing", within="#typing")
+
+    def shows_typing() -> bool:
+        ben.page.get_by_label("Message", exact=True).press("a")
+        return ann.page.locator("#typing").inner_text().startswith("ben is typing")
+
+    ann.page.mouse.move(0, 0)
+    until(shows_typing, "ben's typing")
     ann.inspect("team-chat")
-    ann.enter("ben")
-    ann.enter("launch")
+    ann.page.set_viewport_size({"width": 360, "height": 740})
+    for title in ["ben", "launch"]:
+        expect(ann.entry(title)).to_be_hidden()
+        ann.press("All conversations")
+        ann.enter(title)
+    ann.page.set_viewport_size({"width": 1200, "height": 800})
     cat.say("The password is hunter2")
     conversation = ["ann added ben.", "ann added cat.", "Shall we ship on Thursday?"]
-    conversation += ["Yes, the release notes are redy.", "Here is the cover for the announcement."]
+    conversation += [
+        "Yes, the release notes are nearly done.",
+        "Here is the cover for the announcement.",
+    ]
     conversation += ["The password is hunter2"]
     for user in [ann, ben, cat]:
         expect(user.texts).to_have_text(conversation)
@@ -195,11 +206,12 @@ def fail_over(cluster: Cluster, ann: User, ben: User, cat: User, before: list[st
     cluster.pause(other)
     cluster.kill(leader)
     ann.say(MARKUP)
-    ben.act("redy", "Edit")
+    ben.act("nearly done", "Edit")
     ben.say("Yes, the release notes are ready.")
     cat.delete("hunter2")
     ann.sees("Reconnecting", "Sending", within=".conversation")
-    ann.inspect("team-chat-reconnecting")
+    for user in [ben, cat]:
+        user.sees("Saving", within="#messages")
     cluster.resume(other)
 
     after = [*before[:3], "Yes, the release notes are ready.", before[4], DELETED, MARKUP]

@@ -123,7 +123,7 @@ export async function aBackendUsesRoomsWithoutASocket() {
   const { chat } = connect(proxy);
   const room = await chat.createRoom(name, { creator: "ann", description: "for all" });
   await fails(chat.createRoom(name, { creator: "ben" }), "Conflict");
-  assert.deepEqual(await chat.findRoom(name), room);
+  assert.deepEqual(await chat.findRoom(name, { user: "ann" }), room);
   await control("lose", "message_id");
   assert.equal(await chat.publish(room.id, "ann", "one", { data: 7 }), 1);
   assert.equal(await chat.publish(room.id, "ann", "two"), 2);

@@ -22,6 +22,8 @@ const PAGE_SIZE = 50;
 export class Conversation {
   /** @type {Draft[]} */
   outbox = [];
+  /** @type {Set<number>} The messages whose edit or deletion is not yet confirmed. */
+  changing = new Set();
   #team;
   #room;
   /** @type {Map<number, Message>} Also holds quoted and changed messages before `#first`. */
@@ -156,14 +158,27 @@ export class Conversation {
    * @param {string} content
    */
   async edit(message, content) {
-    await this.#room.edit(message.sequence, content);
+    await this.#whileChanging(message, this.#room.edit(message.sequence, content));
   }
 
   /** @param {Message} message */
   async delete(message) {
     const picture = pictureOf(message);
-    await this.#room.deleteMessage(message.sequence);
+    await this.#whileChanging(message, this.#room.deleteMessage(message.sequence));
     if (picture) await this.#team.parley.deleteImage(picture);
+  }
+
+  /**
+   * @param {Message} message
+   * @param {Promise<unknown>} change
+   */
+  #whileChanging({ sequence }, change) {
+    this.changing.add(sequence);
+    this.#team.onChange();
+    return change.finally(() => {
+      this.changing.delete(sequence);
+      this.#team.onChange();
+    });
   }
 
   /** @param {Message} message */

@@ -39,12 +39,14 @@ export function icon(name) {
 export const iconButton = (name, label, onclick) =>
   h("button.icon", { type: "button", ariaLabel: label, title: label, onclick }, icon(name));
 
+const HUES = [245, 160, 45, 15, 350, 200, 300];
+
 /** @param {string} user */
 export function avatar(user) {
   const hash = [...user].reduce((sum, letter) => (sum * 31 + letter.charCodeAt(0)) % 9973, 0);
   const element = h("span.avatar", { ariaHidden: "true" });
   element.dataset.initial = [...user][0];
-  element.style.setProperty("--hue", String(hash * 47 % 360));
+  element.style.setProperty("--hue", String(HUES[hash % HUES.length]));
   return element;
 }
 

@@ -35,7 +35,7 @@ export function dayView(time) {
  */
 export function messageView(message, context) {
   const { username, timestamp, editedAt, deleted } = message;
-  const { quote, continues, team } = context;
+  const { quote, continues, team, conversation } = context;
   const picture = pictureOf(message);
   // A tap focuses the message, which shows its buttons.
   const element = h("article.message", { tabIndex: -1 },
@@ -48,7 +48,8 @@ export function messageView(message, context) {
       quote && h("blockquote", {}, h("b", {}, quote.username), " ", h("bdi", {}, textOf(quote))),
       h("p.line", { dir: "auto" },
         h("span.text", {}, textOf(message)),
-        editedAt && !deleted && h("small", {}, " (edited)")),
+        editedAt && !deleted && h("small", {}, " (edited)"),
+        conversation.changing.has(message.sequence) && h("small", {}, " Saving…")),
       picture && pictureView(team.parley, picture, username)),
     !deleted && buttons(message, context));
   element.classList.toggle("continues", continues);

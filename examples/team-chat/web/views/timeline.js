@@ -66,8 +66,9 @@ export class Timeline {
     const continues = !isNewDay && !quote && previous?.username === message.username &&
       time.getTime() - before.getTime() < GROUP_INTERVAL;
     const context = { team: this.#team, composer: this.#composer, conversation, quote, continues };
+    const isChanging = conversation.changing.has(message.sequence);
     const item = {
-      key: [message.id, message.revision, quote?.revision, continues],
+      key: [message.id, message.revision, quote?.revision, continues, isChanging],
       create: () => messageView(message, context),
     };
     return isNewDay ? [{ key: ["day", message.id], create: () => dayView(time) }, item] : [item];
