@@ -137,6 +137,21 @@ struct RoomsScreenTests {
         #expect(run.rows[0].hasPrefix(" tea "))
     }
 
+    @Test("edits and deletions replace the text on the screen")
+    func changes() {
+        var run = AppRun()
+        run.openTea()
+        run.receive(.newMessage(room: tea.id, message(1, "ben", "helo")))
+        run.receive(.newMessage(room: tea.id, message(2, "ben", "hunter2")))
+        var (edited, deleted) = (message(1, "ben", "hello"), message(2, "ben", "[deleted]"))
+        (edited.revision, edited.editedAt) = (1, edited.at)
+        (deleted.revision, deleted.isDeleted) = (2, true)
+        for changed in [edited, deleted] { run.receive(.messageChanged(room: tea.id, changed)) }
+        let screen = run.rows.joined(separator: "\n")
+        #expect(screen.contains("ben: hello (edited)") && screen.contains("ben: [deleted]"))
+        #expect(!screen.contains("helo") && !screen.contains("hunter2"))
+    }
+
     @Test("c prompts for a name, looks it up, and creates the room if it is missing")
     func creates() {
         var run = AppRun()
