@@ -30,14 +30,15 @@ extension TableService {
 /// A map from keys to values that may expire.
 public struct ExpiringTable<Value: ExpiringValue>: Sendable {
     public private(set) var values = OrderedMap<TextKey, Value>()
-    private var expiries = TimerHeap<ClusterTime, TextKey>()
+    /// A `TimerHeap` would also index the times by key, which `values` already does.
+    private var expiries = OrderedMap<Pair<ClusterTime, TextKey>, Nothing>()
     /// An estimate of the memory in use.
     public private(set) var byteCount = 0
 
     public init() {}
 
     public var count: Int { values.count }
-    public var nextExpiry: ClusterTime? { expiries.next }
+    public var nextExpiry: ClusterTime? { expiries.first?.key.first }
 
     /// An expired value stays until a log entry removes it, shortly afterwards. Where that matters,
     /// compare `end` with the entry's stamp.
@@ -46,10 +47,22 @@ public struct ExpiringTable<Value: ExpiringValue>: Sendable {
     /// Inserts or replaces a value; nil removes it.
     public mutating func set(_ key: TextKey, _ value: Value?) {
         func weight(_ value: Value) -> Int { value.weight + key.text.utf8.count }
-        byteCount -= values.read(key, weight) ?? 0
-        if let value { byteCount += weight(value) }
-        values[key] = value
-        if let end = value?.end { expiries.schedule(key, at: end) } else { expiries.cancel(key) }
+        let old: Value?
+        if let value {
+            let count = values.count
+            let replaced = values.update(key, default: value) { exchange(&$0, with: value) }
+            old = values.count == count ? replaced : nil
+        } else {
+            old = values.removeValue(forKey: key)
+        }
+        byteCount += (value.map(weight) ?? 0) - (old.map(weight) ?? 0)
+        reschedule(key, from: old?.end, to: value?.end)
+    }
+
+    private mutating func reschedule(_ key: TextKey, from old: ClusterTime?, to new: ClusterTime?) {
+        guard old != new else { return }
+        if let old { expiries.removeValue(forKey: Pair(old, key)) }
+        if let new { expiries[Pair(new, key)] = Nothing() }
     }
 
     /// Modifies a value in place, since it may be expensive to copy. Returns nil if there is none.
@@ -57,13 +70,13 @@ public struct ExpiringTable<Value: ExpiringValue>: Sendable {
         -> Result?
     {
         let changed = values.update(key) { value in
-            let before = value.weight
+            let (weight, oldEnd) = (value.weight, value.end)
             let result = change(&value)
-            return (result, growth: value.weight - before, end: value.end)
+            return (result, growth: value.weight - weight, oldEnd: oldEnd, end: value.end)
         }
-        guard let (result, growth, end) = changed else { return nil }
+        guard let (result, growth, oldEnd, end) = changed else { return nil }
         byteCount += growth
-        if let end { expiries.schedule(key, at: end) } else { expiries.cancel(key) }
+        reschedule(key, from: oldEnd, to: end)
         return result
     }
 
@@ -72,7 +85,8 @@ public struct ExpiringTable<Value: ExpiringValue>: Sendable {
         through stamp: ClusterTime, limit: Int = StateLimits().expiriesPerEntry
     ) -> [(key: TextKey, value: Value)] {
         var expired: [(key: TextKey, value: Value)] = []
-        while expired.count < limit, let (key, _) = expiries.popFirst(through: stamp) {
+        while expired.count < limit, let next = expiries.first?.key, next.first <= stamp {
+            let key = next.second
             if let value = values[key] { expired.append((key, value)) }
             set(key, nil)
         }

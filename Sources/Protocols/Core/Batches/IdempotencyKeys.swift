@@ -65,26 +65,27 @@ public struct IdempotencyKeys: TableService {
 
     /// `fingerprint` identifies the request's commands.
     func lookUp(_ key: TextKey, fingerprint: UInt64, _ entry: borrowing AppliedEntry) -> Lookup {
-        if let stored = table[key] {
-            let isSame = stored.commandsHash == fingerprint
-            return .answered(
-                (isSame ? try? BatchAnswer(decoding: stored.answer) : nil) ?? .keyReused)
-        }
+        var earlier: [TextKey] = []
         if entry.version >= Self.slotsSince, let slot = IdempotencySlot(key.text) {
             var text = key.text
-            let prefix = text.withUTF8 {
-                String(decoding: $0[..<slot.prefixLength], as: UTF8.self)
-            }
-            var earlier: [TextKey] = []
-            for other in keys(withPrefix: prefix, limit: .max) {
+            let prefix = text.withUTF8 { String(decoding: $0[..<slot.prefixLength], as: UTF8.self) }
+            var isOvertaken = false
+            for (other, stored) in table.values.elements(from: TextKey(prefix)) {
+                guard Self.starts(other.text, with: prefix) else { break }
                 guard let used = IdempotencySlot(other.text), used.prefixLength == slot.prefixLength
                 else { continue }
-                guard used.sequence < slot.sequence else { return .answered(.keyReused) }
+                if used.sequence == slot.sequence {
+                    return .answered(stored.answer(to: fingerprint))
+                }
+                if used.sequence > slot.sequence { isOvertaken = true }
                 earlier.append(other)
             }
-            if !earlier.isEmpty { return .new(replacing: earlier) }
+            if isOvertaken { return .answered(.keyReused) }
+        } else if let stored = table[key] {
+            return .answered(stored.answer(to: fingerprint))
         }
-        return hasRoom(entry) ? .new(replacing: []) : .answered(.tooManyKeys)
+        return !earlier.isEmpty || hasRoom(entry)
+            ? .new(replacing: earlier) : .answered(.tooManyKeys)
     }
 
     private func hasRoom(_ entry: borrowing AppliedEntry) -> Bool {
@@ -167,6 +168,11 @@ public struct StoredAnswer {
     let commandsHash: UInt64
     let expiresAt: ClusterTime
     let answer: [UInt8]
+
+    /// The answer to a request with the same key, whose commands have this hash.
+    fileprivate func answer(to hash: UInt64) -> BatchAnswer {
+        (hash == commandsHash ? try? BatchAnswer(decoding: answer) : nil) ?? .keyReused
+    }
 }
 
 extension StoredAnswer: ExpiringValue {

@@ -1,7 +1,7 @@
 extension ServiceTable {
     /// The first cluster version that supports all services used in the batch.
     package func since(_ batch: Batch) -> UInt32 {
-        batch.commands.map { since($0.service) }.max() ?? 1
+        batch.commands.reduce(1) { max($0, since($1.service)) }
     }
 
     /// Applies `Service.finalize` to the answer of a command, or to each answer of a batch or bulk.
