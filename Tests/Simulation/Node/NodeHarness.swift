@@ -184,7 +184,7 @@ struct NodeNet {
             case .halt(let reason):
                 if out.effects.last != .halt(reason) { hasEffectsAfterHalt = true }
             case .call, .abandonCall: remoteEffects.append((id, effect))
-            case .compactLog: break
+            case .compactLog, .storage: break
             case .imageFile(let number, let step):
                 completions.append(.imageFile(number, images[slot].perform(step)))
             }
