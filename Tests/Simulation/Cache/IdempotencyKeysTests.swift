@@ -58,9 +58,8 @@ struct IdempotencyKeysTests {
     func plainKeys(_ prefix: String) {
         var services = Services.empty
         var entry = applied(1)
-        for number in [2, 1] {
-            #expect(version(services.apply(batch("x", "\(prefix)\(number)"), &entry)) == 1)
-        }
+        let answers = [2, 1].map { services.apply(batch("x", "\(prefix)\($0)"), &entry) }
+        #expect(answers.map(version) == [1, 2])
     }
 
     @Test("slot keys are plain keys before version 11, and replace each other from then on")
