@@ -484,6 +484,8 @@ public final class LiveNode: PeerLinkOwner {
         links.close()
         federation.close()
         redis?.stop()
+        // Nothing feeds the watchdog while the state is loaded, which may take minutes.
+        if exitReason == .reloading { manager?.notify("EXTEND_TIMEOUT_USEC=300000000") }
         manager?.stop()
         images.stop()
         if let failure = storage.close(), exitReason == .stopped {

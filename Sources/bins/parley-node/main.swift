@@ -27,23 +27,24 @@ do {
     printError("\(error)")
     exit(2)
 }
+// It keeps its file and its reserve of disk space until the process exits, so all runs share it.
+let log: Log
+do {
+    if let path = settings.logFile {
+        log = try Log(level: settings.logLevel, format: settings.logFormat, file: path)
+    } else {
+        log = Log(level: settings.logLevel, format: settings.logFormat)
+    }
+} catch {
+    printError("\(error)")
+    exit(2)
+}
 while true {
-    if let status = run(settings) { exit(status) }
+    if let status = run(settings, log) { exit(status) }
 }
 
 /// Returns the exit status, or nil if the node must start again.
-func run(_ settings: NodeSettings) -> Int32? {
-    let log: Log
-    do {
-        if let path = settings.logFile {
-            log = try Log(level: settings.logLevel, format: settings.logFormat, file: path)
-        } else {
-            log = Log(level: settings.logLevel, format: settings.logFormat)
-        }
-    } catch {
-        printError("\(error)")
-        return 2
-    }
+func run(_ settings: NodeSettings, _ log: Log) -> Int32? {
     // Checked here to exit with 2, so that systemd does not restart the node with the same files.
     do { _ = try settings.loadCertificate() } catch {
         log.error("\(error)", [:])
@@ -104,8 +105,14 @@ func run(_ settings: NodeSettings) -> Int32? {
         loop.onSignal(signal) { node.isDraining ? node.end(.stopped) : node.drain() }
     }
     loop.run()
+    if node.exitReason == .reloading {
+        // The handlers would now drop a request to stop. End at once instead, as during a start.
+        for number in [SIGTERM, SIGINT] { signal(number, SIG_DFL) }
+    }
     node.shutDown()
     loop.shutDown()
+    // SIGHUP would end the process until the next run handles it, and systemd would not restart it.
+    signal(SIGHUP, SIG_IGN)
     switch node.exitReason {
     case .stopped, nil:
         log.info("stopped", [:])
@@ -121,11 +128,9 @@ func run(_ settings: NodeSettings) -> Int32? {
             log.error("cannot start: \(error)", [:])
             return 1
         }
-        return nil
-    case .reloading:
-        node.releaseState()
-        return nil
+    case .reloading: node.releaseState()
     }
+    return nil
 }
 
 /// The parent process may have blocked signals, in which case only SIGKILL would stop the node.
