@@ -76,6 +76,10 @@ extension Live {
             #expect(changes.statuses == [201, 201, 400, 400])
             let reads = try bulk(node, #"{"method": "GET", "path": "/rooms/\#(id)/messages"}"#)
             #expect((reads.bodies.first?["messages"] as? [Any])?.count == 1)
+            let lists = try bulk(
+                node, #"{"method": "GET", "path": "/rooms?name=team"}"#,
+                #"{"method": "GET", "path": "/rooms?limit=1"}"#)
+            #expect(lists.statuses == [200, 400])
         }
     }
 }

@@ -96,6 +96,15 @@ extension Live {
                     "400 INVALID_CONTENT"
                 ),
                 ("DELETE", room + "?username=ben", "", "403 UNAUTHORIZED"),
+                // Ignoring these names would make the caller a moderator, and the room public.
+                (
+                    "PATCH", room + "/messages/1", #"{"user": "ben", "content": "a"}"#,
+                    "400 INVALID_REQUEST"
+                ),
+                (
+                    "POST", "/rooms", #"{"room_name": "a", "creator_id": "a", "isPrivate": true}"#,
+                    "400 INVALID_REQUEST"
+                ),
             ]
             for (method, target, body, outcome) in expected {
                 #expect(try sendRequest(method, node, target, body).outcome == outcome, "\(target)")

@@ -83,6 +83,18 @@ package enum FieldNames {
             ? .significant : .ignorable
     }
 
+    /// True if an unknown name was probably meant for a chat request's acting user. A request
+    /// without that user may have a moderator's power.
+    package static func suggestsUser(_ name: String) -> Bool {
+        ["user", "username", "userid", "actinguser", "author", "sender"]
+            .contains(words(of: name).joined())
+    }
+
+    /// True if an unknown name was probably meant to make a new room private.
+    package static func suggestsPrivacy(_ name: String) -> Bool {
+        words(of: name).contains { ["private", "privacy", "public", "visibility"].contains($0) }
+    }
+
     /// Truncates a list of names for a response: at most 20, of at most 64 characters each.
     package static func truncated(_ names: [String]) -> [String] {
         names.prefix(20).map { String($0.prefix(64)) }

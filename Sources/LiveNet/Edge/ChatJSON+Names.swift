@@ -51,6 +51,11 @@ extension ChatJSON {
         "room_id", "username", "sequence_number", "epoch",
     ]
 
+    /// Without `username`, these act as the token's user, who may be a moderator.
+    private static let typesWithDefaultUser: Set = [
+        "watch_room", "get_history", "edit_message", "delete_message", "mark_read", "signal",
+    ]
+
     private static let schemas: [String: RequestSchema] = {
         var schemas: [String: RequestSchema] = [
             "send_message": RequestSchema(
@@ -132,6 +137,11 @@ extension ChatJSON {
             case .significant: refused.append(part.name)
             case .ignorable: ignored.append(part.name)
             }
+        }
+        if typesWithDefaultUser.contains(type.text),
+            !fields.contains(where: { $0.name == "username" })
+        {
+            refused += ignored.filter(FieldNames.suggestsUser)
         }
         // Fields next to `data` may belong to the client's own envelope.
         for part in others {

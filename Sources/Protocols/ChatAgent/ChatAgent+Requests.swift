@@ -103,10 +103,9 @@ extension ChatAgent {
             return node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
                 ? nil : .overloaded
         case .markRead(_, let user, _):
-            return node.authorizer(of: connection).actingUser(user) == nil ? .invalidRequest : nil
+            return node.hasValidActingUser(user, connection) ? nil : .invalidRequest
         case .signal(let signal), .postSignal(let signal):
-            let user = node.authorizer(of: connection).actingUser(signal.user)
-            return user == nil ? .invalidRequest : nil
+            return node.hasValidActingUser(signal.user, connection) ? nil : .invalidRequest
         case .listen(let user):
             let users = fanOut.followers.listenedUsers(of: connection)
             return users.count < ChatAgent.maxListenedUsers || users.contains(TextKey(user))
@@ -122,8 +121,8 @@ extension ChatAgent {
         of command: RoomCommand, for key: String, among count: Int, from connection: ConnectionID,
         _ node: NodeCore
     ) -> RequestError? {
-        let user = node.authorizer(of: connection).actingUser(command.requester.user)
-        guard user != nil || !command.needsUser else { return .invalidRequest }
+        guard !command.needsUser || node.hasValidActingUser(command.requester.user, connection)
+        else { return .invalidRequest }
         switch command.action {
         case .create: return count > 1 ? .invalidRequest : refusal(ofRoom: key, isKeyed: true, node)
         case .deleteRoom: return count > 1 ? .invalidRequest : nil
@@ -133,6 +132,13 @@ extension ChatAgent {
 }
 
 extension NodeCore {
+    /// True if the request or its token names a user that can appear in chat. A token's `sub` may
+    /// be any string.
+    @inline(__always)  // A call would copy the node.
+    fileprivate func hasValidActingUser(_ named: String?, _ connection: ConnectionID) -> Bool {
+        authorizer(of: connection).actingUser(named).map(TextRules.isName) ?? false
+    }
+
     /// True if the room has reached its member limit and the user is not a member.
     func isFull(_ room: UniqueID, for user: String) -> Bool {
         let limit = configuration.limits.memberLimit

@@ -137,7 +137,11 @@ extension Bulk {
     }
 
     private static func accepts(chat message: ServiceMessage) -> Bool {
-        if case .signal? = message.chatQuery?.subject { return false }
+        switch message.chatQuery?.subject {
+        // Even a short page of a list may examine every room.
+        case .signal?, .rooms(name: nil, _, _)?: return false
+        default: break
+        }
         switch message.roomCommand?.action {
         case .create?, .deleteRoom?: return false
         default: return true

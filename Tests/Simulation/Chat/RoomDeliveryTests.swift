@@ -295,6 +295,15 @@ struct RoomPermissionTests {
             net.ask(1, net.connectUser("root", write: ["*"]), message) == .failure(.invalidRequest))
     }
 
+    @Test("a token's user must be a valid name to appear in a room", arguments: [" a", "a\u{1B}"])
+    mutating func invalidTokenUser(name: String) {
+        let client = net.connectUser(name, write: ["room:tea"])
+        #expect(net.run(publish("b"), in: tea, by: nil, via: client) == .failure(.invalidRequest))
+        #expect(
+            net.send(1, client, .signal(Signal(to: .room(tea), from: nil, name: "typing")))
+                == [.chat(.requestFailed(.signal(.room(tea)), .invalidRequest))])
+    }
+
     @Test("a retry gets its first answer although the room is gone")
     mutating func retryAfterDeletion() {
         let ann = net.connectUser("ann", write: ["room:tea"])

@@ -84,6 +84,18 @@ struct RoomJSONTests {
                 == .success(.chat(.editMessage(room: room, user: nil, sequence: current, edit))))
     }
 
+    @Test("a misspelled acting user is not ignored, which would make the caller a moderator")
+    func misspelledUser() {
+        func parse(_ fields: String) -> ClientRequest? {
+            let text = #"{"type":"get_history","data":{"room_id":"\#(room)",\#(fields)}}"#
+            return try? ChatJSON.request(parsing: Array(text.utf8), with: reader).get()
+        }
+        #expect(parse(#""user":"eve""#) == nil)
+        #expect(
+            parse(#""username":"eve","user_id":7"#)
+                == .chat(.getHistory(room: room, user: "eve", HistoryRange())))
+    }
+
     @Test("another cluster cannot report a reason that older members do not know")
     func leaveReason() { #expect(LeaveReason(text: "Removed") == .disconnected) }
 }

@@ -20,6 +20,7 @@ extension RouteRequest {
 
     private func checked(_ command: RoomCommand, key: String) throws(HTTPProblem) -> ServiceMessage
     {
+        try checkNoUserIsIgnored(unless: command.requester.user)
         guard command.hasValidFields(for: key) else { throw HTTPProblem(.invalidRequest) }
         guard command.hasValidContent else { throw HTTPProblem(inRoom: .invalidContent) }
         return .room(key, command)
@@ -29,6 +30,12 @@ extension RouteRequest {
         try parseObject(#"{"room_name": ..., "creator_id": ...}"#)
         let name = try requiredString("room_name")
         let isPrivate = try optional("private", reader.bool("private"), "true or false") ?? false
+        if !isPrivate, let name = ignoredNames.list.first(where: FieldNames.suggestsPrivacy) {
+            throw .invalid(
+                "body",
+                "\"\(name.prefix(64))\" is not understood. A room is public unless it has "
+                    + "\"private\": true.")
+        }
         let limit = RoomCommand.maximumInitialUsers
         let users = try optional(
             "users", reader.strings("users", limit: limit), "a list of at most \(limit) names")
@@ -71,6 +78,7 @@ extension RouteRequest {
         let signal = Signal(
             to: target, from: try actingUser("username"), name: try requiredString("name"),
             data: reader.nonNullText("data"))
+        try checkNoUserIsIgnored(unless: signal.user)
         guard signal.hasValidFields else {
             throw .invalid("name", "A signal's name has 1 to 64 bytes, and a user's 1 to 255.")
         }
@@ -91,6 +99,7 @@ extension RouteRequest {
                 "parameter", "Rooms are always read linearizably. To wait for changes, watch one.")
         }
         let user = self["username"]
+        try checkNoUserIsIgnored(unless: user)
         guard user.map(TextRules.hasValidNameLength) ?? true else {
             throw .invalid("username", "A name has 1 to 255 bytes.")
         }
@@ -122,6 +131,16 @@ extension RouteRequest {
         }
         let epoch = self["epoch"] == nil ? nil : UInt64(try number("epoch", 0, 0...Int.max))
         return ChatFields.sequence(value, epoch: epoch)
+    }
+
+    /// Throws if the request has no acting user, but seems to name one in the wrong way.
+    private func checkNoUserIsIgnored(unless user: String?) throws(HTTPProblem) {
+        guard user == nil, let name = ignoredNames.list.first(where: FieldNames.suggestsUser)
+        else { return }
+        throw .invalid(
+            "body",
+            "\"\(name.prefix(64))\" is not understood here. The acting user is \"username\" "
+                + "(\"creator_id\" for a new room), in the body if the route has one.")
     }
 
     /// A user whom only a token can replace.
