@@ -52,7 +52,7 @@ extension ChatJSON {
             out.text(#","admin_node":"#, room.admin)
             out.text(#","members":"#, members)
             out.text(#","created_at":"#, at)
-            ChatFields.details(room.details, &out)
+            ChatFields.details(room.withoutUnrequestedDetails.details, &out)
         case .createFailed(let error, let room):
             createFailed(error, error.explanation, &out)
             if let room { out.text(#","room_id":"#, room) }
@@ -152,7 +152,7 @@ extension ChatJSON {
     private static func list(
         _ rooms: [RoomSummary], of total: Int? = nil, next: String? = nil, _ out: inout [UInt8]
     ) {
-        ChatFields.rooms(rooms, &out)
+        ChatFields.rooms(rooms.map(\.withoutUnrequestedDetails), &out)
         out.text(#","total_count":"#, total ?? rooms.count)
         if let next { out.text(#","has_more":true,"next":"#, next) }
     }
@@ -181,7 +181,7 @@ extension ChatJSON {
         out.text(#","admin_node":"#, reply.room.admin)
         ChatFields.number(#","history_from":"#, reply.historyFrom, &out)
         out.text(#","history_complete":"#, reply.historyComplete)
-        if let details = reply.room.details {
+        if let details = reply.room.details, details.isPrivate || reply.revision != nil {
             out.text(#","private":"#, details.isPrivate)
             out.text(#","last_sequence_number":"#, History.numberInEpoch(of: details.lastSequence))
         }

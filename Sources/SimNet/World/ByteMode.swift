@@ -420,7 +420,8 @@ extension ServerMessage {
         case .chat(.roomCreated(var room, let at, let members)):
             room.description = ""
             room.creator = ""
-            return .chat(.roomCreated(room, createdAt: at, members: members))
+            return .chat(
+                .roomCreated(room.withoutUnrequestedDetails, createdAt: at, members: members))
         case .chat(.joined(let reply)): return .chat(.joined(reply.normalized))
         case .chat(.watching(let reply)): return .chat(.watching(reply.normalized))
         case .chat(.createFailed(.forbidden, _)): return .chat(.createFailed(.unauthorized))
@@ -430,7 +431,12 @@ extension ServerMessage {
             return .chat(.messageFailed(room: room, clientMessageID: id, .unauthorized))
         case .chat(.requestFailed(let request, .forbidden)):
             return .chat(.requestFailed(request, .unauthorized))
-        case .chat(.globalRoomsList(let rooms, _)): return .chat(.globalRoomsList(rooms))
+        case .chat(.roomsList(let rooms)):
+            return .chat(.roomsList(rooms.map(\.withoutUnrequestedDetails)))
+        case .chat(.roomsPage(let rooms, let next)):
+            return .chat(.roomsPage(rooms.map(\.withoutUnrequestedDetails), next: next))
+        case .chat(.globalRoomsList(let rooms, _)):
+            return .chat(.globalRoomsList(rooms.map(\.withoutUnrequestedDetails)))
         case .chat(.deletionFailed(let room, let transaction, let error, _)):
             return .chat(.deletionFailed(room: room, transaction: transaction, error, reason: nil))
         default: return self
@@ -444,6 +450,7 @@ extension JoinReply {
         var reply = self
         (reply.room.description, reply.room.creator) = ("", "")
         reply.room.details?.revision = 0
+        if revision == nil { reply.room = reply.room.withoutUnrequestedDetails }
         return reply
     }
 }

@@ -74,6 +74,29 @@ struct RoomJSONTests {
         }
     }
 
+    @Test("a client that has asked for nothing new gets no new field")
+    func legacyFields() {
+        var summary = RoomSummary(
+            id: room, name: "tea", description: "", memberCount: 0, admin: .node(NodeID(1)))
+        func texts() -> [[UInt8]] {
+            let join = JoinReply(room: summary, members: [], historyFrom: 1, historyComplete: true)
+            let replies: [ChatReply] = [
+                .roomsList([summary]), .globalRoomsList([summary]), .joined(join),
+                .roomCreated(summary, createdAt: WallTime(milliseconds: 0), members: []),
+            ]
+            return replies.map { reply in
+                var text: [UInt8] = []
+                ChatJSON.encode(.chat(reply), in: ChatJSON.Cluster(node: NodeID(1)), into: &text)
+                return text
+            }
+        }
+        let legacy = texts()
+        summary.details = RoomDetails(lastSequence: 3, revision: 1)
+        #expect(texts() == legacy)
+        summary.details?.isPrivate = true
+        #expect(zip(texts(), legacy).allSatisfy { $0 != $1 })
+    }
+
     @Test("null removes the data of an edit, however the other fields are spelled")
     func nullData() {
         let text =

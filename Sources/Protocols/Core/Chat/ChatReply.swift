@@ -220,6 +220,14 @@ extension RoomSummary {
             admin: .node(room.creation.admin))
         details = room.details
     }
+
+    /// The summary as it is sent over WebSocket. A legacy client may refuse fields that it does not
+    /// know, so a public room has its details only in a list for an acting user.
+    public var withoutUnrequestedDetails: RoomSummary {
+        var summary = self
+        if details?.isPrivate == false, details?.readSequence == nil { summary.details = nil }
+        return summary
+    }
 }
 
 /// The answer to a join or a watch.
