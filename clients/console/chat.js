@@ -2,10 +2,10 @@
 
 import { Conflict } from "../javascript/index.js";
 import { confirmUser, statusOf, store, stored, tokenUser } from "./access.js";
-import { Conversation } from "./conversation.js";
+import { Conversation, visit } from "./conversation.js";
 import { element, h } from "./dom.js";
 import { number } from "./format.js";
-import { discountRequest, parley } from "./nodes.js";
+import { discountRequest, hasChatRoutes, parley } from "./nodes.js";
 import { action, link, errorMessage, formValue } from "./page.js";
 import { badge, card, empty, field, listCard, nodeOption, table } from "./parts.js";
 
@@ -49,6 +49,7 @@ const nameForm = (verb) =>
  */
 async function createIfMissing(name) {
   if ((await parley.rooms()).some((room) => room.name === name)) return;
+  if (!hasChatRoutes()) return await visit(name, { user: userName() }, (room) => room.joined());
   await parley.chat.createRoom(name, { creator: userName() }).catch((error) => {
     if (!(error instanceof Conflict)) throw error;
   });

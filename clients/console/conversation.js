@@ -1,7 +1,7 @@
 // One room as the console shows it: its messages, and the lines that are not yet confirmed.
 
 import { access, checkUnauthorized, statusOf } from "./access.js";
-import { parley } from "./nodes.js";
+import { hasChatRoutes, parley } from "./nodes.js";
 import { errorMessage, redraw } from "./page.js";
 
 /**
@@ -156,8 +156,10 @@ export class Conversation {
   async #publish(text) {
     const options = { timeout: RETRY_TIMEOUT };
     await this.room?.joined(options);
+    const { user } = this;
     if (this.mustJoin) await this.room?.send(text, options);
-    else await parley.chat.publish(String(this.room?.id), this.user, text, options);
+    else if (hasChatRoutes()) await parley.chat.publish(String(this.room?.id), user, text, options);
+    else await visit(this.name, { ...options, user, create: false }, (room) => room.send(text));
   }
 
   /** @param {Line} line */
@@ -172,6 +174,17 @@ export class Conversation {
     const isForgotten = this.#token !== "" && access.token === "";
     if (isForgotten || this.unsent.every((line) => line.error)) this.room?.close();
   }
+}
+
+/**
+ * Joins a room for one action.
+ * @param {string} name
+ * @param {{user: string, create?: boolean, timeout?: number}} options
+ * @param {(room: import("../javascript/index.js").Room) => Promise<unknown>} action
+ */
+export async function visit(name, options, action) {
+  const room = parley.room(name, { ...options, history: 1 });
+  await action(room).finally(() => room.close());
 }
 
 /**

@@ -19,6 +19,7 @@ import { Meter } from "./metrics.js";
  * @property {string | null} change_waits
  * @property {number} commit_index
  * @property {number} applied_index
+ * @property {number} cluster_version
  * @property {boolean} ready
  */
 
@@ -111,6 +112,9 @@ export function answering() {
 }
 
 export const statuses = () => answering().flatMap((each) => each.status ?? []);
+
+/** False during a rolling update from a release that has chat only over WebSocket. */
+export const hasChatRoutes = () => !statuses().some((status) => status.cluster_version < 13);
 
 /** The address that the views use. */
 export const addressInUse = () => addresses.find((each) => each.url === parley.node);

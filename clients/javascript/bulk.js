@@ -78,7 +78,7 @@ export function encodeBulk(operations, authorization) {
   const headers = { Accept: JSON_TYPE, "Content-Type": JSON_TYPE };
   if (authorization) headers.Authorization = authorization;
   const bytes = encoder.encode(`{"operations":[${operations.map(({ text }) => text).join(",")}]}`);
-  return { method: "POST", path: "/bulk", headers, bytes };
+  return { method: "POST", path: "/bulk", headers, bytes, operationCount: operations.length };
 }
 
 /**

@@ -5,12 +5,16 @@ import { AttemptError, describe, ParleyError } from "./errors.js";
 import { connect } from "./node-socket.js";
 import { getEnv } from "./platform.js";
 import { concat } from "./request.js";
-import { onAbort } from "./time.js";
+import { now, onAbort } from "./time.js";
 
 /**
  * A value from a Node.js module. Typing it would add a dependency.
  * @typedef {import("./index.js").Json} Untyped
  */
+
+/** A node's default `RATE_LIMIT`, in operations per second and connection. */
+const OPERATIONS_PER_SECOND = 1000;
+const MAX_SPREAD = 32;
 
 /** @param {string} name Computed, so that bundlers for browsers do not look for the module. */
 async function builtin(name) {
@@ -46,13 +50,17 @@ export async function create(ca) {
     return https.request(node + path, { agent: secure, ...options });
   };
 
+  const spread = new Spread();
+
   return {
     ownerPrefix: `${os.hostname().slice(0, 64)}-${pid}-`,
-    exchange(attempt, { method, path, headers, bytes }) {
+    exchange(attempt, { method, path, headers, bytes, operationCount }) {
       // Node.js would send the body of a DELETE without its length.
       const length = bytes && { "Content-Length": bytes.length };
-      const request = begin(attempt, path, { method, headers: { ...headers, ...length } });
-      return finish(request, bytes, attempt);
+      const options = { method, headers: { ...headers, ...length } };
+      /** @param {number} [pool] */
+      const send = (pool) => finish(begin(attempt, path, { ...options, pool }), bytes, attempt);
+      return operationCount ? spread.run(operationCount, send) : send();
     },
     connect: (target, events) => connect((options) => begin(target, "/", options), crypto, events),
     // Unlike the global function, this one keeps working while a test fakes the timers.
@@ -87,13 +95,47 @@ export async function create(ca) {
 }
 
 /**
- * Lets an agent reuse a connection only for the same IP address, not for the same host name.
+ * Spreads bulks over connections, as their calls would be without bulks, so that each connection
+ * stays below its rate limit. An agent cannot be told which socket to use, so each has a pool.
+ */
+class Spread {
+  /** @type {{refilledAt: number, requests: number}[]} */
+  #pools = [];
+
+  /**
+   * @template T
+   * @param {number} operationCount
+   * @param {(pool: number) => Promise<T>} send
+   */
+  async run(operationCount, send) {
+    const pool = this.#choose();
+    pool.refilledAt = Math.max(pool.refilledAt, now()) + operationCount / OPERATIONS_PER_SECOND;
+    pool.requests += 1;
+    try {
+      return await send(this.#pools.indexOf(pool));
+    } finally {
+      pool.requests -= 1;
+    }
+  }
+
+  #choose() {
+    const [pools, soon] = [this.#pools, now() + 1];
+    const free = pools.find(({ requests, refilledAt }) => requests === 0 && refilledAt < soon);
+    if (free) return free;
+    if (pools.length < MAX_SPREAD) pools.push({ refilledAt: 0, requests: 0 });
+    return pools.reduce((best, each) => (each.refilledAt < best.refilledAt ? each : best));
+  }
+}
+
+/**
+ * Lets an agent reuse a connection only for the same IP address, not for the same host name, and
+ * only within the same `pool`.
  * @param {Untyped} agent
  */
 function byAddress(agent) {
   const getName = agent.getName.bind(agent);
   agent.getName = (/** @type {Untyped} */ options) =>
-    `${getName(options)}:${options?.addresses?.[0] ?? ""}`;
+    `${getName(options)}:${options?.addresses?.[0] ?? ""}:${options?.pool ?? ""}`;
   return agent;
 }
 

@@ -18,6 +18,7 @@
  * @property {string} path
  * @property {Record<string, string>} headers
  * @property {Uint8Array} [bytes]
+ * @property {number} [operationCount] Only for a bulk.
  *
  * @typedef {object} Incoming
  * @property {number} status

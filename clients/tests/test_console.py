@@ -29,7 +29,7 @@ from console import (
     png,
     stats,
 )
-from playwright.sync_api import Browser, Locator, expect, sync_playwright
+from playwright.sync_api import Browser, Locator, Route, expect, sync_playwright
 
 from cluster import NODES, Cluster, until
 
@@ -267,6 +267,28 @@ def test_a_private_room_with_edits_and_deletions(own_cluster: Cluster, new_conso
     expect(page.locator(".message").first).to_contain_text("edited")
     assert call(cluster, "GET", f"{path}/members")["members"] == []
     console.inspect("private-room")
+
+
+def test_chat_needs_no_new_route_during_an_update(
+    own_cluster: Cluster, new_console: Opener
+) -> None:
+    def as_version_12(route: Route) -> None:
+        response = route.fetch()
+        route.fulfill(response=response, json=response.json() | {"cluster_version": 12})
+
+    console = new_console(own_cluster)
+    page = console.page
+    page.route("**/cluster", as_version_12)
+    page.route(re.compile(r":\d+/rooms"), lambda route: route.abort())
+    console.open("/chat")
+    console.sees(re.compile("Connected to node"), within="header")
+    console.submit({"Your name": "ann", "Room": "tea"})
+    console.sees("watching")
+    console.submit({"Message": "hello"})
+    expect(page.locator(".unsent")).to_have_count(0)
+    console.sees("ann", "hello", within=".log")
+    expect(page.locator(".members li")).to_have_count(0)
+    page.unroute_all(behavior="ignoreErrors")
 
 
 def test_jobs_schedules_and_settings(own_cluster: Cluster, new_console: Opener) -> None:

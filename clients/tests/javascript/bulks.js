@@ -152,6 +152,22 @@ export async function manyItemsTravelInOrderInBoundedBulks() {
   assert.deepEqual(sizes(), []);
 }
 
+export async function bulksAreSpreadOverConnections() {
+  /** @type {Map<unknown, number>} */
+  const counts = new Map();
+  const { url } = await spy((operations = [], response) => {
+    counts.set(response.socket, (counts.get(response.socket) ?? 0) + operations.length);
+    reply(response, 200, { responses: operations.map(() => ({ status: 404, body: {} })) });
+    return true;
+  });
+  // While no time passes, a connection has only its burst of 2,000 operations.
+  const frozen = performance.now();
+  performance.now = () => frozen;
+  await connect(url).cache.getMany(numbers(20 * 256).map(String));
+  Reflect.deleteProperty(performance, "now");
+  assert.deepEqual([...counts.values()], Array(5).fill(4 * 256));
+}
+
 export async function sendManyTellsWhichItemsWereSent() {
   const options = /** @type {Json} */ ({ limit: 2 });
   const { results } = await fails(other.sendMany(name, Array(300).fill({}), options), "Full");
