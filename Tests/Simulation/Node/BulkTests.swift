@@ -232,6 +232,7 @@ struct BulkRouteTests {
             "{}", #"{"method": "POST", "path": 1}"#, #"{"method": "GET", "path": "/backup"}"#,
             #"{"method": "POST", "path": "/bulk", "body": {"operations": []}}"#,
             #"{"method": "GET", "path": "/lock/a?index=1"}"#,
+            #"{"method": "POST", "path": "/users/a/signals", "body": {"username": "b", "name": "c"}}"#,
             #"{"method": "POST", "path": "/queue/a", "body": 1}"#,
             #"{"method": "POST", "path": "/lock/a", "path": "/lock/b"}"#,
             #"{"method": "POST", "path": "/lock/a", "idempotency_key": "\ud800"}"#,

@@ -61,6 +61,8 @@ extension BulkEdge {
         if case .watch? = operation.nodeRequest {
             throw .invalid("operation", "Nothing in a bulk can wait.")
         }
+        // The node would refuse it too, but a signal would first make the bulk a mix.
+        guard Bulk.accepts(operation.message) else { throw separateRequestProblem }
         return operation
     }
 }

@@ -117,6 +117,9 @@ public enum BulkEdge: ServiceEdge {
         body.text("}")
     }
 
+    static let separateRequestProblem = HTTPProblem.invalid(
+        "operation", "Send this operation as a separate request.")
+
     /// Explains why the node refused an operation. Its route has accepted it, so an invalid one has
     /// probably broken a rule of bulks.
     private static func problem(_ error: RequestError, of message: ServiceMessage) -> HTTPProblem {
@@ -124,7 +127,7 @@ public enum BulkEdge: ServiceEdge {
         guard error == .invalidRequest else { return HTTPProblem(error) }
         let request = ClientRequest.service(message, request: nil)
         if !(message.batch?.commands ?? [message]).allSatisfy(Bulk.accepts) {
-            return .invalid("operation", "Send this operation as a separate request.")
+            return separateRequestProblem
         }
         if request.maxWait > .zero { return .invalid("operation", "Nothing in a bulk can wait.") }
         guard request.grantsResource, Services.traits(of: message).isValid || message.batch != nil
