@@ -184,17 +184,12 @@ export class Room {
       username: user,
       since: this.#since,
       epoch: this.#epoch,
+      revision: this.#revision,
       limit: this.#since === undefined ? history : undefined,
       updates: watch ? undefined : true,
     };
-    const type = watch ? "watch_room" : "join_room";
-    const revision = this.#revision;
     try {
-      await subscription.start(type, { ...fields, revision }, signal).catch((error) => {
-        // An older node refuses `revision`. While a cluster has one, no message can be changed.
-        if (revision !== 0 || statusOf(error) !== 400) throw error;
-        return subscription.start(type, fields, signal);
-      });
+      await subscription.start(watch ? "watch_room" : "join_room", fields, signal);
     } catch (error) {
       if (statusOf(error) === 404) this.#feed.end("deleted");
       throw error;

@@ -200,6 +200,20 @@ def test_an_older_node_serves_text_and_refuses_the_rest_clearly(
         assert room.send("text") == next(room).sequence == 1
 
 
+def test_a_room_that_leaves_an_older_node_learns_of_changes(
+    parley: Parley, gateway: Gateway, name: str
+) -> None:
+    gateway.rewrite = lambda data: data.replace(b'"revision"', b'"whatever"')
+    with Parley(gateway.url) as other, other.room(name, "ann") as room:
+        assert room.send("one") == next(room).sequence
+        gateway.intercept = lambda _: problem(503, "No leader")
+        gateway.cut()
+        parley.chat.edit(room.id, 1, "uno")
+        gateway.rewrite, gateway.intercept = (lambda data: data), (lambda _: None)
+        room.send("two")
+        assert sorted(take(room, 2)) == [("edited", "uno"), ("message", "two")]
+
+
 def test_the_chat_methods_can_be_awaited(cluster: Cluster, name: str) -> None:
     async def main() -> None:
         async with AsyncParley(cluster.nodes) as parley:

@@ -193,9 +193,9 @@ class Membership(Subscription):
 
     def _on_joined(self, data: Data) -> None:
         epoch = data.get("epoch", 0)
-        # An older node sends no revision. Keep ours, to catch up at the next one.
+        # An older node sends no revision. While a cluster has one, no message can be changed.
         ours = self._position.get("revision") if epoch == self._position["epoch"] else None
-        revision = data.get("revision", ours)
+        revision = data.get("revision", ours or 0)
         self._position = {"since": data["history_from"] - 1, "epoch": epoch, "revision": revision}
         self._is_current = "revision" in data
         self._has_gap |= not data["history_complete"]

@@ -65,9 +65,8 @@ final class ChatChannel {
                 retry.status =
                     (error as? ParleyError)?.status ?? (error as? ConnectionError)?.status
                 let cause = temporaryCause(of: error)
-                if retry.status == 401 || cause != nil && retry.status != 429 {
-                    channel?.closeLink()
-                }
+                let keepsLink = retry.status == 429 || channel?.keepsLink(after: error) == true
+                if retry.status == 401 || cause != nil && !keepsLink { channel?.closeLink() }
                 channel?.release()
                 if retry.status == 401, mayRenewToken {
                     mayRenewToken = false
@@ -102,6 +101,11 @@ final class ChatChannel {
         if isBacklogged { link.changed.notify() }
         guard !isReleased, let event = events.popFirst() else { throw link.failure }
         return event
+    }
+
+    /// An outage of the cluster that hosts this room must not disconnect the other rooms.
+    func keepsLink(after error: (any Error)?) -> Bool {
+        !isAlone && (error as? ParleyError)?.isHostUnavailable == true
     }
 
     /// Disconnects all rooms of the link. A `cause` also makes the client fail over.

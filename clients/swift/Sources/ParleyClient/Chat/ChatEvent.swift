@@ -68,6 +68,8 @@ struct ChatEvent: Decodable {
             default: (.other, 400)
             }
         let detail = data.error ?? data.message ?? data.errorCode ?? type
-        return ParleyError(detail, kind: kind, status: status, node: node.address.url)
+        var error = ParleyError(detail, kind: kind, status: status, node: node.address.url)
+        error.isHostUnavailable = data.errorCode == "ADMIN_NODE_UNAVAILABLE"
+        return error
     }
 }

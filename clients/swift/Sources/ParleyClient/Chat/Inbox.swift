@@ -17,6 +17,8 @@ struct Inbox {
     private var history: Int?
     private var hasGap = false
     private(set) var isSkipping = false
+    /// `offer` has dropped an event since the program last took one.
+    private(set) var isUnread = false
 
     init(since: Int? = nil, epoch: Int? = nil, history: Int? = nil) {
         (self.since, self.epoch, self.history) = (since, epoch, history)
@@ -39,7 +41,8 @@ struct Inbox {
         if let since, first - 1 != since || newEpoch != epoch ?? newEpoch { hasGap = true }
         if answer.historyComplete == false { hasGap = true }
         (since, epoch, history, isSkipping) = (first - 1, newEpoch, nil, false)
-        revision = answer.revision ?? revision
+        // An older node sends no revision. While a cluster has one, no message can be changed.
+        revision = answer.revision ?? revision ?? 0
     }
 
     mutating func onMessage(_ fields: ChatEvent.Fields) {
@@ -64,8 +67,11 @@ struct Inbox {
 
     /// Adds an event that cannot be refetched, if there is room.
     mutating func offer(_ event: Parley.RoomEvent) {
-        if !isFull { events.append(event) }
+        if isFull { isUnread = true } else { events.append(event) }
     }
 
-    mutating func take() -> Parley.RoomEvent? { events.popFirst() }
+    mutating func take() -> Parley.RoomEvent? {
+        isUnread = false
+        return events.popFirst()
+    }
 }

@@ -100,7 +100,7 @@ final class Membership {
             let answer = try await submit(text, data, id: id, over: link, until: retry.deadline)
             if let sequence = answer?.data.sequenceNumber { return sequence }
             var error = answer?.error(from: link.node)
-            if let answer, answer.isThrottled {
+            if answer?.isThrottled == true || link.keepsLink(after: error) {
                 link.node.lastFailure = error?.detail
             } else if error?.status == 401, mayRenewToken {
                 // The next join fetches a fresh token.
@@ -188,7 +188,8 @@ final class Membership {
         let cause = ChatChannel.temporaryCause(of: error)
         let wasJoined = link != nil
         let status = (error as? ParleyError)?.status
-        if failure == nil, cause != nil && status != 429 || status == 401 {
+        let keepsLink = status == 429 || link?.keepsLink(after: error) == true
+        if failure == nil, cause != nil && !keepsLink || status == 401 {
             link?.closeLink(because: cause)
         }
         link?.release()
@@ -260,7 +261,7 @@ final class Membership {
     private func listen(to link: ChatChannel) async throws {
         // A program reading a long history soon frees space, so waiting is cheaper than dropping.
         try await changed.wait(until: now() + 1) {
-            !inbox.isFull || inbox.isSkipping || pending != nil || !link.isAlone
+            !inbox.isFull || inbox.isSkipping || inbox.isUnread || pending != nil || !link.isAlone
                 || role == .listener
         }
         let event = try await link.next()
