@@ -53,20 +53,20 @@ extension AccessFuzzer {
     private mutating func drawRoom() -> UniqueID { prng.pick(rooms + [UniqueID(high: 1, low: 1)]) }
 
     private mutating func drawChatRequest(as user: String) -> ChatRequest {
-        let (room, actor) = (drawRoom(), prng.pick([nil, user]))
+        let (room, acting) = (drawRoom(), prng.pick([nil, user]))
         let cluster = ClusterName(prng.pick(Self.names))
         switch prng.int(in: 0..<15) {
         case 9, 10, 11:
             return prng.pick([
-                .watchRoom(room: room, user: actor, DeliveryStart()),
-                .getHistory(room: room, user: actor, HistoryRange()),
+                .watchRoom(room: room, user: acting, DeliveryStart()),
+                .getHistory(room: room, user: acting, HistoryRange()),
             ])
         case 12, 13, 14:
             let target: Signal.Target = prng.pick([.room(room), .user("ann")])
             return prng.pick([
-                .editMessage(room: room, user: actor, sequence: 1, MessageEdit(content: "ho")),
-                .markRead(room: room, user: actor, sequence: 1), .listen(user: user),
-                .postSignal(Signal(to: target, from: actor, name: "typing")),
+                .editMessage(room: room, user: acting, sequence: 1, MessageEdit(content: "ho")),
+                .markRead(room: room, user: acting, sequence: 1), .listen(user: user),
+                .postSignal(Signal(to: target, from: acting, name: "typing")),
                 .createPrivateRoom(
                     name: cluster.text, creator: user, description: "", users: [user]),
             ])

@@ -7,27 +7,27 @@ extension ChatClient {
         let room = seat.room
         // The JSON decoder refuses an invalid name before the node sees it.
         let named = options.speaksJSON && !TextRules.isName(seat.user) ? user : seat.user
-        let actor = prng.chance(1, in: 3) ? nil : named
+        let acting = prng.chance(1, in: 3) ? nil : named
         let sequence = drawSequence(known, options)
         switch prng.below(20) {
         case 0..<3:
             erratic.seats.append(.init(room: room, user: named))
             if erratic.seats.count > 4 { erratic.seats.removeFirst() }
             return .joinWithUpdates(room: room, user: named, drawStart(known))
-        case 3..<6: return .watchRoom(room: room, user: actor, drawStart(known))
+        case 3..<6: return .watchRoom(room: room, user: acting, drawStart(known))
         case 6: return .unwatchRoom(room: room)
         case 7, 8:
             let (before, after) = (prng.pick([nil, sequence]), drawSequence(known, options))
             let limit = prng.pick([1, 2, 7, 200] + (options.speaksJSON ? [] : [0, 201]))
             let range = HistoryRange(before: before, after: prng.pick([nil, after]), limit: limit)
-            return .getHistory(room: room, user: actor, range)
+            return .getHistory(room: room, user: acting, range)
         case 9..<12:
-            return .editMessage(room: room, user: actor, sequence: sequence, drawEdit(options))
-        case 12: return .deleteMessage(room: room, user: actor, sequence: sequence)
+            return .editMessage(room: room, user: acting, sequence: sequence, drawEdit(options))
+        case 12: return .deleteMessage(room: room, user: acting, sequence: sequence)
         case 13, 14:
             return .markRead(
-                room: room, user: options.speaksJSON ? named : actor, sequence: sequence)
-        case 15, 16: return .signal(drawSignal(in: room, from: actor, as: named, options))
+                room: room, user: options.speaksJSON ? named : acting, sequence: sequence)
+        case 15, 16: return .signal(drawSignal(in: room, from: acting, as: named, options))
         case 17: return prng.chance(2, in: 3) ? .listen(user: named) : .unlisten(user: named)
         default:
             let name = newName()
@@ -77,7 +77,7 @@ extension ChatClient {
     }
 
     private mutating func drawSignal(
-        in room: UniqueID, from actor: String?, as named: String, _ options: ErraticOptions
+        in room: UniqueID, from acting: String?, as named: String, _ options: ErraticOptions
     ) -> Signal {
         var name = newName()
         let data = prng.chance(1, in: 2) ? drawData(name, options) : nil
@@ -88,7 +88,7 @@ extension ChatClient {
         let receiver = prng.pick([named, user] + settings.otherUsers)
         return Signal(
             to: prng.chance(2, in: 3) ? .room(room) : .user(receiver),
-            from: options.speaksJSON ? named : actor, name: name, data: data)
+            from: options.speaksJSON ? named : acting, name: name, data: data)
     }
 
     /// A JSON value that contains the name, one at the size limit, or an invalid one.

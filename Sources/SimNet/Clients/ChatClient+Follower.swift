@@ -38,7 +38,7 @@ extension ChatClient {
             let newest = HistoryRange(limit: 50)
             return request(.getHistory(room: follower.rooms[room].id, user: user, newest))
         }
-        guard !wanted.isEmpty, !prng.chance(1, in: 8) else {
+        guard !wanted.isEmpty, !prng.chance(1, in: 6) else {
             return request(.findRooms(RoomQuery(user: user)))
         }
         let room = prng.pick(wanted)
@@ -70,14 +70,14 @@ extension ChatClient {
         let recent = max(1, last - min(last, prng.below(8)))
         let sequence = prng.chance(2, in: 3) ? room.lastSent ?? recent : recent
         // Without a user, it acts as a moderator if the node is open or its token allows that.
-        let actor = sequence == room.lastSent || prng.chance(1, in: 4) ? user : nil
+        let acting = sequence == room.lastSent || prng.chance(1, in: 4) ? user : nil
         let name = newName()
         let data = Array("{\"n\":\"\(name)\"}".utf8)
         switch prng.below(room.isWatching ? 9 : 14) {
         case 0..<3:
             let edit = MessageEdit(content: "[\(name)]", data: prng.pick([.keep, .set(data)]))
-            return .editMessage(room: room.id, user: actor, sequence: sequence, edit)
-        case 3, 4: return .deleteMessage(room: room.id, user: actor, sequence: sequence)
+            return .editMessage(room: room.id, user: acting, sequence: sequence, edit)
+        case 3, 4: return .deleteMessage(room: room.id, user: acting, sequence: sequence)
         case 5, 6: return .markRead(room: room.id, user: user, sequence: recent)
         case 7, 8: return .getHistory(room: room.id, user: user, HistoryRange(limit: 20))
         default:
@@ -157,11 +157,10 @@ extension ChatClient {
         }
     }
 
-    /// Follows up to three rooms of this cluster, the private ones first.
+    /// Follows the private rooms of this cluster, and two of the others.
     private mutating func follow(_ list: [RoomSummary]) {
-        let hosted = list.filter { $0.details != nil }
-        let ordered = hosted.filter { $0.details?.isPrivate == true } + hosted
-        for room in ordered where goal == .none && follower.rooms.count(where: \.isWanted) < 3 {
+        let shared = list.filter { $0.details?.isPrivate == false }.prefix(2)
+        for room in list.filter({ $0.details?.isPrivate == true }) + shared where goal == .none {
             if !follower.rooms.contains(where: { $0.id == room.id }) {
                 follower.rooms.append(FollowedRoom(id: room.id))
             }

@@ -15,7 +15,7 @@ package struct ConversationChecker: Checker {
     }
 
     private struct Copy: Sendable {
-        var messages: [UInt64: ChatMessage] = [:]
+        var bySequence: [UInt64: ChatMessage] = [:]
         /// The client has been told all changes up to this one.
         var revision: UInt64 = 0
     }
@@ -37,7 +37,7 @@ package struct ConversationChecker: Checker {
 
     /// A message never returns to an earlier state.
     private mutating func store(_ message: ChatMessage, _ key: Key) throws(Violation) {
-        guard let held = copies[key]?.messages.updateValue(message, forKey: message.sequence)
+        guard let held = copies[key]?.bySequence.updateValue(message, forKey: message.sequence)
         else { return }
         try require(
             held == message || held.revision < message.revision, key,
@@ -55,10 +55,10 @@ package struct ConversationChecker: Checker {
         case .changed(let message):
             try require(message.revision > known, key, "gets \(message) after revision \(known)")
             copies[key]?.revision = message.revision
-            if copies[key]?.messages[message.sequence] != nil { try store(message, key) }
+            if copies[key]?.bySequence[message.sequence] != nil { try store(message, key) }
         case .page(let page):
             for message in page.messages where message.revision <= known {
-                guard let held = copies[key]?.messages[message.sequence] else { continue }
+                guard let held = copies[key]?.bySequence[message.sequence] else { continue }
                 try require(
                     held == message, key,
                     "holds \(held) at revision \(known), but the history has \(message)")

@@ -23,6 +23,9 @@ extension RestoreChecker {
             try Self.require(
                 last == 0 && old.history.lastSequence == 0 || last >= Self.firstNewNumber,
                 "a restored cluster numbers messages from \(last)")
+            try Self.require(
+                new.rooms.table[room].map { Self.isRenumbered($0, from: old) } == true,
+                "a restored cluster has other messages, changes or users in room \(room)")
         }
         let name = "begins anew"
         let value = Array(name.utf8)
@@ -43,6 +46,28 @@ extension RestoreChecker {
                     + "\(outcome.map { "\($0)" } ?? "nothing"), which the old cluster may have issued"
             )
         }
+    }
+
+    /// True if the rooms differ only in the epoch of their sequence numbers.
+    private static func isRenumbered(_ new: Room, from old: Room) -> Bool {
+        func shifted(_ messages: [ChatMessage]) -> [ChatMessage] {
+            messages.map { message in
+                var message = message
+                message.sequence += firstNewNumber
+                return message
+            }
+        }
+        // A client that names no epoch means the current one.
+        let range = HistoryRange(
+            before: History.sequence(of: old.history.lastSequence, in: History.currentEpoch))
+        return new.users?.map(\.key) == old.users?.map(\.key)
+            && new.history.revision == old.history.revision
+            && new.history.page(range).messages == shifted(old.history.page(range).messages)
+            && new.history.messages(changedAfter: 0, limit: 50)
+                == shifted(old.history.messages(changedAfter: 0, limit: 50))
+            && old.readPositions.allSatisfy { user, number in
+                new.readSequence(of: user.text) == firstNewNumber + number
+            }
     }
 
     /// The lowest number that a cluster issues after its first restore from a backup.

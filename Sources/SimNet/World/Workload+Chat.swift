@@ -1,14 +1,14 @@
 // The clients that use edits, signals, private rooms and the routes for backends.
 extension Workload {
-    /// A client that uses chat like any other service. It has the pace of a chat client with these
-    /// settings, and manages rooms for their `otherUsers`.
+    /// A client that uses chat like any other service. It is a little faster than a chat client with
+    /// these settings, and manages rooms for their `otherUsers`.
     static func backend(
         _ number: Int, _ tag: String, beside settings: ChatClient.Settings, _ nodes: [NodeID],
         _ load: Load, isByteMode: Bool = false, _ prng: inout Prng
     ) -> SimClient {
         var options = WorkloadOptions()
         (options.tag, options.user, options.keys) = (tag, tag, settings.otherUsers)
-        (options.thinkTime, options.timeout) = (settings.thinkTime, settings.timeout)
+        (options.thinkTime, options.timeout) = (settings.thinkTime * 2 / 3, settings.timeout)
         options.maxOperations = load.operations
         options.speaksHTTP = load.speaksHTTP
         options.speaksJSON = isByteMode && !load.speaksHTTP

@@ -14,6 +14,8 @@ struct RoomWorkload: ServiceWorkload {
     /// The rooms of the last list, and those created since.
     private var rooms: [RoomInfo] = []
     private var cursor: String?
+    /// The command that puts a removed user back, so that most removals hit a user who is present.
+    private var readmission: ServiceMessage?
     /// The name of the current operation, and the number of texts made for it.
     private var (name, textCount) = ("", 0)
     private(set) var isSatisfied = false
@@ -29,6 +31,12 @@ struct RoomWorkload: ServiceWorkload {
         if isQuiescing || operation % 12 == 1 { return list }
         let own = rooms.filter { $0.creation.creator == tag }
         guard let kept = own.last, !prng.chance(1, in: 20) else { return creation(&prng) }
+        if prng.chance(1, in: 2), let command = readmission.take() { return command }
+        if readmission == nil, prng.chance(1, in: 6) {
+            let (key, user) = (prng.pick(own).creation.id.description, prng.pick(options.keys))
+            readmission = .room(key, RoomCommand(.addUser(user), by: nil))
+            return .room(key, RoomCommand(.removeUser(user), by: nil))
+        }
         let room = prng.chance(1, in: 2) ? prng.pick(own) : prng.pick(rooms)
         switch prng.below(40) {
         case 0:
@@ -44,7 +52,7 @@ struct RoomWorkload: ServiceWorkload {
     }
 
     private func creation(_ prng: inout Prng) -> ServiceMessage {
-        let users = prng.chance(5, in: 6) ? options.keys.filter { _ in prng.chance(3, in: 4) } : nil
+        let users = prng.chance(7, in: 8) ? options.keys.filter { _ in prng.chance(5, in: 6) } : nil
         let command = ServiceMessage.room(
             "\(tag) \(prng.below(2))",
             RoomCommand(.create(description: prng.pick(["", "d"]), users: users), by: tag))
@@ -72,22 +80,22 @@ struct RoomWorkload: ServiceWorkload {
         let (text, user) = ("\(name).\(textCount)", prng.pick(options.keys))
         let data = prng.chance(1, in: 2) ? options.message(text) : nil
         let sequence = drawSequence(in: room, &prng)
-        var actor = prng.chance(2, in: 3) ? nil : user
+        var acting = prng.chance(2, in: 3) ? nil : user
         let action: RoomCommand.Action
-        switch prng.below(room.details.isPrivate ? 18 : 12) {
+        switch prng.below(room.details.isPrivate ? 14 : 12) {
         case 0..<5:
             let id = isRetried || prng.chance(1, in: 2) ? text : nil
             action = .publish(content: text + " published", data: data, clientMessageID: id)
-            actor = prng.chance(1, in: 4) ? tag : user
+            acting = prng.chance(1, in: 4) ? tag : user
         case 5, 6: action = .edit(sequence: sequence, MessageEdit(content: "[\(text)]"))
         case 7: action = .edit(sequence: sequence, MessageEdit(data: .set(data)))
         case 8, 9: action = .deleteMessage(sequence: sequence)
-        case 10: (action, actor) = (.markRead(sequence: sequence), user)
+        case 10: (action, acting) = (.markRead(sequence: sequence), user)
         default:
             action = prng.chance(3, in: 5) ? .addUser(user) : .removeUser(user)
-            if prng.chance(3, in: 4) { actor = nil }
+            if prng.chance(3, in: 4) { acting = nil }
         }
-        return .room(room.creation.id.description, RoomCommand(action, by: actor))
+        return .room(room.creation.id.description, RoomCommand(action, by: acting))
     }
 
     /// Mostly a recent message, and sometimes one that does not exist yet.
