@@ -85,7 +85,6 @@ function allRooms(route) {
       room.description || "–",
       room.creator,
       number(room.memberCount),
-      number(room.lastSequence),
     ],
   });
   return {
@@ -106,7 +105,7 @@ function allRooms(route) {
     draw: (page) => [
       card("Open a room", "It is created if it does not exist", roomForm()),
       listCard("Rooms", route, page,
-        table(["Room", "Description", "Created by", "#Members", "#Messages"], page.items.map(row)),
+        table(["Room", "Description", "Created by", "#Members"], page.items.map(row)),
         empty("There are no rooms", "Open one above, or from a terminal:",
           `parley chat --user ann --room tea ${nodeOption()}`)),
     ],
