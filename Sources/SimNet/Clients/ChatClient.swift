@@ -10,6 +10,8 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         public var rooms: [String] = ["lobby"]
         /// The mean pause between two actions.
         package var thinkTime = Interval.milliseconds(400)
+        /// If set, actions begin at multiples of this period, together with those of other clients.
+        package var burstPeriod: Interval?
         /// How long the client waits for an answer.
         package var timeout = Interval.seconds(4)
         /// The chance of sending many messages at once.
@@ -255,6 +257,9 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
             performRandomAction()
             let maxThinkTime = goal == .none ? settings.thinkTime * 2 : .milliseconds(300)
             nextActionAt = now + prng.interval(from: .milliseconds(1), to: maxThinkTime)
+            if goal == .none, let period = settings.burstPeriod {
+                nextActionAt = nextActionAt.rounded(to: period, after: now)
+            }
             nextActionAt = nextActionAt + exchange(&erratic.silence, with: .zero)
             sendDue()
         }

@@ -281,6 +281,9 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         let maxThinkTime = options.thinkTime * 2
         nextActionAt =
             !isQuiescing ? now + prng.interval(from: .milliseconds(1), to: maxThinkTime) : now
+        if !isQuiescing, let period = options.burstPeriod {
+            nextActionAt = nextActionAt.rounded(to: period, after: now)
+        }
     }
 
     // MARK: Answers

@@ -49,6 +49,8 @@ public struct WorkloadOptions: Equatable, Sendable {
     public var keys: [String] = ["r0"]
     /// The mean pause between two operations.
     package var thinkTime = Interval.milliseconds(400)
+    /// If set, actions begin at multiples of this period, together with those of other clients.
+    package var burstPeriod: Interval?
     /// How long the client waits for an answer.
     package var timeout = Interval.seconds(3)
     /// Whether the client numbers its commands in a session.

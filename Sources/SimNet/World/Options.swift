@@ -54,6 +54,8 @@ public struct Load: Equatable, Sendable {
     var vanishes = false
     /// The factor by which clients are slower than usual and ask for longer leases, delays and waits.
     var stretch: Int64 = 1
+    /// Clients act at the same moments, so that their requests arrive together.
+    var hasBursts = false
     /// Some clients use services over HTTP, and images are uploaded over it. Only with `bytes`.
     public var speaksHTTP = false
     /// The nodes require tokens, and all clients have one.
@@ -362,8 +364,11 @@ public struct Options: Equatable, Sendable {
         if prng.chance(1, in: 3) { limits.joinHistory = prng.int(in: 0..<20) }
         if prng.chance(1, in: 2) { segmentBytes = 1 << prng.int(in: 10..<17) }
         limits.commandsPerEntry = prng.chance(1, in: 3) ? prng.int(in: 1..<4) : 64
-        // The later a tick, the more commands share an entry.
-        if prng.chance(1, in: 3) { tickLateness = .microseconds(1 << 12) }
+        // Commands share an entry only if they arrive before the same tick.
+        load.hasBursts = prng.chance(1, in: 3)
+        if load.hasBursts {
+            (tickLateness, jitter) = (.microseconds(1 << 12), min(jitter, .milliseconds(1)))
+        }
         raft.acknowledgesCommits = prng.chance(1, in: 4)
     }
 

@@ -155,6 +155,7 @@ public enum Workload {
             // Some clients send a few messages and then only listen.
             let operations = prng.chance(1, in: 8) ? prng.int(in: 1..<10) : .max
             settings.maxActions = min(operations, load.operations)
+            if load.hasBursts { settings.burstPeriod = think }
             if load.sharesUsers { settings.user = "user\(number / 2)" }
             settings.sharesMessageIDs = load.sharesMessageIDs
             if !pauses { settings.pauseChance = 0 }
@@ -192,6 +193,7 @@ public enum Workload {
             options.keys = keys
             options.maxOperations = load.operations
             options.thinkTime = drawThinkTime(think, &prng)
+            if load.hasBursts { options.burstPeriod = think }
             options.timeout = .milliseconds(Int64(prng.int(in: 1_000..<7_000)))
             options.usesSession = prng.chance(1, in: 2)
             options.keysOutlastRun = keysOutlastRun

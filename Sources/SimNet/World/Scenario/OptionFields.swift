@@ -177,6 +177,7 @@ public struct OptionField: Sendable {
         OptionField("crowd", \.load.crowd),
         OptionField("more-rooms", \.load.extraRooms),
         OptionField("stretch", \.load.stretch, in: 1...10_000),
+        OptionField("bursts", \.load.hasBursts),
         OptionField("shared-users", \.load.sharesUsers),
         OptionField("erratic-chat", \.load.hasErraticChat),
         OptionField("chat-updates", \.load.hasChatUpdates),
