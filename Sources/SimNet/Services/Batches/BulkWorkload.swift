@@ -51,6 +51,7 @@ struct BulkWorkload: ServiceWorkload {
             let position = prng.int(in: 0..<operations.count + 1)
             operations.insert(sometimesKeyed(command, &prng), at: position)
         }
+        if prng.chance(1, in: 3) { operations += rivalGrants(&prng) }
         if options.isIrregular, prng.chance(1, in: 5) { operations += unusual(text, &prng) }
         return bulk(operations)
     }
@@ -122,6 +123,13 @@ struct BulkWorkload: ServiceWorkload {
         let keyed = ServiceMessage(Batch([command], key: key))
         slots[index].pending = keyed
         return keyed
+    }
+
+    /// Two grants of one name. If the client disconnects, only one without a key is revoked.
+    private mutating func rivalGrants(_ prng: inout Prng) -> [ServiceMessage] {
+        let name = prng.pick(names)
+        let first = acquire(name, isShared: true, &prng)
+        return [sometimesKeyed(first, &prng), acquire(name, isShared: true, &prng)]
     }
 
     /// A batch, or operations that must fail without affecting the others.
