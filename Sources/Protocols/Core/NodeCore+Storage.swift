@@ -23,9 +23,11 @@ struct SnapshotDraft: Equatable, Sendable {
     /// The last chunks, in reverse order. Most are blocks that the state shares.
     var remaining: [[UInt8]] = []
 
-    /// The snapshot advances at least this many times as fast as entries are applied. Whatever they
-    /// overwrite stays in memory until it is done.
+    /// The snapshot advances this many times as fast as entries are applied, because what they
+    /// overwrite stays in memory until it has passed.
     static let pace = 4
+    /// If the disk does not allow even this pace, applying waits.
+    static let minimumPace = 2
     /// It also advances by this many bytes per changed key, because even a small write copies a
     /// block of the state.
     static let bytesPerChange = 4 << 10
@@ -144,7 +146,8 @@ extension NodeCore {
         storage.draft[0].written.size += part.size
         storage.writingBytes += part.size
         storage.applyLimit =
-            storage.draft[0].initialLimit + storage.draft[0].written.size / SnapshotDraft.pace
+            storage.draft[0].initialLimit + storage.draft[0].written.size
+            / SnapshotDraft.minimumPace
         emit(.storage(.writeSnapshot(part)))
     }
 

@@ -62,9 +62,10 @@ public struct StoredRead: Sendable {
         _ files: some FileSource
     ) throws(RecoveryError) {
         let file = DataFile.logName(extent.segment)
-        guard let bytes = files.read(file, extent.start..<extent.end) else {
-            throw .unreadable(file: file)
-        }
+        // The extent may end with entries that are still being written.
+        guard let length = files.length(of: file), length > extent.start,
+            let bytes = files.read(file, extent.start..<min(extent.end, length))
+        else { throw .unreadable(file: file) }
         let segmentSeed = LogFormat.seed(incarnation: incarnation, segment: extent.segment)
         var (index, seed, record) = (extent.first, extent.seed, 0)
         var damage: RecoveryError {

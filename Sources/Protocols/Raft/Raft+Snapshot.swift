@@ -67,16 +67,11 @@ extension Raft {
             before: durable.point.index, maximumBytes: configuration.trailingBytes)
         // A follower that is receiving an older snapshot needs the entries that follow it. Without
         // them it would need this snapshot as well, then the next one, and so on.
-        if let next = oldestTransfer, next < keep {
-            // The next snapshot is taken when the log has grown by the size of this one, or by a
-            // minimum amount. A follower that is much further behind needs another snapshot anyway.
-            let maxBytes =
-                2 * max(configuration.trailingBytes * Raft.trailingForTransfers, durable.size)
-            if next >= log.trailingStart(before: durable.point.index, maximumBytes: maxBytes) {
-                keep = next
-            }
+        if let next = oldestTransfer, next < keep, next >= retentionStart(for: durable) {
+            keep = next
         }
         if let storage {
+            keep = indexForSlowFollowers(below: keep, durable, step.now)
             // The files through the last target are gone, even if its entries are still in memory.
             keep = max(keep, compactionTarget)
             if durable.point.index > storage.purgeThrough { keep = max(keep, storage.purgeThrough) }
@@ -84,6 +79,15 @@ extension Raft {
         if keep > log.start.index { step.mark(.logCompacted) }
         compactionTarget = keep
         compactFiles(for: durable, &step)
+    }
+
+    /// The lowest index after which the log is retained for a follower. The next snapshot is taken
+    /// when the log has grown by the size of this one, or by a minimum amount. A follower that is
+    /// much further behind needs another snapshot anyway.
+    func retentionStart(for durable: Snapshot) -> LogIndex {
+        let maxBytes =
+            2 * max(configuration.trailingBytes * Raft.trailingForTransfers, durable.size)
+        return log.trailingStart(before: durable.point.index, maximumBytes: maxBytes)
     }
 
     /// While a follower is receiving a snapshot, the log may retain up to `2 *

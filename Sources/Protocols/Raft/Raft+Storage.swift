@@ -118,6 +118,19 @@ extension Raft {
 
     // MARK: Compaction
 
+    /// The index after which followers that are slow but responding need the log. Entries on disk
+    /// cost little, whereas a snapshot may make a follower reload.
+    func indexForSlowFollowers(below keep: LogIndex, _ durable: Snapshot, _ now: Instant)
+        -> LogIndex
+    {
+        let matches = others.filter { isRecentlyActive($0, now) }.map(matchIndex).filter {
+            $0 < keep
+        }
+        guard !matches.isEmpty else { return keep }
+        let start = retentionStart(for: durable)
+        return matches.filter { $0 >= start }.min() ?? keep
+    }
+
     /// Deletes the files that neither the log in memory nor a transfer refers to. A transfer starts
     /// over if the entries after its snapshot are dropped.
     mutating func compactFiles(for durable: Snapshot, _ step: inout Step) {

@@ -111,7 +111,11 @@ extension StorageResult: Wire {
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
-        case 1: self = .entries(try AppendRequest(from: &reader).entries)
+        case 1:
+            let request = try AppendRequest(from: &reader)
+            guard request.previous.term == .zero, request.commit == .zero, !request.entries.isEmpty
+            else { throw .malformed }
+            self = .entries(request.entries)
         case 2: self = .snapshotWritten(try reader.read(), bytes: try reader.read())
         case 3: self = .segmentClosed(highest: try reader.read())
         default: throw .malformed

@@ -290,6 +290,14 @@ struct RecordingTests {
             .wallClock(WallTime(milliseconds: .max)), .drain,
             .transfer(nil), .transfer(node(.max)), .found, .imageFile(1, .done),
             .timeZone("Europe/Berlin", tzif: [1, 2]),
+            .storage(.snapshotWritten(.leader, bytes: 9)),
+            .storage(.segmentClosed(highest: LogIndex(4))),
+            .storage(
+                .entries([
+                    Entry(
+                        index: LogIndex(3), term: Term(2), stamp: .zero, kind: .command,
+                        payload: [7])
+                ])),
             .imageFile(0, .failed),
             .imageFile(.max, .bytes([1], hash: [])),
             .imageFile(2, .names(["a", ""], unnamed: ["a"])),

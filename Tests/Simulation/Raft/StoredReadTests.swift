@@ -57,7 +57,8 @@ struct StoredReadTests {
 
     @Test("any range of entries is read as it was last written, also after a restart")
     func ranges() throws {
-        var (files, writer, log) = try written()
+        let (before, writer, log) = try written()
+        var files = before
         let recovered = try files.open(evictsPayloads: true)
         #expect(recovered.durable.entries == evicted(log))
         for index in [writer.files, recovered.writer.files] {
@@ -68,6 +69,15 @@ struct StoredReadTests {
                 }
             }
         }
+    }
+
+    @Test("entries can be read while the next batch is still being written")
+    func pendingBatch() throws {
+        let (files, earlier, log) = try written()
+        var writer = earlier
+        _ = writer.append([LogWrite(entries: entries(22...22, term: 3))])
+        let read = try #require(writer.files.read(evicted(log)))
+        #expect(try read.perform(on: files).entries == log)
     }
 
     @Test("a damaged byte fails a read or does not affect it")
@@ -93,11 +103,12 @@ struct StoredReadTests {
 
     @Test("an entry of another term is never returned, and a deleted one is not looked for")
     func mismatch() throws {
-        var (files, writer, log) = try written()
+        let (files, earlier, log) = try written()
+        var writer = earlier
         let stale = try #require(writer.files.read(evicted(entries(13...13, term: 1))))
         #expect(throws: RecoveryError.self) { try stale.perform(on: files) }
         writer.saved(LogIndex(30))
-        files.disk.perform(writer.compact(through: LogIndex(30)))
+        _ = writer.compact(through: LogIndex(30))
         #expect(writer.files.read(evicted(log.prefix(1))) == nil)
     }
 

@@ -220,7 +220,7 @@ extension RaftModel {
     }
 
     /// The log keeps `trailingBytes` before a snapshot, and within limits also what follows a
-    /// snapshot that is still being sent.
+    /// snapshot that is still being sent. On disk, it also keeps what responding followers lack.
     private func compactionTarget(_ snapshot: Snapshot, _ log: RaftLog) -> LogIndex {
         func start(keeping limit: Int) -> LogIndex {
             var (index, bytes) = (snapshot.point.index, 0)
@@ -229,8 +229,15 @@ extension RaftModel {
             }
             return index
         }
-        let usual = start(keeping: configuration.trailingBytes)
+        var usual = start(keeping: configuration.trailingBytes)
         let limit = 2 * max(configuration.trailingBytes * Raft.trailingForTransfers, snapshot.size)
+        for follower in followers
+        where files != nil && follower.match > .zero && follower.match < usual
+            && follower.contact + configuration.electionUpper > now
+            && follower.match >= start(keeping: limit)
+        {
+            usual = follower.match
+        }
         guard let sent = followers.compactMap({ $0.sending?.snapshot.point.index }).min(),
             sent < usual, sent >= start(keeping: limit)
         else { return usual }

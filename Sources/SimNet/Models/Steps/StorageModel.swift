@@ -11,7 +11,7 @@ struct StorageModel: StepModel {
         var applied = 0
         var written = 0
 
-        var allowance: Int { room + written / 4 }
+        var allowance: Int { room + written / 2 }
     }
 
     private let limits: NodeLimits
@@ -116,8 +116,8 @@ struct StorageModel: StepModel {
         }
     }
 
-    /// The state stays within its limit and a quarter of the snapshot, counting what the snapshot
-    /// keeps alive.
+    /// What is applied during a snapshot fits below the state's limit, or is at most half of what the
+    /// snapshot has written.
     private mutating func checkDraft(_ step: NodeStep, written: Int) throws(Violation) {
         let node = step.node
         guard node.withNode({ $0.core.isTakingSnapshot }) else {
