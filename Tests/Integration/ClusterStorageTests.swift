@@ -38,6 +38,22 @@ extension Live {
             #expect(try backup.state().services.state(of: Cache.self)?.count == 16)
         }
 
+        @Test("a backup that meets a damaged entry is cut short, and the node logs it")
+        func damagedBackup() throws {
+            let cluster = try Cluster(1)
+            let node = cluster.nodes[0]
+            try store(0..<12, letter: "a", at: node)
+            try write([0x62], to: "\(node.dataDirectory)/\(DataFile.logName(1))", at: 500_000)
+            #expect(throws: (any Error).self) {
+                var backup = Backup()
+                try backup.add(sections: try sendRequest("GET", node, "/backup").body)
+                guard try backup.state().services.state(of: Cache.self)?.count == 12 else {
+                    throw LiveFailure("the backup is incomplete")
+                }
+            }
+            try node.waitForLog("a backup is cut short")
+        }
+
         @Test("a follower with a large state loads the leader's snapshot in place of it")
         func reload() throws {
             let cluster = try Cluster(starts: false)

@@ -107,7 +107,9 @@ extension Live {
     private func state(_ durable: DurableState, _ more: ArraySlice<Entry>) throws -> ReplicatedState
     {
         let opened = try FirstVersion.open(durable)
-        var state = try NodeCore.state(of: opened, Services.empty, configuration(1))
+        var snapshot = opened.snapshot
+        var state = try NodeCore.state(
+            of: &snapshot, keepsChunks: true, Services.empty, configuration(1))
         var effects: [StateEffect] = []
         for entry in opened.entries + more { state.apply(entry, into: &effects) }
         #expect(state.clusterVersion == FirstVersion.number)

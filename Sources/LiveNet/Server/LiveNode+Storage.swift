@@ -24,8 +24,8 @@ extension LiveNode {
     }
 
     func backup() -> Backup {
-        let storage = storage
-        return withNode { storage.backup(of: &$0) }
+        let (storage, log) = (storage, log)
+        return withNode { storage.backup(of: &$0, log: log) }
     }
 
     /// Stops, in order to start again from the leader's snapshot.

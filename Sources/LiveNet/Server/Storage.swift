@@ -268,9 +268,11 @@ public final class Storage {
     }
 
     /// A backup of what the node has applied. The files that it needs stay for as long as it exists.
-    func backup(of node: inout Node) -> Backup {
+    func backup(of node: inout Node, log: Log) -> Backup {
         let files = backups.pin(writer.files.fileNames, in: DirectoryReader(path: executor.path))
-        return node.backup(writer.files, in: files)
+        return node.backup(writer.files, in: files) {
+            log.error("a backup is cut short: \($0); check the disk")
+        }
     }
 
     private func deleteUnpinnedFiles() {

@@ -20,6 +20,7 @@ public struct Backup: Equatable, Sendable {
     fileprivate struct Disk: Equatable, Sendable {
         let index: FileIndex
         let files: any FileSource
+        let onFailure: @Sendable (RecoveryError) -> Void
 
         static func == (a: Disk, b: Disk) -> Bool { a.index == b.index }
     }
@@ -129,7 +130,10 @@ public struct Backup: Equatable, Sendable {
         }
 
         private mutating func read(_ plan: (FileIndex) -> StoredRead?) -> StoredRead.Content? {
-            let content = backup.disk.flatMap { try? plan($0.index)?.perform(on: $0.files) }
+            var content: StoredRead.Content?
+            if let disk = backup.disk, let read = plan(disk.index) {
+                do { content = try read.perform(on: disk.files) } catch { disk.onFailure(error) }
+            }
             hasFailed = content == nil
             return content
         }
@@ -217,14 +221,17 @@ public struct Backup: Equatable, Sendable {
 }
 
 extension Node {
-    /// What this node has applied. A node with `logTailBytes` needs `backup(_:in:)` instead.
+    /// What this node has applied. A node with `logTailBytes` needs `backup(_:in:onFailure:)` instead.
     public var backup: Backup { Backup(raft, through: state.applied.index) }
 
     /// What this node has applied. The sections are read from the files in `index` as they are
     /// requested, so those must stay until then.
-    public func backup(_ index: FileIndex, in files: any FileSource) -> Backup {
+    public func backup(
+        _ index: FileIndex, in files: any FileSource,
+        onFailure: @escaping @Sendable (RecoveryError) -> Void = { _ in }
+    ) -> Backup {
         var backup = backup
-        backup.disk = Backup.Disk(index: index, files: files)
+        backup.disk = Backup.Disk(index: index, files: files, onFailure: onFailure)
         return backup
     }
 }

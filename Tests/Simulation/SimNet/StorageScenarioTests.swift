@@ -1,0 +1,69 @@
+import Protocols
+import SimNet
+import Testing
+
+@Suite("Simulated nodes that keep old entries and snapshots on disk")
+struct StorageScenarioTests {
+    /// Runs a scenario that must meet its expectations, and returns its trace.
+    private func trace(of text: String) throws -> [String] {
+        var run = ScenarioRun(try Scenario.parse(text))
+        run.beginTrace()
+        #expect(run.run().verdict == .held)
+        #expect(run.unmetExpectations == [])
+        return run.takeTrace()
+    }
+
+    /// Node 3 misses 20 writes from `time` on, while it is paused or down.
+    private func lagging(_ fault: String, from time: String, options: String = "") -> String {
+        let writes = (1...20).map { "\(time) client0 write r0 x\($0)" }.joined(separator: "\n")
+        return """
+            snapshot-log 600
+            trailing 800
+            log-tail 1
+            \(options)
+            0.000 candidates node1
+            2.000 client0 at node1
+            4.000 \(fault)
+            \(writes)
+            9.000 client1 at node3
+            9.100 client1 read r0
+            expect client1 reads r0 x20
+            """
+    }
+
+    @Test(
+        "a follower restores a snapshot in place, or reloads if its state is too large",
+        arguments: [0, 1])
+    func snapshot(restoreBytes: Int) throws {
+        let text = lagging(
+            "crash node3 for 3s", from: "5.500", options: "restore-bytes \(restoreBytes)")
+        let lines = try trace(of: text + "\nexpect mark snapshotInstalled")
+        #expect(lines.count { $0.hasSuffix("node3 halts: reloading") } == restoreBytes)
+    }
+
+    @Test("a follower that has responded recently needs no snapshot")
+    func slowFollower() throws {
+        let text = lagging("pause node3 for 1s", from: "4.050")
+        _ = try trace(of: text + "\nexpect mark logCompacted\nexpect no mark snapshotSent")
+    }
+
+    @Test("after a restart, a node applies the entries that have replaced its own")
+    func replacedEntries() throws {
+        _ = try trace(
+            of: """
+                log-tail 1
+                0.000 candidates node1
+                2.000 client0 at node1
+                2.000 client1 at node2
+                3.000 partition node1 | rest for 3s
+                3.000 candidates node2
+                3.010 client0 write r0 A
+                5.000 client1 write r1 B
+                9.000 crash node1 for 1s
+                12.000 client2 at node1
+                12.100 client2 read r1
+                expect mark truncatedConflictingSuffix
+                expect client2 reads r1 B
+                """)
+    }
+}
