@@ -1,3 +1,4 @@
+import Glibc
 import Protocols
 import Testing
 
@@ -63,7 +64,13 @@ extension Live {
             let writer = cluster.others(than: follower)[0]
             try store(0..<76, letter: "a", at: writer)
             try cluster.waitUntilEqual()
-            follower.kill()
+            let leader = try cluster.leader()
+            let losses = leader.output.ranges(of: "link down").count
+            follower.process?.signal(SIGSTOP)
+            // The leader keeps its log for a follower that is still responding.
+            try eventually("the link is down") {
+                leader.output.ranges(of: "link down").count > losses
+            }
             // Until the others have compacted the first of these.
             try store(0..<8, letter: "b", at: writer)
             let missed = try #require(writer.statusValue("applied_index"))
@@ -74,7 +81,7 @@ extension Live {
                 }
             }
 
-            try follower.start()
+            follower.process?.signal(SIGCONT)
             try follower.waitForLog("loads it from disk", within: 60)
             try follower.waitUntilReady()
             try cluster.waitUntilEqual()

@@ -8,7 +8,7 @@ struct DirectoryContents {
     let version: Int
 
     /// Version 1 had only chat and registers.
-    private var hasServices: Bool { version > 1 }
+    var hasServices: Bool { version > 1 }
     private var hasJobs: Bool { version >= 12 }
     private var hasPrivateRooms: Bool { version >= 13 }
 

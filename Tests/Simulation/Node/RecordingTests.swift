@@ -358,6 +358,7 @@ struct RecordingTests {
             case let field as WritableKeyPath<Group, Interval>:
                 group[keyPath: field] = .milliseconds(Int64(number))
             case let field as WritableKeyPath<Group, Int>: group[keyPath: field] = number
+            case let field as WritableKeyPath<Group, Bool>: group[keyPath: field].toggle()
             case let field as WritableKeyPath<Group, UInt64>:
                 group[keyPath: field] = UInt64(number)
             case let field as WritableKeyPath<Group, HistoryLimits?>:

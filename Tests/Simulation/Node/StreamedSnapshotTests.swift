@@ -8,6 +8,7 @@ struct StreamedSnapshotTests {
     /// A state whose stream has several chunks, and an item that is longer than two of them.
     private func state() -> ReplicatedState {
         var driver = StateDriver()
+        driver.setClusterVersion(NodeConfiguration.newestVersion)
         let session = driver.openNode()
         for key in 1...12 as ClosedRange<UInt64> {
             let value = [UInt8](repeating: UInt8(key), count: key == 5 ? 700_000 : 60_000)
