@@ -102,7 +102,7 @@ extension Live {
                     "400 INVALID_REQUEST"
                 ),
                 (
-                    "POST", "/rooms", #"{"room_name": "a", "creator_id": "a", "isPrivate": true}"#,
+                    "POST", "/rooms", #"{"room_name": "a", "creator_id": "a", "privat": true}"#,
                     "400 INVALID_REQUEST"
                 ),
             ]

@@ -90,11 +90,6 @@ package enum FieldNames {
             .contains(words(of: name).joined())
     }
 
-    /// True if an unknown name was probably meant to make a new room private.
-    package static func suggestsPrivacy(_ name: String) -> Bool {
-        words(of: name).contains { ["private", "privacy", "public", "visibility"].contains($0) }
-    }
-
     /// Truncates a list of names for a response: at most 20, of at most 64 characters each.
     package static func truncated(_ names: [String]) -> [String] {
         names.prefix(20).map { String($0.prefix(64)) }

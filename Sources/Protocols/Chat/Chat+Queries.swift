@@ -18,8 +18,7 @@ extension Chat {
         }
         switch query.subject {
         case .rooms(let name, let paging, let visibility):
-            let selection = RoomSelection(rooms, named: name, visibility, user: user)
-            return page(of: selection, paging, for: user, admin: admin)
+            return page(named: name, visibility, paging, for: user, admin: admin)
         case .room: return read { .room($0.info(for: user, admin: admin($0.admin))) }
         case .history(let range):
             return range.isValid
@@ -31,15 +30,19 @@ extension Chat {
         }
     }
 
+    /// About how many rooms a page of a list may examine. Nothing paces these queries.
+    private static let maxExaminedRooms = 2_000
+
     private func page(
-        of selection: RoomSelection, _ paging: Paging, for user: String?, admin: (NodeID) -> NodeID
+        named name: String?, _ visibility: RoomVisibility, _ paging: Paging, for user: String?,
+        admin: (NodeID) -> NodeID
     ) -> RoomAnswer {
         guard var cursor = paging.after.map({ RoomCursor($0) }) ?? RoomCursor() else {
             return .failed(.invalidRequest)
         }
         var page: [RoomInfo] = []
         var bytes = 0
-        let isComplete = selection.forEach(after: cursor.hosted) { position in
+        func add(_ position: RoomPosition) -> Bool {
             guard page.count < paging.limit, bytes < HistoryPage.maximumBytes else { return false }
             guard let room = rooms.table[position.second] else { return true }
             page.append(room.info(for: user, admin: admin(room.admin)))
@@ -47,7 +50,28 @@ extension Chat {
             cursor.hosted = position
             return true
         }
-        return .rooms(page, next: isComplete ? nil : cursor.description)
+        let start = cursor.hosted
+        let selection = RoomSelection(
+            rooms, named: name, visibility, user: user, maxCost: Self.maxExaminedRooms)
+        guard selection.isTruncated else {
+            let isComplete = selection.forEach(after: start, add)
+            return .rooms(page, next: isComplete ? nil : cursor.description)
+        }
+        // So many rooms are visible that filtering all rooms in order is cheaper than sorting them.
+        var (examined, lastIndex) = (0, start.first)
+        for (position, _) in rooms.positions.elements(from: start) where position != start {
+            if examined >= Self.maxExaminedRooms, position.first > lastIndex {
+                // The cursor must not reveal the ID of an invisible room.
+                cursor.hosted = RoomPosition(position.first, .minimum)
+                return .rooms(page, next: cursor.description)
+            }
+            (examined, lastIndex) = (examined + 1, position.first)
+            let isVisible = rooms.table.read(position.second) {
+                visibility.includes($0.name, isPrivate: $0.isPrivate) || $0.lists(user)
+            }
+            if isVisible == true, !add(position) { return .rooms(page, next: cursor.description) }
+        }
+        return .rooms(page, next: nil)
     }
 
     private static func page<Value>(

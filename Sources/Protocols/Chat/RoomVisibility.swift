@@ -56,10 +56,17 @@ package struct RoomSelection {
     private var others = OrderedMap<RoomPosition, Nothing>()
     /// How many rooms were examined.
     package private(set) var cost = 0
+    /// The patterns match more than `maxCost` rooms, so the selection lacks some.
+    package private(set) var isTruncated = false
+    private let maxCost: Int
 
     package var count: Int { indexed.count + others.count }
 
-    package init(_ rooms: Rooms, named name: String?, _ visibility: RoomVisibility, user: String?) {
+    package init(
+        _ rooms: Rooms, named name: String?, _ visibility: RoomVisibility, user: String?,
+        maxCost: Int = .max
+    ) {
+        self.maxCost = maxCost
         if let name {
             guard let room = rooms.room(named: name).flatMap({ rooms.table[$0] }),
                 visibility.includes(name, isPrivate: room.isPrivate) || room.lists(user)
@@ -89,6 +96,10 @@ package struct RoomSelection {
     ) {
         for (name, id) in rooms.names.elements(from: pattern.name) {
             guard pattern.matches(name.text) else { return }
+            guard cost < maxCost else {
+                isTruncated = true
+                return
+            }
             cost += 1
             guard let (position, isPrivate) = rooms.table.read(id, { ($0.position, $0.isPrivate) }),
                 isAdded(isPrivate)

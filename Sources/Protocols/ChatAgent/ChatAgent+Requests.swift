@@ -143,6 +143,8 @@ extension NodeCore {
     func isFull(_ room: UniqueID, for user: String) -> Bool {
         let limit = configuration.limits.memberLimit
         guard limit > 0, let room = state.room(room) else { return false }
+        // A stranger is refused for another reason, and a moderator is always let in.
+        guard !room.isPrivate || room.lists(user) else { return false }
         return room.memberCount >= limit && !room.members.contains(TextKey(user))
     }
 }

@@ -209,6 +209,27 @@ struct RoomCommandTests {
         try room.expectSnapshotRestores()
     }
 
+    @Test("a page of a list examines a bounded number of rooms, and paging still finds all")
+    func longList() {
+        var room = RoomDriver()
+        let early: [String] = (2...2_050).map { "a\($0)" }
+        let names: [String] = early + (0..<2_500).map { "b\($0)" } + ["a last"]
+        for (number, name) in names.enumerated() {
+            room.apply(createOperation(UInt64(number + 2), name: name))
+        }
+        let visibility = RoomVisibility(readable: [.init("a", isPrefix: true)])
+        var paging = Paging()
+        var pages: [[String]] = []
+        repeat {
+            let query = ChatQuery(.rooms(name: nil, paging, visibility), by: nil)
+            guard case .rooms(let rooms, let next) = room.state.answer(query, of: "") else { break }
+            pages.append(rooms.map(\.creation.name))
+            paging.after = next
+        } while paging.after != nil && pages.count < 9
+        #expect(pages.map(\.count) == [1_000, 1_000, 49, 1])
+        #expect(Array(pages.joined()) == early + ["a last"])
+    }
+
     @Test("a batch that fails emits nothing and changes nothing")
     func rollback() {
         var room = RoomDriver(users: ["ann"])

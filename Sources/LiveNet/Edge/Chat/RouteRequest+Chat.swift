@@ -30,7 +30,8 @@ extension RouteRequest {
         try parseObject(#"{"room_name": ..., "creator_id": ...}"#)
         let name = try requiredString("room_name")
         let isPrivate = try optional("private", reader.bool("private"), "true or false") ?? false
-        if !isPrivate, let name = ignoredNames.list.first(where: FieldNames.suggestsPrivacy) {
+        // Any unknown name may be a misspelling of "private".
+        if reader.bool("private") == nil, let name = ignoredNames.list.first {
             throw .invalid(
                 "body",
                 "\"\(name.prefix(64))\" is not understood. A room is public unless it has "

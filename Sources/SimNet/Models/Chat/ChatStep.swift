@@ -79,10 +79,10 @@ struct ChatStep {
 
     /// True if the room is at the member limit, and the user is not among its members.
     func isFull(_ room: UniqueID, for user: String, at index: LogIndex) -> Bool {
-        guard limits.memberLimit > 0, let members = model.room(room, at: index)?.members else {
-            return false
-        }
-        return members.count >= limits.memberLimit && !members.contains(TextKey(user))
+        guard limits.memberLimit > 0, let room = model.room(room, at: index),
+            !room.isPrivate || room.lists(user)
+        else { return false }
+        return room.members.count >= limits.memberLimit && !room.members.contains(TextKey(user))
     }
 
     /// The node must ask for a tick by this time.
