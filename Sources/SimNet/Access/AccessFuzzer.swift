@@ -153,7 +153,8 @@ package struct AccessFuzzer {
             try present(drawToken(for: request), index)
         }
         let client = clients[index]
-        guard !host.closed.contains(client.connection) else { return }
+        guard !host.closed.contains(client.connection), isChargedPredictably(request, client.token)
+        else { return }
         // A revocation, or another caller's image, is on its way into the log.
         let rival = limits.callerRate == 0 && prng.chance(1, in: 6) ? drawRival(of: client) : nil
         if let rival { try submit(rival) }
@@ -194,6 +195,18 @@ package struct AccessFuzzer {
         return withUnsafePointer(to: host.node) {
             PermissionModel.needs(of: request, by: PermissionModel.caller(of: token), $0)
         }?.areMet(by: token) ?? false
+    }
+
+    /// A request about an unknown room may be found invalid while the node defers it, before it counts
+    /// toward the caller's limits. That can happen to a batch, and if nobody is the acting user.
+    private func isChargedPredictably(_ request: ClientRequest, _ token: Access?) -> Bool {
+        guard limits.callerRate > 0 || limits.callerConnections > 0, let token else { return true }
+        let needs = withUnsafePointer(to: host.node) {
+            PermissionModel.needs(of: request, by: PermissionModel.caller(of: token), $0)
+        }
+        guard needs?.isUncertain == true, needs?.areMet(by: token) == true else { return true }
+        if case .service(let message, _) = request, message.batch != nil { return false }
+        return token.user != nil
     }
 
     /// A caller may have `callerConnections` connections, and send two seconds' worth of

@@ -27,6 +27,8 @@ extension World {
         options.segmentBytes = LogWriter.defaultSegmentLimit
         // The new clients do not know the older messages, so they use other rooms.
         options.load.rooms = "future"
+        // Followers and backends would use all rooms that they find.
+        options.load.hasChatUpdates = false
         var world = World(seed: seed, options: options, codecs: codecs)
         world.environment.schedule = Schedule()
         world.connectionNames.clientCount = 0
