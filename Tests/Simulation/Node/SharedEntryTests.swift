@@ -5,10 +5,10 @@ import Testing
 
 @Suite("Node: commands that share a log entry")
 struct SharedEntryTests {
-    private let job = ServiceMessage.queue("q", .send(NewMessage([1])))
+    private let job = ServiceMessage.queue("q", .send(NewMessage(Array("{}".utf8))))
 
     private func put(_ key: String) -> ServiceMessage {
-        .cache(key, .put([1], ifVersion: nil, life: nil))
+        .cache(key, .put([0x31], ifVersion: nil, life: nil))
     }
 
     /// Delivers the commands to one node before its next tick, and returns how many commands each
@@ -50,7 +50,8 @@ struct SharedEntryTests {
 
     @Test("a command that needs its own entry keeps its position")
     func order() {
-        let large = ServiceMessage.queue("q", .send(NewMessage(Array(repeating: 1, count: 5_000))))
+        let text = "{\"a\":\"\(String(repeating: "a", count: 5_000))\"}"
+        let large = ServiceMessage.queue("q", .send(NewMessage(Array(text.utf8))))
         #expect(entrySizes([job, job, .queue("q", .purge), job, large, job]) == [2, 1, 1, 1, 1])
     }
 
