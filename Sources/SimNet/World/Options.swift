@@ -364,11 +364,10 @@ public struct Options: Equatable, Sendable {
         if prng.chance(1, in: 3) { limits.joinHistory = prng.int(in: 0..<20) }
         if prng.chance(1, in: 2) { segmentBytes = 1 << prng.int(in: 10..<17) }
         limits.commandsPerEntry = prng.chance(1, in: 3) ? prng.int(in: 1..<4) : 64
-        // Commands share an entry only if they arrive before the same tick.
+        // Commands share an entry only if they arrive before the same tick. A tick that is due
+        // at once is at most 20 microseconds late.
         load.hasBursts = prng.chance(1, in: 3)
-        if load.hasBursts {
-            (tickLateness, jitter) = (.microseconds(1 << 12), min(jitter, .milliseconds(1)))
-        }
+        if load.hasBursts { jitter = .microseconds(4) }
         raft.acknowledgesCommits = prng.chance(1, in: 4)
     }
 
