@@ -169,9 +169,7 @@ private struct WorkloadHarness {
             .serviceFailed(service: message.service, key: message.key, .unavailable)
         case .chat(.deleteRoom(let room, _)):
             .chat(.deletionFailed(room: room, transaction: nil, .unavailable, reason: nil))
-        case .chat(.listRooms), .chat(.discoverRooms), .chat(.findRooms), .chat(.call),
-            .openSession:
-            .failed(.unavailable)
+        case .chat, .openSession: .failed(.unavailable)
         case .images: .images(.failed(.unavailable))
         }
     }
@@ -220,7 +218,7 @@ private struct WorkloadHarness {
             return .chat(.left(room: room, user: user))
         case .chat(.sendMessage(let room, let user, let content, let name)):
             return send(room, user, content, name!, client)
-        case .chat(.call): preconditionFailure("clients do not call as clusters do")
+        case .chat: preconditionFailure("these clients use only the legacy chat requests")
         case .openSession:
             nextSession += 1
             return .sessionOpened(SessionID(nextSession))
