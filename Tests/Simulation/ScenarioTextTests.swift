@@ -70,7 +70,8 @@ import Testing
     func settingsRoundTrip() throws {
         let plain = Scenario().lines
         for field in OptionField.all {
-            let texts = ["yes", "901ms", "50ms", "500ms", "17", "chat,lock", "compaction"]
+            let flag = field.name == "acknowledges-commits" ? "no" : "yes"
+            let texts = [flag, "901ms", "50ms", "500ms", "17", "chat,lock", "compaction"]
                 .map { "\(field.name) \($0)" }
             let readable = try #require(texts.first { (try? Scenario.parse($0)) != nil })
             let scenario = try Scenario.parse(readable)

@@ -33,7 +33,9 @@ struct SharedEntryTests {
         }
         #expect(answers == commands.map(\.key))
         let entries = net[id].raft.log.slice(from: first, maximumBytes: .max)
-        return entries.map { Command.all(in: $0.payload).count }
+        let sizes = entries.map { Command.all(in: $0.payload).count }
+        #expect(net.marks.contains(.entryShared) == sizes.contains { $0 > 1 })
+        return sizes
     }
 
     @Test("commands that arrive before a tick share an entry", arguments: [false, true])
