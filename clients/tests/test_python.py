@@ -389,11 +389,17 @@ def test_a_number_with_thousands_of_digits_does_not_stop_a_worker(parley: Parley
 
 
 def test_after_sigterm_a_job_is_kept_until_it_is_done(cluster: Cluster, parley: Parley) -> None:
-    code = 'p.work("py-term", lambda job: print(input(), job.lost.is_set()), lease=1.5, grace=60)'
+    code = """
+        def handle(job):
+            print("started")
+            print(input(), job.lost.is_set())
+        p.work("py-term", handle, lease=1.5, grace=60)
+    """
     parley.send("py-term", {})
     parley.send("py-term", {})
     with program(cluster, code) as process:
-        until(lambda: stats(parley, "py-term") == (1, 1), "the first job to be taken")
+        # A job that is still on its way to the handler would be requeued.
+        assert process.stdout and process.stdout.readline() == "started\n"
         process.terminate()
         wait_for_expiry(cluster, 2)
         assert process.communicate("done\n", TIMEOUT)[0] == "done False\n"
