@@ -20,6 +20,7 @@ if let option = arguments.first(where: { ["--help", "-h", "--version"].contains(
     exit(program.run([option]))
 }
 
+configureAllocator()
 let settings: NodeSettings
 do {
     settings = try NodeSettings(arguments: arguments, environment: Setting.environment)
