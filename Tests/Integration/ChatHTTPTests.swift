@@ -60,7 +60,7 @@ extension Live {
             for node in cluster.nodes {
                 let page = try sendRequest("GET", node, path)
                 #expect(page.column("messages", "content") == ["[deleted]", "fixed"])
-                // Each node takes a snapshot soon after a text is erased.
+                // Each node takes a snapshot soon after a message is erased.
                 try eventually("the text leaves the backups of \(node.name)") {
                     let backup = try sendRequest("GET", node, "/backup")
                     return backup.status == 200

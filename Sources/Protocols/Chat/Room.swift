@@ -97,7 +97,7 @@ public struct Room: Equatable, Sendable {
         if let data = submission.data { message.data = data }
         if let first = lookup?.message {
             if stamp - first.stamp < limits.messageKeyLife {
-                // Nothing is left of a text that was edited or deleted, not even a hash.
+                // Nothing is left of content that was edited or deleted, not even a hash.
                 if version >= 8, let original = history[first.sequence], original.id == first.id,
                     original.revision == 0,
                     original.content != message.content || original.data != message.data

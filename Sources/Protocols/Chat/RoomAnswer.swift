@@ -216,7 +216,7 @@ public struct HistoryPage: Wire {
         self.revision = revision
     }
 
-    /// An upper bound of a message's size in a page. JSON may escape every byte of a text.
+    /// An upper bound of a message's size in a page. JSON may escape every byte of a string.
     public static func size(of message: ChatMessage) -> Int {
         320 + 2 * message.user.utf8.count + message.content.utf8.count + message.payloadBytes
     }

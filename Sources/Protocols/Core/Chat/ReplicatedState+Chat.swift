@@ -14,7 +14,7 @@ extension ReplicatedState {
 
     public var historyLimits: HistoryLimits { services.chat.historyLimits ?? limits.history }
 
-    /// How often a text has been erased since cluster version 13: a message was edited or deleted,
+    /// How often content was erased since cluster version 13: a message was edited or deleted,
     /// or a room was deleted.
     public var erasureCount: UInt64 { services.chat.rooms.erasureCount }
 

@@ -14,7 +14,7 @@ extension RoomModel {
             }
         }
         let snapshot = Array(state.snapshotChunks().joined())
-        // With its length, a text differs from the client message ID that it starts with.
+        // With its length, content differs from the client message ID that it starts with.
         let found = erased.first { snapshot.contains(subsequence: $0.encoded()) }
         return found.map { String(decoding: $0, as: UTF8.self) }
     }
