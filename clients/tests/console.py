@@ -13,7 +13,7 @@ from urllib.parse import quote, urljoin, urlsplit
 
 from axe_playwright_python.sync_playwright import Axe  # type: ignore[import-untyped]
 from PIL import Image, ImageOps
-from playwright.sync_api import Browser, ConsoleMessage, Locator, Route, expect
+from playwright.sync_api import Browser, ConsoleMessage, Locator, Request, Route, expect
 from websockets.sync.client import ClientConnection, connect
 
 from cluster import PROGRAMS, ROOT, Cluster, until
@@ -36,9 +36,11 @@ class Console:
         self.cluster = cluster
         self.page = browser.new_context(reduced_motion="reduce").new_page()
         self.errors: list[str] = []
-        self.allowed: list[str] = []
+        # Any request can meet an election. The library repeats it, but the browser logs it.
+        self.allowed = [r"^Failed to load resource: .* status of 50[34] "]
         self.page.set_default_timeout(TIMEOUT_MS)
         self.page.on("console", self._on_console_message)
+        self.page.on("request", self._allow_reads_of_deleted_item)
         self.page.on("pageerror", lambda error: self.errors.append(f"{error.stack or error}"))
         self.page.on("dialog", lambda dialog: self.errors.append(f"dialog: {dialog.message}"))
         if os.environ.get("CONSOLE_FROM_DISK"):
@@ -56,6 +58,12 @@ class Console:
             served = route.fetch(url=urljoin(route.request.url, "/clients/javascript/routes.js"))
             headers = {name: served.headers[name]}
             route.fulfill(path=ROOT / "clients/console/index.html", headers=headers)
+
+    def _allow_reads_of_deleted_item(self, request: Request) -> None:
+        """A view keeps polling an item until the response to its deletion has arrived."""
+        if request.method == "DELETE":
+            path = re.escape(urlsplit(request.url).path)
+            self.allowed.append(rf"^Failed to load resource: .* status of 404 .*\d{path}(\?|$)")
 
     def _on_console_message(self, message: ConsoleMessage) -> None:
         line = f"{message.text} at {message.location['url']}"

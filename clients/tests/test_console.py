@@ -340,7 +340,15 @@ def test_jobs_schedules_and_settings(own_cluster: Cluster, new_console: Opener) 
     expect(console.row("1")).to_contain_text("TimeoutError")
     console.inspect("job")
     console.press("Retry the job")
+    # The view polls the job once more before the response to its removal arrives.
+    removals: list[Route] = []
+    page.route(f"**{queue}/messages/{dead}", lambda route: removals.append(route), times=1)
     console.press("Cancel the job", confirm="Remove the job")
+    # Playwright calls route handlers only during one of its own calls.
+    until(lambda: page.title() and removals, "the request to remove the job")
+    response = removals[0].fetch()
+    console.sees("There is no such job")
+    removals[0].fulfill(response=response)
     console.sees(f"Removed job #{dead}", within="#toast")
     assert cluster.request("GET", f"{queue}/messages/{dead}")[0] == 404
     console.press("Delete leap-day", confirm="Delete")
