@@ -28,6 +28,18 @@ func targets(_ names: String) -> [Target.Dependency] {
     names.split(separator: " ").map { .target(name: String($0)) }
 }
 
+func directDependencies(of target: Target) -> [String] {
+    target.dependencies.map {
+        guard case .targetItem(let name, _) = $0 else { fatalError("use targets(_:) for \($0)") }
+        return name
+    }
+}
+
+/// The name of a C module is a C and a capitalized word.
+func isCModule(_ name: String) -> Bool {
+    name.first == "C" && name.prefix(2).allSatisfy(\.isUppercase)
+}
+
 /// A module that uses only the standard library and other pure modules.
 func pure(_ name: String, _ folder: String, uses: String = "", inlines: Bool = true) -> Target {
     .target(
@@ -149,8 +161,22 @@ let modules: [Target] = [
 
     // The client library. clients/swift/Package.swift declares it too, for its own archive.
     c("CParleyClient", "clients/swift/Sources/CParleyClient", links: ["curl"]),
-    .target(name: "ParleyClient", dependencies: ["CParleyClient"], path: "clients/swift/Sources/ParleyClient"),
+    .target(name: "ParleyClient", dependencies: targets("CParleyClient"), path: "clients/swift/Sources/ParleyClient"),
 ]
+
+// SwiftPM recompiles a target only if a direct dependency has changed. But a target also contains
+// the memory layout of types from indirect ones, and would read the wrong fields after an edit. So
+// all become direct, except C modules, whose object files would trigger needless recompilation.
+for module in modules {
+    var names = directDependencies(of: module)
+    var visited = 0
+    while visited < names.count {
+        let used = modules.filter { $0.name == names[visited] }.flatMap(directDependencies)
+        names += used.filter { !names.contains($0) && !isCModule($0) }
+        visited += 1
+    }
+    module.dependencies = names.map { .target(name: $0) }
+}
 
 let libraries = [
     "Protocols", "SimNet", "ParleyClient",
