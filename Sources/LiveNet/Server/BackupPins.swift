@@ -21,6 +21,12 @@ struct BackupPins {
 
     var hasPostponed: Bool { !postponed.isEmpty }
 
+    /// False while two backups keep files that the node no longer needs. Each further one could
+    /// keep another snapshot and log, until the disk is full.
+    var admitsBackup: Bool {
+        references.count { $0.pin?.names.isDisjoint(with: postponed) == false } < 2
+    }
+
     mutating func pin(_ names: [String], in reader: DirectoryReader) -> any FileSource {
         let pin = Pin(names, reader)
         references.append(Reference(pin: pin))

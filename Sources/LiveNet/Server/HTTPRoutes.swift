@@ -31,6 +31,10 @@ extension LiveNode {
                 return .refuse(problem)
             }
             if let reason = node.notReady { return .respond(notReady(reason)) }
+            guard storage.admitsBackup else {
+                let detail = "Two earlier backups are still being downloaded from this node."
+                return .respond(problem(.serviceUnavailable, "Too many backups", detail))
+            }
             logBackup(by: access?.caller, to: address)
             return .backup
         }

@@ -267,6 +267,8 @@ public final class Storage {
         return true
     }
 
+    var admitsBackup: Bool { backups.admitsBackup }
+
     /// A backup of what the node has applied. The files that it needs stay for as long as it exists.
     func backup(of node: inout Node, log: Log) -> Backup {
         let files = backups.pin(writer.files.fileNames, in: DirectoryReader(path: executor.path))
