@@ -52,6 +52,17 @@ extension AccessFuzzer {
 
     private mutating func drawRoom() -> UniqueID { prng.pick(rooms + [UniqueID(high: 1, low: 1)]) }
 
+    private mutating func drawRoomQuery(as user: String?) -> ServiceMessage {
+        let acting = prng.pick([nil, nil, user, "ann"])
+        guard prng.chance(1, in: 2) else {
+            return .room("", query: ChatQuery(.rooms(name: nil, Paging()), by: acting))
+        }
+        let subject: ChatQuery.Subject = prng.pick([
+            .room, .history(HistoryRange()), .members(Paging()), .users(Paging()),
+        ])
+        return .room(drawRoom().description, query: ChatQuery(subject, by: acting))
+    }
+
     private mutating func drawChatRequest(as user: String) -> ChatRequest {
         let (room, acting) = (drawRoom(), prng.pick([nil, user]))
         let cluster = ClusterName(prng.pick(Self.names))
@@ -102,7 +113,7 @@ extension AccessFuzzer {
     }
 
     mutating func drawRequest(as user: String?) -> ClientRequest {
-        switch prng.int(in: 0..<20) {
+        switch prng.int(in: 0..<22) {
         case 0..<3: return .service(drawCommand(), request: nil)
         case 3..<6: return .service(drawQuery(), request: nil)
         case 6: return .watch(drawQuery(), known: 0, wait: .seconds(50))
@@ -122,6 +133,7 @@ extension AccessFuzzer {
         case 12..<16:
             let other = prng.pick(Self.users) ?? "ben"
             return .chat(drawChatRequest(as: prng.chance(1, in: 4) ? other : user ?? other))
+        case 16, 17: return .service(drawRoomQuery(as: user), request: nil)
         default: return drawWait()
         }
     }
@@ -133,11 +145,9 @@ extension AccessFuzzer {
         if case .chat(.roomCreated(let room, _, _)) = answer { rooms.append(room.id) }
         guard mode == .closed, let token = client.token else { return }
         if let listed = answer.listedRooms {
-            let readable = rooms.filter { id in
-                host.node.state.room(id).map { PermissionModel.mayRead($0, as: nil, token) }
-                    ?? false
-            }
-            try require(listed.map(\.id) == readable, "\(token) gets the list \(listed)")
+            try require(
+                listed.map(\.id) == readableRooms(as: nil, token),
+                "\(token) gets the list \(listed)")
         }
         switch (answer, request) {
         case (.answered(let message), _) where message.answer(of: Images.self) == .made:
@@ -151,6 +161,8 @@ extension AccessFuzzer {
         case (.chat(.watching), .chat(.watchRoom(let id, let user, _))),
             (.chat(.history), .chat(.getHistory(let id, let user, _))):
             try requireAccess(to: id, as: user, token)
+        case (.answered(let message), .service(let sent, _)) where sent.chatQuery != nil:
+            try check(message.roomAnswer, to: sent, token)
         case (.images(.readyForPiece), _):
             try require(allows(token, request), "\(token) may continue \(request)")
             try host.step(.request(client.connection, .images(.discard)))
@@ -164,6 +176,27 @@ extension AccessFuzzer {
             }
             try require(isAudited != message.isQuery, "\(request) is logged as \(host.notes)")
         default: break
+        }
+    }
+
+    /// A query shows exactly the rooms that the caller may read.
+    private func check(
+        _ answer: RoomAnswer?, to query: ServiceMessage, _ token: Access
+    ) throws(Violation) {
+        let readable = readableRooms(as: query.chatQuery?.requester.user, token)
+        let isCorrect =
+            switch answer {
+            case .rooms(let listed, _)?: listed.map(\.creation.id) == readable
+            case .failed(.unauthorized)?, .failed(.roomNotFound)?:
+                !readable.contains { $0.description == query.key }
+            default: readable.contains { $0.description == query.key }
+            }
+        try require(isCorrect, "\(token) gets \(answer as Any) for \(query.chatQuery as Any)")
+    }
+
+    private func readableRooms(as user: String?, _ token: Access) -> [UniqueID] {
+        rooms.filter { id in
+            host.node.state.room(id).map { PermissionModel.mayRead($0, as: user, token) } ?? false
         }
     }
 

@@ -1,7 +1,7 @@
 /// A node without peers, whose disk completes writes when it is told to. Its answers depend on
 /// nothing but the requests, so a fuzzer can predict them. An `AccessChecker` watches every step.
-struct SingleNode {
-    private(set) var node: Node
+package struct SingleNode {
+    package private(set) var node: Node
     private(set) var now: Instant
     /// The messages to clients that nobody has taken yet.
     private var messages: [(connection: ConnectionID, message: ServerMessage)] = []
@@ -25,8 +25,28 @@ struct SingleNode {
             id: NodeID(1), members: [NodeID(1)], incarnation: Incarnation(1), boot: Boot(1),
             seed: seed)
         (configuration.access, configuration.limits) = (mode, limits)
-        guard let node = try? Node(configuration, durable: DurableState(), now: .zero) else {
-            throw Violation("recovery", "a node refuses an empty directory")
+        try self.init(configuration, DurableState())
+    }
+
+    /// Starts a new cluster from a backup, as `parley restore` does.
+    package init(restoring backup: ReplicatedState, _ limits: NodeLimits, seed: UInt64)
+        throws(Violation)
+    {
+        let id = NodeID(1)
+        var configuration = NodeConfiguration(
+            id: id, members: [id], incarnation: backup.newIncarnation(of: id), boot: Boot(1 << 30),
+            seed: seed)
+        configuration.limits = limits
+        let state = backup.restoredAsNewCluster(by: [id], images: [])
+        let snapshot = Snapshot(point: state.applied, chunks: state.snapshotChunks())
+        try self.init(
+            configuration,
+            DurableState(hardState: HardState(term: state.applied.term), snapshot: snapshot))
+    }
+
+    private init(_ configuration: NodeConfiguration, _ durable: DurableState) throws(Violation) {
+        guard let node = try? Node(configuration, durable: durable, now: .zero) else {
+            throw Violation("recovery", "a node refuses a new directory")
         }
         self.init(continuing: node, at: .zero)
         try adjustClock(by: 0)
@@ -40,7 +60,7 @@ struct SingleNode {
         }
     }
 
-    mutating func step(_ event: NodeEvent) throws(Violation) {
+    package mutating func step(_ event: NodeEvent) throws(Violation) {
         out.removeAll()
         node.step(event, at: now, into: &out)
         let (id, effects, now) = (node.configuration.id, out.effects, now)
@@ -81,7 +101,7 @@ struct SingleNode {
         throw Violation("endless", "a single node does not come to rest")
     }
 
-    mutating func run(for milliseconds: Int64) throws(Violation) {
+    package mutating func run(for milliseconds: Int64) throws(Violation) {
         let end = now + .milliseconds(milliseconds)
         try settle()
         while now < end {
@@ -97,7 +117,7 @@ struct SingleNode {
 
     // MARK: Clients
 
-    mutating func connect() throws(Violation) -> ConnectionID {
+    package mutating func connect() throws(Violation) -> ConnectionID {
         connections += 1
         let connection = ConnectionID(slot: connections, generation: 1)
         try step(.connected(connection))
@@ -114,14 +134,14 @@ struct SingleNode {
         return connection
     }
 
-    mutating func takeMessages(for connection: ConnectionID) -> [ServerMessage] {
+    package mutating func takeMessages(for connection: ConnectionID) -> [ServerMessage] {
         let taken = messages.filter { $0.connection == connection }.map(\.message)
         if !taken.isEmpty { messages.removeAll { $0.connection == connection } }
         return taken
     }
 
     /// Sends a request, and returns the first message that follows.
-    mutating func ask(
+    package mutating func ask(
         _ request: ClientRequest, on connection: ConnectionID
     ) throws(Violation) -> ServerMessage? {
         try step(.request(connection, request))

@@ -72,7 +72,7 @@ extension ChatClient {
             }
             endControl()
             retry(after: error, "listing rooms")
-        // Like a client of the predecessor system, it knows no other type of message.
+        // Like a legacy client, it knows no other type of message.
         case .chat, .sessionOpened, .answered, .serviceFailed, .images: reportUnsolicited(message)
         }
     }

@@ -8,7 +8,7 @@ extension ChatClient {
         /// It sends nothing that the JSON decoder refuses before the node sees it.
         var speaksJSON: Bool
         var isFederated: Bool
-        /// It also sends the requests that the predecessor system did not have.
+        /// It also sends the requests that the legacy system lacks.
         var usesUpdates: Bool
 
         package init(

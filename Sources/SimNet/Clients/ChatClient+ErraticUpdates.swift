@@ -1,4 +1,4 @@
-// The requests of an erratic client that the predecessor system did not have.
+// The requests of an erratic client that the legacy system lacks.
 extension ChatClient {
     /// `known` is a room that the client has heard of, though perhaps not that of the seat.
     mutating func drawNewerRequest(

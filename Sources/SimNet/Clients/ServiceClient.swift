@@ -277,7 +277,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     private mutating func pauseBeforeNext() {
         // A scripted client has no think time, because the scenario times its orders.
-        guard !options.isScripted else { return nextActionAt = now }
+        guard !options.isScripted, !workload.hasFollowUp else { return nextActionAt = now }
         let maxThinkTime = options.thinkTime * 2
         nextActionAt =
             !isQuiescing ? now + prng.interval(from: .milliseconds(1), to: maxThinkTime) : now

@@ -37,7 +37,7 @@ package enum Stream {
             case .cuts: (24, 0)
             case .tinyLimits: (25, 0)
             case .access: (26, 0)
-            case .fuzzers: (40, 0)
+            case .fuzzers: (43, 0)
             }
         // Seeds and numbers are small and close together. Two rounds of mixing make their streams
         // independent.

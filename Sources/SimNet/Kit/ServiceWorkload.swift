@@ -28,6 +28,8 @@ public protocol ServiceWorkload: Equatable, Sendable {
     init(_ options: WorkloadOptions, _ id: ClientID)
     /// True once the client has completed everything that it must do after faults stop.
     var isSatisfied: Bool { get }
+    /// True if the next request follows the last answer without think time.
+    var hasFollowUp: Bool { get }
     /// Returns the next request. After faults have stopped, `isQuiescing` is true and requests
     /// follow each other without think time.
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage
@@ -40,6 +42,8 @@ public protocol ServiceWorkload: Equatable, Sendable {
 }
 
 extension ServiceWorkload {
+    public var hasFollowUp: Bool { false }
+
     public func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? { nil }
 }
 

@@ -5,7 +5,8 @@ extension ChatChecker {
         for command in request.operations.flatMap({ $0.batch?.commands ?? [$0] }) {
             if let room = command.deletedRoom { deletionRequested(room) }
             guard let (room, name) = command.publication else { continue }
-            submit(name, to: room)
+            // The cluster remembers an ID from the first attempt on.
+            if submitted[name] == nil { submit(name, to: room) }
             hasPublications = true
         }
         if hasPublications { publications[operation] = request }

@@ -1,5 +1,5 @@
-/// Only members and watchers of a room receive its messages, and an idle member is removed once and not too
-/// early.
+/// Only members and watchers of a room receive its messages, and an idle member is removed once
+/// and not too early.
 ///
 /// Tracks the answers that confirm a join, a leave or an accepted message. Between the last such
 /// answer and a removal, at least the inactivity timeout must pass, less the node's clock drift.

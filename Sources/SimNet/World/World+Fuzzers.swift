@@ -8,6 +8,11 @@ extension World {
                 try EdgeFuzzer.run(rounds: 3, &prng)
             }
             if options.load.tokens { try AccessFuzzer.run(steps: 250, &prng) }
+            if options.load.hasChatUpdates, !checkers.isMuted(RejoinFuzzer.name),
+                let host = nodes.indices.first(where: { environment.hosts[$0].status == .up })
+            {
+                try RejoinFuzzer.run(restoring: nodes[host].state, &prng)
+            }
         } catch {
             fail(error)
         }

@@ -290,8 +290,7 @@ extension PeerMessage {
     var isSentOncePerLink: Bool {
         switch self {
         case .hello, .assignID, .removed: true
-        case .raft, .images: false
-        case .signal: false
+        case .raft, .images, .signal: false
         }
     }
 }

@@ -49,6 +49,21 @@ struct OptionsTests {
         }
     }
 
+    @Test("the random streams of a seed differ")
+    func streamsDiffer() {
+        let streams: [Stream] = [
+            .focus, .minimalLimits, .failingSteps, .storage, .options, .undersized, .host(0),
+            .ticks(0), .disk(0), .faultDetails(0), .path(0), .link(0), .client(0), .clientLink(0),
+            .load, .plannedFault(0), .fault(.crash), .stumbles, .finalPhase, .afterBranch,
+            .presence, .clusters, .cluster(0), .calls(0), .cuts, .tinyLimits, .access, .fuzzers,
+        ]
+        let firstNumbers = streams.map { stream in
+            var prng = stream.prng(1)
+            return prng.next()
+        }
+        #expect(Set(firstNumbers).count == streams.count)
+    }
+
     @Test("many seeds have at most two kinds of planned faults, and some have none")
     func fewFaults() {
         let kinds = Self.drawn.map { options in Fault.allCases.count { options[$0] > .zero } }

@@ -18,7 +18,7 @@ extension ChatViews {
                 !isThrottled && required == nil,
                 "accepts \(request), which it must refuse with \(required ?? .rateLimited)")
             if case .signal(let signal) = request {
-                try onSignal(signal, from: position, isPosted: false, effects, step)
+                try onSignal(signal, from: position, effects, step)
             } else {
                 add(request, position, wall, step)
             }

@@ -1,27 +1,39 @@
 // The answers to requests that need no membership.
 extension ChatViews {
-    /// The query that a client of the service interface waits for, if it is about chat.
+    /// Remembers what a client of the service interface waits for, if it is a read of rooms.
     mutating func onServiceRequest(
         _ message: ServiceMessage?, from id: ConnectionID, _ now: Instant
     ) {
-        let query = message?.chatQuery
-        guard let position = query == nil ? index(of: id) : open(id, now) else { return }
+        let isRead = message.map { $0.isQuery && $0.operations.contains { $0.chatQuery != nil } }
+        guard let position = isRead == true ? open(id, now) : index(of: id) else { return }
         connections[position].isMixed = true
-        connections[position].query = query
+        connections[position].read = isRead == true ? message : nil
     }
 
-    /// `ModelChecker` compares the answers to commands with their outcomes.
+    /// `ModelChecker` compares the answers to commands with their outcomes, and judges refusals.
     mutating func onServiceAnswer(
-        _ message: ServiceMessage, to id: ConnectionID, _ step: ChatStep,
+        _ message: ServiceMessage, to id: ConnectionID, _ effects: [NodeEffect], _ step: ChatStep,
         _ cursors: inout [String: PageEnd]
     ) throws(Violation) {
-        guard let position = index(of: id), let query = connections[position].query.take(),
-            let answer = message.roomAnswer
+        guard let position = index(of: id), let read = connections[position].read.take(),
+            !message.refusesWholeBulk
         else { return }
-        try step.require(
-            step.isAnswer(
-                answer, to: query, of: message.key, connections[position].access, &cursors),
-            "\(answer) contradicts the model; query: \(query) of \(message.key)")
+        let requests = read.bulk?.items ?? [.message(read)]
+        let results = message.bulkResults ?? [.message(message)]
+        for case (.message(let request), .message(let result)) in zip(requests, results) {
+            guard let query = request.chatQuery else { continue }
+            let token = connections[position].access
+            let isCorrect = result.roomAnswer.map {
+                step.isAnswer($0, to: query, of: request.key, token, &cursors)
+            }
+            try step.require(
+                isCorrect == true,
+                "\(result.roomAnswer as Any) contradicts the model; query: \(query) of \(request.key)"
+            )
+            if case .signal = query.subject, result.roomAnswer == .done {
+                try onSignalConfirmed(to: id, effects, step)
+            }
+        }
     }
 
     /// Judges the reply to a request that the node answers from its own state; nil for the other

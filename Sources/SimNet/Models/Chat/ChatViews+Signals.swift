@@ -9,57 +9,130 @@ extension ChatViews {
         let sender: (connection: ConnectionID, user: String?, token: Access?)?
         /// In a private room, it must wait for this entry.
         let index: LogIndex
+        let arrivedAt: Instant
         var sentTo: [NodeID] = []
         var isDelivered = false
+
+        /// No other node and no client has got it yet.
+        var isUnsent: Bool { sentTo.isEmpty && !isDelivered }
+
+        func hasExpired(_ step: ChatStep) -> Bool {
+            step.now - arrivedAt >= step.limits.requestTimeout
+        }
     }
+
+    /// A node drops signals while it holds this many.
+    private static let maxHeldSignals = 256
 
     /// A node that has no peers and no receivers sends a signal without any effect, so signals are
     /// forgotten only when there are too many.
     private mutating func remember(_ accepted: AcceptedSignal) {
-        if signals.count >= 256 { signals.removeFirst(64) }
+        if signals.count >= 2 * Self.maxHeldSignals { signals.removeFirst(64) }
         signals.append(accepted)
     }
 
-    mutating func onSignal(
-        _ requested: Signal, from position: Int, isPosted: Bool, _ effects: [NodeEffect],
-        _ step: ChatStep
-    ) throws(Violation) {
+    // MARK: Signals of clients
+
+    /// Records a client's signal. Returns it if the node must send it without asking the leader.
+    @discardableResult
+    mutating func accept(_ requested: Signal, from position: Int, _ step: ChatStep)
+        -> AcceptedSignal?
+    {
         let (id, token) = (connections[position].id, connections[position].access)
         var signal = requested
         signal.user = requested.user ?? token?.user
         let accepted = AcceptedSignal(
-            signal: signal, sender: (id, requested.user, token), index: step.model.index)
+            signal: signal, sender: (id, requested.user, token), index: step.model.index,
+            arrivedAt: step.now)
         remember(accepted)
-        var isImmediate = true
-        if case .room(let room) = signal.target {
-            let state = step.model.room(room, at: step.before)
-            isImmediate = state.map { $0.host == nil && !$0.isPrivate } ?? false
+        guard case .room(let room) = signal.target else { return accepted }
+        if let state = step.model.room(room, at: step.before), state.host == nil, !state.isPrivate {
+            return accepted
         }
-        if !isImmediate { connections[position].mayAwaitSignal = true }
-        let isConfirmed = effects.contains {
-            if case .reply(id, .answered) = $0 { true } else { false }
+        connections[position].mayAwaitSignal = true
+        return nil
+    }
+
+    /// The node has admitted a signal that gets no answer.
+    mutating func onSignal(
+        _ signal: Signal, from position: Int, _ effects: [NodeEffect], _ step: ChatStep
+    ) throws(Violation) {
+        guard let accepted = accept(signal, from: position, step) else { return }
+        try requireBroadcast(of: accepted, effects, step)
+    }
+
+    /// The node tells a client that its last signal was sent.
+    func onSignalConfirmed(
+        to id: ConnectionID, _ effects: [NodeEffect], _ step: ChatStep
+    ) throws(Violation) {
+        guard let accepted = signals.last(where: { $0.sender?.connection == id }) else { return }
+        try requireBroadcast(of: accepted, effects, step)
+    }
+
+    mutating func onSignalSent(
+        _ signal: Signal, after index: LogIndex, to peer: NodeID, _ effects: [NodeEffect],
+        _ step: ChatStep
+    ) throws(Violation) {
+        // A client may have sent the same signal again over a new connection.
+        let number = signals.lastIndex {
+            $0.signal == signal && $0.sender != nil && !$0.sentTo.contains(peer)
+                && mayPass($0, after: index, step)
         }
-        guard isImmediate, isConfirmed || !isPosted, step.before == step.after else { return }
+        guard let number else {
+            throw step.violation("must not send \(signal) to \(peer) after entry \(index.rawValue)")
+        }
+        if signals[number].isUnsent { try requireBroadcast(of: signals[number], effects, step) }
+        signals[number].sentTo.append(peer)
+    }
+
+    /// A client's signal goes to all members and to all local receivers in one step.
+    private func requireBroadcast(
+        of accepted: AcceptedSignal, _ effects: [NodeEffect], _ step: ChatStep
+    ) throws(Violation) {
+        // Within a step that applies entries, it is unknown who is in the room.
+        guard step.before == step.after else { return }
         try requireDelivery(of: accepted, effects, step)
+        var peers: [NodeID] = []
+        for case .send(let peer, .signal(accepted.signal, _)) in effects { peers.append(peer) }
         for member in step.node.pointee.state.members
         where member.id != step.id && step.node.pointee.core.peering.accepts(member.id) {
             try step.require(
-                effects.contains(.send(member.id, .signal(signal, after: .zero))),
-                "does not send \(signal) to \(member.id)")
+                peers.contains(member.id), "does not send \(accepted.signal) to \(member.id)")
         }
     }
+
+    // MARK: Signals of peers
 
     mutating func onSignal(
         _ signal: Signal, after index: LogIndex, from peer: NodeID, _ effects: [NodeEffect],
         _ step: ChatStep
     ) throws(Violation) {
-        guard step.node.pointee.core.peering.accepts(peer) else { return }
-        let accepted = AcceptedSignal(signal: signal, sender: nil, index: index)
+        guard step.node.pointee.core.peering.accepts(peer), step.node.pointee.halted == nil else {
+            return
+        }
+        let accepted = AcceptedSignal(
+            signal: signal, sender: nil, index: index, arrivedAt: step.now)
         remember(accepted)
-        guard index <= step.before, step.before == step.after, step.node.pointee.halted == nil
-        else { return }
-        try requireDelivery(of: accepted, effects, step)
+        if index > step.before {
+            heldSignals.removeAll { $0.hasExpired(step) }
+            if heldSignals.count < Self.maxHeldSignals { heldSignals.append(accepted) }
+        } else if step.before == step.after {
+            try requireDelivery(of: accepted, effects, step)
+        }
     }
+
+    /// A held signal is delivered at the end of the step that applies its entry, unless it expires.
+    mutating func checkHeldSignals(_ effects: [NodeEffect], _ step: ChatStep) throws(Violation) {
+        for held in exchange(&heldSignals, with: []) where !held.hasExpired(step) {
+            if held.index > step.after {
+                heldSignals.append(held)
+            } else {
+                try requireDelivery(of: held, effects, step)
+            }
+        }
+    }
+
+    // MARK: Delivery
 
     private func requireDelivery(
         of accepted: AcceptedSignal, _ effects: [NodeEffect], _ step: ChatStep
@@ -72,24 +145,16 @@ extension ChatViews {
         }
     }
 
-    mutating func onSignalSent(
-        _ signal: Signal, after index: LogIndex, to peer: NodeID, _ step: ChatStep
-    ) throws(Violation) {
-        let number = signals.lastIndex {
-            $0.signal == signal && $0.sender != nil && !$0.sentTo.contains(peer)
-        }
-        guard let number, mayPass(signals[number], after: index, step) else {
-            throw step.violation("must not send \(signal) to \(peer) after entry \(index.rawValue)")
-        }
-        signals[number].sentTo.append(peer)
-    }
-
     mutating func onSignalDelivered(
         _ signal: Signal, to ids: [ConnectionID], _ step: ChatStep
     ) throws(Violation) {
-        guard let number = signals.firstIndex(where: { $0.signal == signal && !$0.isDelivered }),
-            mayPass(signals[number], after: step.after, step)
-        else { throw step.violation("delivers \(signal) again, too early, or without a sender") }
+        // A retry may overtake the first attempt, and wait for a later entry.
+        let number = signals.firstIndex {
+            $0.signal == signal && !$0.isDelivered && mayPass($0, after: step.after, step)
+        }
+        guard let number else {
+            throw step.violation("delivers \(signal) again, too early, or without a sender")
+        }
         signals[number].isDelivered = true
         for id in ids {
             let isWanted = index(of: id).map { connections[$0].receives(signals[number], step) }
@@ -117,10 +182,12 @@ extension ChatViews {
     ) throws(Violation) {
         let isJustified = signals.contains { accepted in
             guard let sender = accepted.sender, sender.connection == connections[position].id,
-                accepted.signal.target == target, case .room(let room) = target
+                accepted.isUnsent, accepted.signal.target == target, case .room(let room) = target
             else { return false }
             // It may have waited for the leader, and on a closed node is then admitted again.
-            if error == .unavailable { return true }
+            if error == .unavailable, !step.isOpen || step.mayAbandon(since: accepted.arrivedAt) {
+                return true
+            }
             return mayRefuse(.signal(accepted.signal), with: error, position, step)
                 || [step.before, step.after].contains {
                     step.failure(in: room, as: sender.user, sender.token, isWrite: true, at: $0)?

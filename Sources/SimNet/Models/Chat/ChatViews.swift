@@ -74,8 +74,8 @@ struct ChatViews: Sendable {
         var mayBeExpiring = false
         /// It also uses other services.
         var isMixed = false
-        /// The query about rooms that it has sent like one to any other service.
-        var query: ChatQuery?
+        /// Its pending query about rooms, or bulk of such queries, in the service interface.
+        var read: ServiceMessage?
         /// The users as whom it listens.
         var listened: [TextKey] = []
         /// A signal may wait for the leader. It gets no answer, but its end counts as activity.
@@ -101,6 +101,8 @@ struct ChatViews: Sendable {
     var calls: [CallViews] = []
     /// Oldest first.
     var signals: [AcceptedSignal] = []
+    /// The signals from peers that wait for an entry, oldest first.
+    var heldSignals: [AcceptedSignal] = []
 
     func index(of id: ConnectionID) -> Int? {
         let position = connections.partitionPoint { $0.id >= id }
@@ -130,7 +132,7 @@ struct ChatViews: Sendable {
             refusal = try calls[0].onCall(call, context, from: id, effects, step)
         case .request(let id, .chat(.postSignal(let signal))):
             onServiceRequest(ServiceMessage(signal), from: id, step.now)
-            try onSignal(signal, from: open(id, step.now), isPosted: true, effects, step)
+            accept(signal, from: open(id, step.now), step)
         case .request(let id, .chat(let request)):
             refusal = try onRequest(request, open(id, step.now), effects, wall, cursors, step)
         case .request(let id, .service(let message, _)):
@@ -159,10 +161,11 @@ struct ChatViews: Sendable {
         if let snapshot = step.snapshot { skipEvents(to: snapshot, step) }
         var count = 0
         for position in effects.indices where position != refusal {
-            count += try check(effects[position], step, &cursors)
+            count += try check(effects[position], among: effects, step, &cursors)
         }
         guard step.node.pointee.halted == nil else { return count }
         try checkViews(step)
+        if !heldSignals.isEmpty { try checkHeldSignals(effects, step) }
         if isTick, uptime - auditedAt >= .milliseconds(100) {
             auditedAt = uptime
             try checkTimeouts(step)
@@ -172,7 +175,8 @@ struct ChatViews: Sendable {
     }
 
     private mutating func check(
-        _ effect: NodeEffect, _ step: ChatStep, _ cursors: inout [String: PageEnd]
+        _ effect: NodeEffect, among effects: [NodeEffect], _ step: ChatStep,
+        _ cursors: inout [String: PageEnd]
     ) throws(Violation) -> Int {
         switch effect {
         case .reply(let id, .chat(.answer(let answer))):
@@ -191,10 +195,10 @@ struct ChatViews: Sendable {
                 try onNotification(reply, isPersonal: true, position(of: id, step), step)
             default: try onAnswer(.chat(reply), position(of: id, step), step, &cursors)
             }
-        case .reply(let id, .answered(let answer)) where answer.service == Chat.number:
-            try onServiceAnswer(answer, to: id, step, &cursors)
+        case .reply(let id, .answered(let answer)):
+            try onServiceAnswer(answer, to: id, effects, step, &cursors)
         case .send(let peer, .signal(let signal, let index)):
-            try onSignalSent(signal, after: index, to: peer, step)
+            try onSignalSent(signal, after: index, to: peer, effects, step)
         case .deliver(let ids, .chat(.signal(let signal))):
             try onSignalDelivered(signal, to: ids, step)
         case .reply(let id, .failed(let error)):

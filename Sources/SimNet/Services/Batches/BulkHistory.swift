@@ -64,7 +64,8 @@ package struct BulkHistory: Sendable {
         let batch = message.batch
         if let key = batch?.key, let open = keyed[key] { return open }
         lastNumber += 1
-        let command = batch?.key == nil ? nil : batch?.commands.first(where: Self.unwrapsKey)
+        let isSingle = batch?.key != nil && batch?.commands.count == 1
+        let command = isSingle ? batch?.commands.first(where: Self.unwrapsKey) : nil
         let operation = Operation(number: lastNumber, key: batch?.key, isUnwrapped: command != nil)
         if let key = operation.key { keyed[key] = operation }
         observations.append(.invoked(operation: operation.number, command ?? message))

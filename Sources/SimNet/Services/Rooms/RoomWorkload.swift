@@ -16,6 +16,11 @@ struct RoomWorkload: ServiceWorkload {
     private var cursor: String?
     /// The command that puts a removed user back, so that most removals hit a user who is present.
     private var readmission: ServiceMessage?
+    /// The private room that the last command has changed. Other nodes may not have applied that
+    /// command yet, so a signal follows at once.
+    private var changedRoom: UniqueID?
+    /// The last operation of a bulk that had an idempotency key.
+    private var lastKeyed: ServiceMessage?
     /// The name of the current operation, and the number of texts made for it.
     private var (name, textCount) = ("", 0)
     private(set) var isSatisfied = false
@@ -25,8 +30,13 @@ struct RoomWorkload: ServiceWorkload {
         self.options = options
     }
 
+    var hasFollowUp: Bool { changedRoom != nil }
+
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
         (name, textCount) = ("\(tag)-\(operation)", 0)
+        if let room = changedRoom.take(), !isQuiescing {
+            return ServiceMessage(Signal(to: .room(room), from: tag, name: name))
+        }
         let list = ServiceMessage.room("", query: ChatQuery(.rooms(name: nil, Paging()), by: nil))
         if isQuiescing || operation % 12 == 1 { return list }
         let own = rooms.filter { $0.creation.creator == tag }
@@ -43,16 +53,18 @@ struct RoomWorkload: ServiceWorkload {
             let command = RoomCommand(.deleteRoom, by: prng.pick([nil, tag, options.keys[0]]))
             return .room(kept.creation.id.description, command)
         case 1..<9: return query(about: room, &prng)
-        case 9..<18: return batch(in: room, &prng)
-        case 18..<21:
-            let commands = (0..<prng.int(in: 2..<4)).map { _ in command(in: room, &prng) }
-            return ServiceMessage(Bulk(commands.map { .message($0) }))
+        case 9..<17: return batch(in: room, key: prng.chance(1, in: 2) ? name : nil, &prng)
+        case 17..<21: return bulk(ofChangesIn: room, &prng)
+        case 21, 22: return bulk(ofQueriesAbout: room, &prng)
+        // A key means the same in a bulk and alone.
+        case 23: return lastKeyed ?? command(in: room, &prng)
         default: return command(in: room, &prng)
         }
     }
 
     private func creation(_ prng: inout Prng) -> ServiceMessage {
-        let users = prng.chance(7, in: 8) ? options.keys.filter { _ in prng.chance(5, in: 6) } : nil
+        let listed = (options.keys + [tag]).filter { _ in prng.chance(5, in: 6) }
+        let users = prng.chance(7, in: 8) ? listed : nil
         let command = ServiceMessage.room(
             "\(tag) \(prng.below(2))",
             RoomCommand(.create(description: prng.pick(["", "d"]), users: users), by: tag))
@@ -60,16 +72,53 @@ struct RoomWorkload: ServiceWorkload {
     }
 
     /// A batch is rolled back if a later command fails, such as a write whose version never matches.
-    private mutating func batch(in room: RoomInfo, _ prng: inout Prng) -> ServiceMessage {
-        let isKeyed = prng.chance(1, in: 2)
+    private mutating func batch(in room: RoomInfo, key: String?, _ prng: inout Prng)
+        -> ServiceMessage
+    {
         var commands = (0..<prng.int(in: 1..<4)).map { _ in
-            command(in: room, isRetried: isKeyed, &prng)
+            command(in: room, isRetried: key != nil, &prng)
         }
         if prng.chance(1, in: 2) {
             let version: UInt64? = prng.chance(1, in: 2) ? .max : nil
             commands.append(.cache(tag, .put(options.value(name), ifVersion: version, life: nil)))
         }
-        return ServiceMessage(Batch(commands, key: isKeyed ? name : nil))
+        return ServiceMessage(Batch(commands, key: key))
+    }
+
+    /// Commands and batches for this room and others, with and without keys, and perhaps a retry.
+    private mutating func bulk(ofChangesIn room: RoomInfo, _ prng: inout Prng) -> ServiceMessage {
+        var operations = prng.chance(1, in: 3) ? lastKeyed.map { [$0] } ?? [] : []
+        for position in 0..<prng.int(in: 2..<5) {
+            let room = prng.chance(3, in: 4) ? room : prng.pick(rooms)
+            let key = prng.chance(1, in: 3) ? "\(name).\(position)" : nil
+            var operation: ServiceMessage
+            if prng.chance(1, in: 4) {
+                operation = batch(in: room, key: key, &prng)
+            } else {
+                operation = command(in: room, isRetried: key != nil, &prng)
+                if key != nil { operation = ServiceMessage(Batch([operation], key: key)) }
+            }
+            if key != nil { lastKeyed = operation }
+            operations.append(operation)
+        }
+        if prng.chance(1, in: 6) { operations.append(creation(&prng)) }
+        return bulk(operations)
+    }
+
+    private func bulk(ofQueriesAbout room: RoomInfo, _ prng: inout Prng) -> ServiceMessage {
+        let history = ChatQuery(.history(HistoryRange()), by: prng.pick([nil, options.keys[0]]))
+        let others = (0..<prng.int(in: 1..<4)).map { _ in query(about: prng.pick(rooms), &prng) }
+        return bulk([.room(room.creation.id.description, query: history)] + others)
+    }
+
+    /// Creations, signals and lists of all rooms must fail without affecting the other operations.
+    /// Over HTTP, they would not get as far as the node.
+    private func bulk(_ operations: [ServiceMessage]) -> ServiceMessage {
+        let sent = operations.filter { operation in
+            !options.speaksHTTP
+                || (operation.batch?.commands ?? [operation]).allSatisfy(Bulk.accepts)
+        }
+        return ServiceMessage(Bulk(sent.map(Bulk.Item.message)))
     }
 
     /// A message that `isRetried` has a client message ID, which may outlast an idempotency key.
@@ -140,6 +189,18 @@ struct RoomWorkload: ServiceWorkload {
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         if case .done(let answers)? = answer.batchAnswer { answers.forEach { learn(from: $0) } }
+        if case .results(let results)? = answer.bulkAnswer {
+            for case .message(let result) in results.items { learn(from: result) }
+        }
+        switch request.roomCommand?.action {
+        // A WebSocket client gets no answer to a signal.
+        case .removeUser? where !options.speaksJSON, .publish? where !options.speaksJSON:
+            let id = UniqueID(request.key)
+            if rooms.contains(where: { $0.creation.id == id && $0.details.isPrivate }) {
+                changedRoom = id
+            }
+        default: break
+        }
         guard case .rooms(let listed, let next)? = answer.roomAnswer else {
             learn(from: answer)
             return answer.service != Chat.number || answer.roomAnswer != nil
