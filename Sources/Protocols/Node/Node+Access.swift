@@ -189,7 +189,11 @@ extension Node {
             guard let access = core.clients.access(of: connection) else { continue }
             if core.hasLostAccess(connection) { core.endWaits(of: connection) }
             // A revocation may be lifted, and the token then still has to expire.
-            guard !access.isExpired(at: core.wallTime) else { continue }
+            guard !access.isExpired(at: core.wallTime) else {
+                // The token becomes valid again if the wall clock jumps back.
+                core.callers.setWaitDeadline(of: connection, at: .distantFuture)
+                continue
+            }
             let remaining = max(access.remainingLifetime(at: core.wallTime), .milliseconds(1))
             core.callers.setWaitDeadline(of: connection, at: core.now + remaining)
         }
