@@ -287,9 +287,19 @@ package struct AccessChecker: Checker {
         _ bulk: Bulk, from connection: ConnectionID, _ token: Access?, _ step: Step,
         _ effects: [NodeEffect]
     ) throws(Violation) {
+        // The node may defer a bulk that names an unknown room.
+        let isUncertain = bulk.items.contains { item in
+            item.message.flatMap {
+                PermissionModel.needs(
+                    of: .service($0, request: nil), by: token.map(PermissionModel.caller) ?? "",
+                    step.node)
+            }?.isUncertain == true
+        }
         guard step.isClosed, step.node.pointee.state.clusterVersion >= RequestRules.bulkVersion,
+            !isUncertain,
             let errors = step.node.refusals(
-                ofBulkFrom: connection, count: bulk.items.count, effects)
+                ofBulkFrom: connection, count: bulk.items.count,
+                isQuery: ServiceMessage(bulk).isQuery, effects)
         else { return }
         for case (.message(let operation), let error) in zip(bulk.items, errors) {
             var expected: RequestError? = .unauthenticated
@@ -297,7 +307,7 @@ package struct AccessChecker: Checker {
                 guard operation.service != Bulk.service,
                     let needs = PermissionModel.needs(
                         of: .service(operation, request: nil),
-                        by: PermissionModel.caller(of: token), step.node), !needs.isUncertain
+                        by: PermissionModel.caller(of: token), step.node)
                 else { continue }
                 expected = needs.areMet(by: token) ? nil : .forbidden
             }

@@ -42,9 +42,10 @@ extension RequestRules {
 
 extension UnsafePointer<Node> {
     /// The error for each of the `count` operations of a bulk that the node has just received, or
-    /// nil for one that it has admitted. Nil if it has not judged them.
+    /// nil for one that it has admitted. Nil if it has not judged them. The node must not have
+    /// deferred the bulk. It knows its clients under other IDs, so its newest bulk is taken.
     package func refusals(
-        ofBulkFrom client: ConnectionID, count: Int, _ effects: [NodeEffect]
+        ofBulkFrom client: ConnectionID, count: Int, isQuery: Bool, _ effects: [NodeEffect]
     ) -> [RequestError?]? {
         for case .reply(client, let message) in effects {
             switch message {
@@ -56,14 +57,16 @@ extension UnsafePointer<Node> {
             default: break
             }
         }
-        for (_, command) in pointee.core.requests.commands where command.client == client {
-            if case .service(let message) = command.operation, let bulk = message.bulk {
-                return bulk.items.map(\.error)
+        var newest: Bulk?
+        if isQuery {
+            for (_, read) in pointee.core.requests.reads { newest = read.query?.bulk ?? newest }
+        } else {
+            for (_, command) in pointee.core.requests.commands {
+                if case .service(let message) = command.operation {
+                    newest = message.bulk ?? newest
+                }
             }
         }
-        for (_, read) in pointee.core.requests.reads where read.client == client {
-            if let bulk = read.query?.bulk { return bulk.items.map(\.error) }
-        }
-        return nil
+        return newest?.items.map(\.error)
     }
 }

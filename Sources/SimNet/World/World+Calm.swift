@@ -91,6 +91,10 @@ extension Options {
             bounds.maxWait = bounds.maxWait * 256
             bounds.maxTransferTime = bounds.maxTransferTime * 256
         }
+        if limits.logTailBytes > 0, undersizedStateBytes > 0 || load.hasGreedyCaller {
+            // A node whose state is full applies entries only as fast as its snapshot proceeds.
+            bounds.maxWait = max(bounds.maxWait, limits.requestTimeout)
+        }
         if raft.uncommittedBytes < RaftConfiguration().uncommittedBytes {
             // A leader drops proposals above this limit, and they are proposed again later.
             bounds.maxWait = max(bounds.maxWait, limits.requestTimeout)

@@ -10,7 +10,7 @@ struct AdmissionModel: StepModel {
     /// The request of this step, and the refusal that it must get.
     private var pending: (client: ConnectionID, refusal: RequestError?)?
     /// The bulk of this step, and the results that each of its operations may get.
-    private var pendingBulk: (client: ConnectionID, allowed: [[RequestError?]])?
+    private var pendingBulk: (client: ConnectionID, isQuery: Bool, allowed: [[RequestError?]])?
 
     mutating func willStep(
         _ step: NodeStep, _ request: ClientRequest, from client: ConnectionID, isOutOfService: Bool,
@@ -76,7 +76,7 @@ struct AdmissionModel: StepModel {
         _ step: NodeStep
     ) {
         guard step.node.pointee.core.state.effectiveVersion >= RequestRules.bulkVersion else {
-            return pendingBulk = (client, [])
+            return pendingBulk = (client, isQuery, [])
         }
         let used = step.node.withNode { $0.state.byteCount }
         let isFull = used >= step.node.pointee.core.configuration.limits.stateBytes
@@ -93,13 +93,14 @@ struct AdmissionModel: StepModel {
             // A keyed operation may have a stored answer, or need room only for its key.
             return (operation.batch?.key == nil ? [.stateFull] : [.stateFull, nil]) + maybeInvalid
         }
-        pendingBulk = (client, allowed)
+        pendingBulk = (client, isQuery, allowed)
     }
 
     private mutating func checkBulk(_ step: NodeStep) throws(Violation) {
-        guard let (client, allowed) = pendingBulk.take(), !step.didApply else { return }
+        guard let (client, isQuery, allowed) = pendingBulk.take(), !step.didApply else { return }
         let actual =
-            step.node.refusals(ofBulkFrom: client, count: allowed.count, step.effects) ?? []
+            step.node.refusals(
+                ofBulkFrom: client, count: allowed.count, isQuery: isQuery, step.effects) ?? []
         try require(
             actual.elementsEqual(allowed) { $1.contains($0) },
             "answers \(step.event) with \(actual) instead of \(allowed)")
