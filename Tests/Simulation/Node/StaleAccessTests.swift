@@ -38,6 +38,27 @@ import Testing
         #expect(net.received(1, connection) == [])
     }
 
+    @Test("a wait ends with a token that a jump of the wall clock has made valid again")
+    func revivedToken() {
+        var net = NodeNet.closed(1)
+        let (connection, start) = (net.connectClient(1), net.wall.milliseconds)
+        let token = Access(
+            issuer: "web",
+            expires: WallTime(milliseconds: start - Access.leeway.milliseconds + 100),
+            write: ["*"].compactMap(Scope.init))
+        net.step(1, .access(connection, token, lasts: false))
+        net.run(200)
+        net.step(1, .wallClock(WallTime(milliseconds: start - 2_000)))
+        var options = ReceiveOptions()
+        options.wait = .seconds(50)
+        let receive = ClientRequest.service(.queue("a", .receive(options)), request: nil)
+        #expect(net.send(1, connection, receive, for: 2_000) == [])
+        net.run(200)
+        #expect(
+            net.received(1, connection)
+                == [.reply(.serviceFailed(service: Queues.number, key: "a", .unauthenticated))])
+    }
+
     @Test("between steps, a node judges a token by its last reading of the wall clock")
     func expiryBetweenSteps() {
         var net = NodeNet.closed(1)
