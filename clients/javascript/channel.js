@@ -26,7 +26,6 @@ const ANSWERS = {
   listen: ["listen_success", "listen_error"],
   unlisten: ["unlisten_success"],
   send_message: ["message_sent", "message_error"],
-  edit_message: ["edit_message_success", "edit_message_error"],
   delete_message: ["delete_message_success", "delete_message_error"],
   get_history: ["history", "history_error"],
   mark_read: ["read_position", "mark_read_error"],
@@ -56,6 +55,8 @@ const STATUSES = {
   ROOM_FULL: 507,
   STATE_FULL: 507,
 };
+
+const MAX_DATA_DEPTH = 24;
 
 /** A silent node is pinged after this many seconds, and has twice `PONG_TIMEOUT` to respond. */
 const PING_AFTER = 1.5;
@@ -319,7 +320,20 @@ function encode(type, data) {
   if (Object.values(data).some((each) => typeof each === "string" && /\p{Surrogate}/u.test(each))) {
     throw new ParleyError("A string has half a character, as in a cut emoji.", { status: 400 });
   }
+  if (Object.values(data).some((each) => isDeeperThan(MAX_DATA_DEPTH, each))) {
+    throw new ParleyError(`data must not exceed ${MAX_DATA_DEPTH} levels.`, { status: 400 });
+  }
   return text;
+}
+
+/**
+ * @param {number} levels
+ * @param {unknown} value
+ * @returns {boolean}
+ */
+function isDeeperThan(levels, value) {
+  if (typeof value !== "object" || value === null) return false;
+  return levels === 0 || Object.values(value).some((each) => isDeeperThan(levels - 1, each));
 }
 
 /**

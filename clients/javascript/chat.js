@@ -97,11 +97,7 @@ function messageMethods(client) {
     },
 
     async edit(room, sequence, content, given) {
-      const options = client.check("chat.edit", given);
-      const body = { username: options.user, content, data: options.data, epoch: options.epoch };
-      return toChange(await request(client, "room.edit", room, {
-        sequence_number: sequence, body,
-      }, options));
+      return await edit(client, room, sequence, content, client.check("chat.edit", given));
     },
 
     async deleteMessage(room, sequence, given) {
@@ -161,6 +157,19 @@ function signalMethods(client) {
 export async function publish(client, room, username, content, options) {
   const body = { username, content, data: options.data };
   return (await request(client, "room.publish", room, { body }, options)).sequence_number;
+}
+
+/**
+ * @param {Client} client
+ * @param {string} room
+ * @param {number} sequence
+ * @param {string | undefined} content
+ * @param {CallOptions & {user?: string, data?: unknown, epoch?: number}} options
+ */
+export async function edit(client, room, sequence, content, options) {
+  const body = { username: options.user, content, data: options.data, epoch: options.epoch };
+  const parameters = { sequence_number: sequence, body };
+  return toChange(await request(client, "room.edit", room, parameters, options));
 }
 
 /**

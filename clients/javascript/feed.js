@@ -11,6 +11,7 @@ import { backoff, Condition, now, onAbort, race, Scope, sleep } from "./time.js"
  * @typedef {import("./index.js").Json} Json
  *
  * @typedef {object} Source
+ * @property {import("./subscription.js").Kind} kind
  * @property {string} what Identifies it, also in messages: 'the room "tea"'.
  * @property {(subscription: Subscription, signal: AbortSignal) => Promise<void>} subscribe
  * @property {(type: string, data: Json, subscription: Subscription) => void} onMessage
@@ -171,9 +172,9 @@ export class Feed {
   /** @param {Attempt} attempt */
   async #connect(attempt) {
     const { signal } = attempt;
-    const { what, onMessage, subscribe } = this.#source;
+    const { kind, what, onMessage, subscribe } = this.#source;
     /** @type {Subscription} */
-    const subscription = new Subscription(this.#client, attempt, what, (type, data) => {
+    const subscription = new Subscription(this.#client, attempt, kind, what, (type, data) => {
       onMessage(type, data, subscription);
     });
     const { channel } = subscription;
@@ -187,6 +188,9 @@ export class Feed {
     } catch (error) {
       if (signal.aborted) throw error;
       this.#lastFailure = describe(error);
+      // During a rolling update, it may have failed over to a node that is not updated yet.
+      const isOutdated = error instanceof ParleyError && error.status === 501;
+      if (isOutdated && this.#hasSubscribed) throw new AttemptError(error.detail);
       onFailure(subscription, error);
       throw error;
     }

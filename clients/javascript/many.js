@@ -1,6 +1,6 @@
 // Calls that send their own bulks: `sendMany`, `getMany` and a worker's acknowledgments.
 
-import { kindOf, requireObject } from "./arguments.js";
+import { kindOf, requireObject, warnOnce } from "./arguments.js";
 import { countFitting, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
 import { asOutcomeUnknown, encode } from "./client.js";
 import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
@@ -106,7 +106,21 @@ export async function sendMany(client, queue, messages, options) {
     if (failure instanceof ParleyError) throw withResults(failure, items);
     while (items[first]?.result) first += 1;
   }
-  return items.map(({ result }) => String(result));
+  const ids = items.map(({ result }) => String(result));
+  if (isAscending(ids)) return ids;
+  const detail = "All jobs were sent, but not in order, because a size limit is almost reached.";
+  if (Reflect.get(parameters, "group")) throw withResults(new ParleyError(detail), items);
+  warnOnce(client.log, detail);
+  return ids;
+}
+
+/**
+ * IDs are decimal numbers that count up, so they show if a retried job was overtaken.
+ * @param {string[]} ids
+ */
+function isAscending(ids) {
+  const padded = ids.map((id) => id.padStart(20, "0"));
+  return padded.every((id, index) => index === 0 || padded[index - 1] <= id);
 }
 
 /**

@@ -1,7 +1,7 @@
 // A chat room. After a lost connection, it catches up on the messages and changes that it missed.
 
 import { warnOnce } from "./arguments.js";
-import { publish } from "./chat.js";
+import { edit, publish } from "./chat.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { Feed } from "./feed.js";
 import {
@@ -29,6 +29,8 @@ export class Room {
   #feed;
   /** @type {Promise<unknown>} */
   #lastSend = Promise.resolve();
+  /** @type {Promise<unknown>} */
+  #lastEdit = Promise.resolve();
   #hasJoined = false;
   #hasGap = false;
   /** The node in use knows `data`, changes and signals. */
@@ -59,6 +61,7 @@ export class Room {
     this.#options = options;
     this.#epoch = options.epoch ?? undefined;
     this.#feed = new Feed(client, options, {
+      kind: "room",
       what: `the room "${name}"`,
       subscribe: (subscription, signal) => this.#join(subscription, signal),
       onMessage: (type, data, subscription) => this.#onEvent(type, data, subscription),
@@ -98,14 +101,21 @@ export class Room {
   }
 
   /**
+   * Only HTTP has idempotency keys. Without one, a retry could overwrite a later edit.
    * @param {number} sequence
    * @param {string | undefined} content
    * @param {DataOptions} [given]
    */
   async edit(sequence, content, given) {
-    const { signal, timeout, data } = this.#client.check("room.edit", given);
-    const fields = { ...this.#position(sequence), content, data: copyData(data) };
-    return toChange(await this.#request("edit_message", fields, { signal, timeout }));
+    const { user, timeout: usual } = this.#options;
+    const { signal, timeout = usual, data } = this.#client.check("room.edit", given);
+    const { epoch } = this.#position(sequence);
+    const options = { signal, timeout, epoch, user, data: copyData(data) };
+    const earlier = this.#lastEdit;
+    const edited = this.#joinedId({ signal, timeout, earlier })
+      .then((id) => edit(this.#client, id, sequence, content, options));
+    this.#lastEdit = edited.catch(() => {}).then(() => earlier);
+    return await edited;
   }
 
   /**
@@ -227,9 +237,13 @@ export class Room {
    * @param {CallOptions & {earlier: Promise<unknown>}} options
    */
   async #publish({ content, data }, { signal, timeout = this.#options.timeout, earlier }) {
-    const id = await this.#feed.use({ signal, timeout, earlier }, () => Promise.resolve(this.id));
-    const options = { signal, timeout, data };
-    return await publish(this.#client, String(id), this.#options.user, content, options);
+    const id = await this.#joinedId({ signal, timeout, earlier });
+    return await publish(this.#client, id, this.#options.user, content, { signal, timeout, data });
+  }
+
+  /** @param {CallOptions & {earlier: Promise<unknown>}} options */
+  #joinedId(options) {
+    return this.#feed.use(options, () => Promise.resolve(String(this.id)));
   }
 
   /**

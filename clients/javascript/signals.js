@@ -17,6 +17,7 @@ export class Signals {
     if (typeof username !== "string") throw new TypeError("chat.signals needs a user.");
     this.#client = client;
     this.#feed = new Feed(client, client.check("chat.signals", options), {
+      kind: "signals",
       what: `the signals of "${username}"`,
       subscribe: (subscription, signal) => subscription.start("listen", { username }, signal),
       onMessage: (type, data) => {

@@ -8,19 +8,22 @@ import { backoff, race, Scope, sleep } from "./time.js";
  * @typedef {import("./client.js").Client} Client
  * @typedef {import("./channel.js").Listener} Listener
  * @typedef {import("./index.js").Json} Json
+ * @typedef {keyof typeof MAX_PER_CHANNEL} Kind
  *
  * @typedef {object} SharedChannel
  * @property {Channel} channel
- * @property {Set<string>} keys Those in use, and those that the node has not released yet.
+ * @property {Map<string, Kind>} keys Those in use, and those that the node has not released yet.
  * @property {Map<string, Listener>} listeners Keyed by topic.
  * @property {number} users
  */
 
 const UNSUBSCRIBE = { join_room: "leave_room", watch_room: "unwatch_room", listen: "unlisten" };
+/** The limits of a node for one connection. */
+const MAX_PER_CHANNEL = { room: 1000, signals: 100 };
 
 /**
  * A node sends a room's messages once per connection, so a client has several channels only while
- * it has opened the same room more than once.
+ * it has opened the same room more than once, or more than fit on one.
  * @type {WeakMap<Client, SharedChannel[]>}
  */
 const channelsOf = new WeakMap();
@@ -41,14 +44,15 @@ export class Subscription {
    * Opens a channel to the attempt's node, unless one is open already.
    * @param {Client} client
    * @param {import("./platform.js").Target} target
+   * @param {Kind} kind
    * @param {string} key The same for subscriptions that cannot share a channel.
    * @param {Listener} listener
    */
-  constructor(client, target, key, listener) {
+  constructor(client, target, kind, key, listener) {
     const open = (channelsOf.get(client) ?? []).filter(({ channel }) => !channel.signal.aborted);
-    const shared = open.find(({ keys }) => !keys.has(key)) ?? createShared(client, target);
+    const shared = open.find((each) => accepts(each, kind, key)) ?? createShared(client, target);
     channelsOf.set(client, open.includes(shared) ? open : [...open, shared]);
-    shared.keys.add(key);
+    shared.keys.set(key, kind);
     shared.users += 1;
     this.#shared = shared;
     this.#key = key;
@@ -108,6 +112,16 @@ export class Subscription {
 }
 
 /**
+ * @param {SharedChannel} shared
+ * @param {Kind} kind
+ * @param {string} key
+ */
+function accepts({ keys }, kind, key) {
+  const count = [...keys.values()].filter((each) => each === kind).length;
+  return !keys.has(key) && count < MAX_PER_CHANNEL[kind];
+}
+
+/**
  * @param {Client} client
  * @param {import("./platform.js").Target} target
  * @returns {SharedChannel}
@@ -118,5 +132,5 @@ function createShared(client, target) {
   const channel = new Channel(client, target, (type, data) => {
     listeners.get(data.room_id ?? `@${data.to_user}`)?.(type, data);
   });
-  return { channel, keys: new Set(), listeners, users: 0 };
+  return { channel, keys: new Map(), listeners, users: 0 };
 }

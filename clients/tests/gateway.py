@@ -51,6 +51,13 @@ def problem(status: int, title: str, **headers: str) -> bytes:
     return page(status, body, "application/problem+json", **headers)
 
 
+def overtake_first_job(request: Request) -> bytes | None:
+    """Answers a bulk of two jobs as a node does that has space for the second one only."""
+    responses = [{"status": 503, "body": {"title": "Busy"}}, {"status": 200, "body": {"id": "0"}}]
+    body = json.dumps({"responses": responses})
+    return page(200, body, "application/json") if request.path == "/bulk" else None
+
+
 class Gateway:
     """Listens at `url`, and forwards the requests below `prefix` to one node."""
 

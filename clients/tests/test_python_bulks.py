@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 import pytest
 
 from cluster import Cluster, Proxy, until
-from gateway import Gateway, Request, page, problem
+from gateway import Gateway, Request, overtake_first_job, page, problem
 from parley import (
     AsyncJob,
     AsyncParley,
@@ -268,6 +268,18 @@ def test_a_failed_send_many_tells_which_items_were_sent(
     kinds = [type(result) for result in caught.value.results]
     assert kinds == [str] * 256 + [Full] * 256 + [type(None)] * 88
     assert numbers(cluster, name) == list(range(256))
+
+
+def test_send_many_reports_a_job_that_was_overtaken(
+    gateway: Gateway, name: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    gateway.intercept = overtake_first_job
+    with Parley(gateway.url) as parley:
+        with pytest.raises(ParleyError, match="not in order") as caught:
+            parley.send_many(name, [{}, {}], group="a")
+        assert [type(result) for result in caught.value.results] == [str, str]
+        assert len(parley.send_many(name, [{}, {}])) == 2
+    assert caplog.text.count("not in order") == 1
 
 
 def test_get_many_omits_missing_keys_and_reads_more_than_fits_a_response(

@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import json
 from collections.abc import Awaitable, Iterator
 from typing import Any
 
@@ -121,6 +122,23 @@ def test_all_rooms_share_a_socket_that_closes_with_the_last(
         asyncio.run(main())
 
 
+def test_a_full_socket_gets_another_one(gateway: Gateway, name: str) -> None:
+    with Parley(gateway.url) as parley:
+        streams = [parley.chat.signals(f"{name}-{n}") for n in range(100)]
+        with parley.room(name, "ann"):
+            assert sockets(gateway) == 1
+        streams.append(parley.chat.signals(name))
+        parley.chat.signal_user(name, "bob", "ring")
+        assert (next(streams[-1]).name, sockets(gateway)) == ("ring", 2)
+
+
+def test_deeply_nested_data_is_refused(parley: Parley, name: str) -> None:
+    with parley.room(name, "ann") as room:
+        with pytest.raises(ParleyError, match="24 levels"):
+            room.send("deep", json.loads("[" * 40 + "]" * 40))
+        assert room.send("fits", json.loads("[" * 24 + "]" * 24)) == 1
+
+
 def test_a_room_that_rejoins_gets_what_it_has_missed(
     gateway: Gateway, parley: Parley, name: str
 ) -> None:
@@ -176,13 +194,15 @@ def test_removal_from_a_private_room_ends_only_that_room(
         assert (caught.value.status, public.send("still here")) == (403, 1)
 
 
-def test_a_lost_response_does_not_publish_twice(cluster: Cluster, name: str) -> None:
+def test_a_lost_response_does_not_publish_or_edit_twice(cluster: Cluster, name: str) -> None:
     with Proxy(cluster.url(1)) as proxy, Parley(proxy.url) as parley:
         proxy.lose(b"room_id")
         room = parley.chat.create_room(name, "ann").id
         proxy.lose(b"sequence_number")
         assert (parley.chat.publish(room, "ann", "once"), proxy.lost) == (1, 2)
         assert parley.chat.get_room(room).last_sequence == 1
+        proxy.lose(b"remote_copies")
+        assert (parley.chat.edit(room, 1, "twice?").revision, proxy.lost) == (1, 3)
 
 
 def test_an_older_node_serves_text_and_refuses_the_rest_clearly(

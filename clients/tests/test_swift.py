@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from cluster import NODES, PROGRAMS, Cluster, Proxy
-from gateway import Gateway, page
+from gateway import Gateway, overtake_first_job, page
 from ports import free_ports
 
 
@@ -72,6 +72,7 @@ def run_scenario(
         *["lostResponses", "lostChat", "cancelling", "busyProcess", "lostLeases"],
         *["endDuringRenewal", "termination", "closing", "lostJobLease", "sharedOutage", "streams"],
         *["messageChanges", "privateRooms", "sharedSocket", "bulks"],
+        *["lostEdit", "unusualData", "fullSocket"],
     ],
 )
 def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:
@@ -96,6 +97,32 @@ def test_calls_are_sent_singly_to_an_older_node(program: Path, cluster: Cluster)
         gateway.intercept = lambda request: refusal if request.path == "/bulk" else None
         run_scenario(program, "withoutBulks", cluster, gateway=lambda: gateway.url)
     assert any(request.path == "/bulk" for request in gateway.requests)
+
+
+def test_a_job_that_was_overtaken_is_reported(
+    program: Path, cluster: Cluster, gateway: Gateway
+) -> None:
+    gateway.intercept = overtake_first_job
+    run_scenario(program, "overtakenJob", cluster, gateway=lambda: gateway.url)
+
+
+def test_a_watcher_moves_on_from_an_older_node(
+    program: Path, cluster: Cluster, gateway: Gateway
+) -> None:
+    error = b'{"type":"error","data":{"message":"Unknown message type: watch_room"}}'
+    frames = [bytes([0x81, len(error)]) + error]
+
+    def refuse_once(data: bytes) -> bytes:
+        return frames.pop() if frames and b"watch_room_success" in data else data
+
+    def downgrade() -> None:
+        gateway.rewrite = refuse_once
+        gateway.cut()
+
+    run_scenario(
+        program, "watcherAtOlderNode", cluster, gateway=lambda: gateway.url, downgrade=downgrade
+    )
+    assert not frames
 
 
 def test_holders_workers_and_listeners_leave_a_paused_node(

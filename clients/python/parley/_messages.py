@@ -10,7 +10,7 @@ from ._requests import encode
 
 _MAX_DATA_BYTES = 4 << 10
 #: A node parses 64 levels, including those of the request around `data`.
-_MAX_DATA_DEPTH = 60
+_MAX_DATA_DEPTH = 24
 
 
 @dataclass(frozen=True)
@@ -141,7 +141,7 @@ def present(**fields: object) -> dict[str, Any]:
 def check_data(data: object) -> None:
     """Over WebSocket, a node could not say which request it has failed to parse."""
     if len(encode(data)) > _MAX_DATA_BYTES or _depth(data) > _MAX_DATA_DEPTH:
-        raise ParleyError("data must be JSON of at most 4 KiB, and not deeply nested.", 400)
+        raise ParleyError("data must be JSON of at most 4 KiB and 24 levels.", 400)
 
 
 def _depth(value: object) -> int:

@@ -5,6 +5,7 @@ import copy
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 
+from ._arguments import log
 from ._bulks import Outcome, attempt_together, take_bulk
 from ._calls import new_key
 from ._cluster import Cluster
@@ -69,7 +70,21 @@ async def send_many(cluster: Cluster, requests: list[Request]) -> list[str]:
                 error = copy.copy(item.result)
                 error.results = [each.result for each in items]
                 raise error
-    return [str(item.result) for item in items]
+    ids = [str(item.result) for item in items]
+    _check_order(ids, is_required=any("group" in request.query for request in requests))
+    return ids
+
+
+def _check_order(ids: list[str], is_required: bool) -> None:
+    """IDs are decimal numbers that count up, so they show if a retried job was overtaken."""
+    if ids == sorted(ids, key=lambda id: (len(id), id)):
+        return
+    detail = "All jobs were sent, but not in order, because a size limit is almost reached."
+    if is_required:
+        error = ParleyError(detail)
+        error.results = [*ids]
+        raise error
+    log.warning("%s", detail)
 
 
 async def _send_bulk(cluster: Cluster, items: list[_Item]) -> None:

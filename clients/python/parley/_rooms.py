@@ -45,6 +45,8 @@ async def _discover(chat: ChatConnection, retry: RetryState, **filters: object) 
 class Membership(Subscription):
     """One user who has joined or watches one room. `id` and `members` are thread-safe."""
 
+    max_per_socket = 1_000
+
     def __init__(
         self,
         cluster: Cluster,
@@ -245,6 +247,8 @@ class Membership(Subscription):
 
 class Listening(Subscription):
     """The signals to one user. They are dropped while the buffer is full."""
+
+    max_per_socket = 100
 
     def __init__(self, cluster: Cluster, user: str) -> None:
         super().__init__(cluster, f"signal stream of {user!r}")

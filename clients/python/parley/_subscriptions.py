@@ -6,7 +6,7 @@ import contextlib
 import copy
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Hashable
-from typing import TypeVar
+from typing import ClassVar, TypeVar
 
 from ._arguments import log
 from ._cluster import Cluster
@@ -86,11 +86,13 @@ _sockets: dict[Cluster, list[SharedSocket]] = {}
 async def shared_socket(
     cluster: Cluster, key: Hashable, user: "Subscription | None" = None
 ) -> AsyncIterator[SharedSocket]:
-    """Uses the first socket on which `key` is free."""
+    """Uses the first socket on which `key` is free, and that is not full."""
 
     def is_free(socket: SharedSocket) -> bool:
-        other = socket.users.get(key)
-        return not other or other.is_ending
+        if other := socket.users.get(key):
+            return other.is_ending
+        count = sum(type(each) is type(user) for each in socket.users.values())
+        return not user or count < user.max_per_socket
 
     while True:
         socket = next(filter(is_free, _sockets.get(cluster, [])), None)
@@ -113,6 +115,9 @@ async def shared_socket(
 
 class Subscription(abc.ABC):
     """Events that survive node failures. `pop` and `leave` are thread-safe."""
+
+    #: A node's limit for one connection.
+    max_per_socket: ClassVar[int]
 
     def __init__(self, cluster: Cluster, subject: str) -> None:
         self.cluster = cluster

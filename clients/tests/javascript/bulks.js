@@ -179,6 +179,19 @@ export async function sendManyTellsWhichItemsWereSent() {
   ]);
 }
 
+export async function sendManyReportsAJobThatWasOvertaken() {
+  const { url } = await spy((operations, response) => {
+    const responses = [{ status: 503, body: { title: "No" } }, { status: 200, body: { id: "0" } }];
+    if (operations) reply(response, 200, { responses });
+    return operations !== undefined;
+  });
+  const parley = connect(url);
+  const sending = parley.sendMany(name, [{}, {}], { group: "a" });
+  const { results } = await fails(sending, "ParleyError", /not in order/);
+  assert.deepEqual([typeof results[0], results[1], logged], ["string", "0", []]);
+  assert.deepEqual([(await parley.sendMany(name, [{}, {}])).length, logged.length], [2, 1]);
+}
+
 export async function aWorkerAcknowledgesInTheRequestThatFetches() {
   const { url, seen } = await spy();
   const stop = new AbortController();

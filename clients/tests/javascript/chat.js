@@ -25,6 +25,21 @@ async function events(room, count) {
   return lines;
 }
 
+/**
+ * Returns the address of a proxy that changes what the first node sends.
+ * @param {(bytes: string) => string} rewrite
+ */
+async function rewritingProxy(rewrite) {
+  const server = createServer((/** @type {Json} */ client) => {
+    const node = dial(Number(new URL(urls[0]).port), "127.0.0.1").setEncoding("latin1");
+    client.on("error", () => node.destroy()).pipe(node);
+    node.on("close", () => client.destroy()).on("error", () => {});
+    node.on("data", (/** @type {string} */ bytes) => client.write(rewrite(bytes), "latin1"));
+  });
+  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve).unref());
+  return `127.0.0.1:${server.address().port}`;
+}
+
 export async function allRoomsShareOneSocket() {
   const parley = connect(proxy);
   const rooms = [0, 1, 2, 3].map((n) => parley.room(`${name}-${n}`, { user: "ann" }));
@@ -149,17 +164,71 @@ export async function anOlderNodeRefusesOnlyWhatIsNew() {
   assert.equal(error.status, 501);
 
   // The answer to a join has no `revision` there.
-  const server = createServer((/** @type {Json} */ client) => {
-    const node = dial(Number(new URL(urls[0]).port), "127.0.0.1").setEncoding("latin1");
-    client.on("error", () => node.destroy()).pipe(node);
-    node.on("close", () => client.destroy()).on("error", () => {});
-    node.on("data", (/** @type {string} */ bytes) => {
-      client.write(bytes.replaceAll('"revision"', '"whatever"'), "latin1");
-    });
-  });
-  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve).unref());
-  const room = connect(`127.0.0.1:${server.address().port}`).room(name, { user: "ann" });
+  const url = await rewritingProxy((bytes) => bytes.replaceAll('"revision"', '"whatever"'));
+  const room = connect(url).room(name, { user: "ann" });
   await fails(room.send("one", { data: 1 }), "ParleyError", /support data/);
   await fails(room.signal("typing"), "ParleyError", /support signals/);
   assert.equal(await room.send("one"), 1);
+}
+
+export async function aRetriedEditDoesNotOverwriteALaterOne() {
+  /** @type {Promise<unknown> | undefined} */
+  let later;
+  // Before it retries, the client asks for its token.
+  const token = async () => {
+    if (await control("lost") > 0) await (later ??= chat.edit(String(room.id), 1, "later"));
+    return "any";
+  };
+  /** @type {import("../../javascript/index.js").Room} */
+  const room = connect(proxy, { token }).room(name, { user: "ann" });
+  await room.send("one");
+  await control("lose", "remote_copies");
+  const { revision } = await room.edit(1, "earlier");
+  const content = async () => (await chat.history(String(room.id))).messages[0].content;
+  assert.deepEqual([revision, await content()], [1, "later"]);
+
+  const changes = await Promise.all(["a", "b", "c"].map((text) => room.edit(1, text)));
+  assert.deepEqual([changes.map((each) => each.revision), await content()], [[3, 4, 5], "c"]);
+}
+
+export async function aRetriedDeletionOrReadPositionChangesNothing() {
+  const room = connect(proxy).room(name, { user: "ann" });
+  await room.send("one");
+  await control("lose", "delete_message_success");
+  assert.equal((await room.deleteMessage(1)).revision, 1);
+  await control("lose", "read_position");
+  assert.deepEqual([(await room.markRead(1)).readSequence, await control("lost")], [1, 2]);
+}
+
+export async function deeplyNestedDataIsRefused() {
+  const room = connect().room(name, { user: "ann" });
+  const nested = (/** @type {number} */ n) => JSON.parse("[".repeat(n) + "]".repeat(n));
+  await fails(room.send("deep", { data: nested(40) }), "ParleyError", /24 levels/);
+  await fails(room.signal("deep", nested(25)), "ParleyError", /24 levels/);
+  assert.equal(await room.send("fits", { data: nested(24) }), 1);
+}
+
+export async function aFullSocketGetsAnotherOne() {
+  const parley = connect(proxy);
+  const streams = Array.from({ length: 101 }, (_, n) => parley.chat.signals(`${name}-${n}`));
+  await Promise.all(streams.map((stream) => stream.listening()));
+  assert.equal(await control("connections"), 2);
+}
+
+export async function aWatcherMovesOnFromAnOlderNode() {
+  const refusal = JSON.stringify({
+    type: "error", data: { success: false, message: "Unknown message type: watch_room" },
+  });
+  let refusals = 0;
+  const older = await rewritingProxy((bytes) => {
+    if (!bytes.includes("watch_room_success")) return bytes;
+    refusals += 1;
+    return String.fromCharCode(0x81, refusal.length) + refusal;
+  });
+  const { id } = await chat.createRoom(name, { creator: "ann" });
+  const watcher = connect([proxy, older]).room(name, { watch: true });
+  await watcher.joined();
+  await control("lose", "new_message");
+  await chat.publish(id, "ann", "one");
+  assert.deepEqual([await events(watcher, 1), refusals], [["message 1 one"], 1]);
 }

@@ -51,3 +51,13 @@ func withoutBulks() async throws {
     expectEqual(try await other.sendMany("s-single", [["n": 1], ["n": 2]]).count, 2)
     expectEqual(try await other.stat("s-single", "depth"), 41)
 }
+
+/// The gateway refuses the first job of a bulk for now, and accepts the second.
+func overtakenJob() async throws {
+    let parley = Parley(control("gateway").string!)
+    let jobs = [["n": 1], ["n": 2]]
+    await expectError(.other, "not in order") {
+        try await parley.sendMany("s-overtaken", jobs, group: "a")
+    }
+    expectEqual(try await parley.sendMany("s-overtaken", jobs).count, 2)
+}

@@ -1,5 +1,6 @@
 // Edits, deletions, signals and private rooms, over a shared WebSocket.
 
+import Foundation
 import ParleyClient
 
 extension Parley.Room {
@@ -87,4 +88,46 @@ func sharedSocket() async throws {
         expectEqual(try await room.take(2).map(\.content), ["\(index)", "again"])
     }
     check(control("connections").int! <= 2)
+}
+
+func lostEdit() async throws {
+    let room = Parley(control("proxy").string!).room("s-lost-edit", user: "ann")
+    try await room.send("one")
+    control("lose", "remote_copies")
+    expectEqual(try await room.edit(1, text: "uno").revision, 1)
+    expectEqual(control("lost"), 1)
+}
+
+func unusualData() async throws {
+    let parley = Parley()
+    let room = parley.room("s-data", user: "ann")
+    let body = Data(#"{"username": "bot", "content": "huge", "data": [1e999]}"#.utf8)
+    try await parley.call("room.publish", room.id, body: body)
+    expectEqual(try await room.history().messages.map(\.content), ["huge"])
+    expectEqual(try await room.describeNext(1), ["new huge null"])
+
+    func nested(_ levels: Int) -> JSON { levels == 0 ? 1 : [nested(levels - 1)] }
+    await expectError(.other, "24 levels") { try await room.send("deep", data: nested(40)) }
+    expectEqual(try await room.send("fits", data: nested(24)), 2)
+}
+
+func fullSocket() async throws {
+    let parley = Parley()
+    let streams = (0...100).map { parley.chat.signals(user: "s-full-\($0)") }
+    for stream in streams { try await stream.listen() }
+    for index in [0, 100] {
+        try await parley.chat.signalUser("s-full-\(index)", user: "ann", "ring")
+        expectEqual(try await streams[index].first { _ in true }?.name, "ring")
+    }
+}
+
+/// After `downgrade`, the gateway refuses one `watch_room` as an older node does.
+func watcherAtOlderNode() async throws {
+    let backend = Parley()
+    let id = try await backend.chat.createRoom("s-older", creator: "ann").id
+    let watcher = Parley(control("gateway").string!).room("s-older", user: "ben", watch: true)
+    try await watcher.join()
+    control("downgrade")
+    try await backend.chat.publish(id, user: "ann", "one")
+    expectEqual(try await watcher.describeNext(1), ["new one null"])
 }

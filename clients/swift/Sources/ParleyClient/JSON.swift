@@ -38,6 +38,12 @@ public enum JSON: Sendable, Hashable {
 
     init(_ text: String?) { self = text.map(JSON.string) ?? .null }
 
+    /// The number of nested arrays and objects.
+    var depth: Int {
+        guard let children = array ?? object.map({ Array($0.values) }) else { return 0 }
+        return 1 + (children.map(\.depth).max() ?? 0)
+    }
+
     /// Joins values that are already encoded, so numbers keep their digits. Names are not escaped.
     static func object(ofEncoded fields: [String: Data]) -> Data {
         let sorted = fields.sorted { $0.key < $1.key }

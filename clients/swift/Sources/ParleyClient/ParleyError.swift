@@ -32,8 +32,8 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
     public let node: String?
     /// After `sendMany`: the ID or the error of each item, or nil for one that was not sent.
     public internal(set) var results: [Result<String, any Error>?] = []
-    /// The room belongs to another cluster, which the node cannot reach.
-    var isHostUnavailable = false
+    /// The node can still serve the other rooms of its connection.
+    var concernsOneRoom = false
 
     init(_ detail: String, kind: Kind = .other, status: Int? = nil, node: String? = nil) {
         (self.kind, self.status, self.detail, self.node) = (kind, status, detail, node)

@@ -98,7 +98,15 @@ extension Parley {
         let requests = try items.map { try Request(sending: $0, to: queue, parameters) }
         let results = await cluster.perform(all: requests) { try $0.jobID }
         do {
-            return try results.compactMap { try $0?.get() }
+            let ids = try results.compactMap { try $0?.get() }
+            // IDs are decimal numbers that count up, so they show if a retried job was overtaken.
+            if zip(ids, ids.dropFirst()).contains(where: { ($0.count, $0) > ($1.count, $1) }) {
+                let detail =
+                    "All jobs were sent, but not in order, because a size limit is almost reached."
+                guard group == nil else { throw ParleyError(detail) }
+                await cluster.logOnce(detail)
+            }
+            return ids
         } catch var error as ParleyError {
             error.results = results
             throw error

@@ -9,6 +9,10 @@ final class ChatChannel {
         /// Names are bytes, because `String` would treat two encodings of é as equal.
         case room(name: Data)
         case user(Data)
+
+        var isRoom: Bool { if case .room = self { true } else { false } }
+        /// How many topics of this kind a node allows on one connection.
+        var limit: Int { isRoom ? 1_000 : 100 }
     }
 
     let topic: Topic?
@@ -105,7 +109,7 @@ final class ChatChannel {
 
     /// An outage of the cluster that hosts this room must not disconnect the other rooms.
     func keepsLink(after error: (any Error)?) -> Bool {
-        !isAlone && (error as? ParleyError)?.isHostUnavailable == true
+        !isAlone && (error as? ParleyError)?.concernsOneRoom == true
     }
 
     /// Disconnects all rooms of the link. A `cause` also makes the client fail over.

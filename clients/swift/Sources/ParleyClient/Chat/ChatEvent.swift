@@ -18,7 +18,7 @@ struct ChatEvent: Decodable {
         var sequenceNumber: Int?
         var epoch: Int?
         var timestamp: String?
-        var data: JSON?
+        var data: Payload?
         var revision: Int?
         var editedAt: String?
         var deleted: Bool?
@@ -29,6 +29,14 @@ struct ChatEvent: Decodable {
         var errorCode: String?
         var error: String?
         var message: String?
+    }
+
+    /// `null` if `JSON` cannot represent it, such as 1e999. Otherwise one message would end the
+    /// connection of all rooms, and again after each rejoin.
+    struct Payload: Decodable {
+        let json: JSON
+
+        init(from decoder: any Decoder) { json = (try? JSON(from: decoder)) ?? .null }
     }
 
     let type: String
@@ -69,7 +77,7 @@ struct ChatEvent: Decodable {
             }
         let detail = data.error ?? data.message ?? data.errorCode ?? type
         var error = ParleyError(detail, kind: kind, status: status, node: node.address.url)
-        error.isHostUnavailable = data.errorCode == "ADMIN_NODE_UNAVAILABLE"
+        error.concernsOneRoom = data.errorCode == "ADMIN_NODE_UNAVAILABLE"
         return error
     }
 }

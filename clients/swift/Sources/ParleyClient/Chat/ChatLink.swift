@@ -54,7 +54,9 @@ final class ChatLink {
     var failure: ConnectionError { ConnectionError(socket.connection.cause ?? "the room was left") }
 
     func accepts(_ topic: ChatChannel.Topic?) -> Bool {
-        isOpen && (topic == nil || !channels.contains { $0.topic == topic })
+        guard let topic else { return isOpen }
+        return isOpen && !channels.contains { $0.topic == topic }
+            && channels.count { $0.topic?.isRoom == topic.isRoom } < topic.limit
     }
 
     func remove(_ channel: ChatChannel) {

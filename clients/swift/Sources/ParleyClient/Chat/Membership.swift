@@ -130,9 +130,9 @@ final class Membership {
 
     private func requireUpdates(for feature: String, data: JSON?) throws {
         guard hasUpdates else { throw ParleyError("The node is too old for \(feature).") }
-        // The node would close the connection that all rooms share.
-        guard try JSON.encode(data).count <= 4096 else {
-            throw ParleyError("data must not exceed 4 KiB.")
+        // The node would close the shared connection, or not say which request it has refused.
+        guard data?.depth ?? 0 <= 24, try JSON.encode(data).count <= 4096 else {
+            throw ParleyError("data must not exceed 4 KiB and 24 levels.")
         }
     }
 
@@ -212,8 +212,12 @@ final class Membership {
         do {
             return try await link.request(
                 begin, joinFields, for: "\(begin)_success", until: deadline)
-        } catch let error as ParleyError where error.kind != .outcomeUnknown {
+        } catch var error as ParleyError where error.kind != .outcomeUnknown {
             link.farewell = nil
+            // During a rolling update, it may have failed over to a node that is not updated yet.
+            if hasJoined, error.detail.hasPrefix("Unknown message type") {
+                (error.kind, error.concernsOneRoom) = (.unavailable, true)
+            }
             throw error
         }
     }

@@ -24,7 +24,7 @@ extension Parley {
 
         init(_ fields: ChatEvent.Fields, gap: Bool = false) {
             (id, username) = (fields.messageId ?? "", fields.username ?? "")
-            (content, data) = (fields.content ?? "", fields.data ?? .null)
+            (content, data) = (fields.content ?? "", fields.data?.json ?? .null)
             (sequence, epoch) = (fields.sequenceNumber ?? 0, fields.epoch ?? 0)
             timestamp = Date(rfc3339: fields.timestamp) ?? .distantPast
             (revision, editedAt) = (fields.revision ?? 0, Date(rfc3339: fields.editedAt))
@@ -42,7 +42,7 @@ extension Parley {
 
         init(_ fields: ChatEvent.Fields) {
             (username, name, data) = (
-                fields.username ?? "", fields.name ?? "", fields.data ?? .null
+                fields.username ?? "", fields.name ?? "", fields.data?.json ?? .null
             )
         }
     }

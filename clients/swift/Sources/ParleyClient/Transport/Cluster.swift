@@ -19,7 +19,7 @@ final class Cluster {
     private var loggedOnce: Set<String> = []
     /// The keys that `cache.load` is loading. `String` would treat two encodings of é as equal.
     var loading: [Data: LoadQueue] = [:]
-    /// The open WebSockets. There is more than one only if a room is open twice.
+    /// The open WebSockets. There is more than one only if a room is open twice, or one is full.
     var links: [ChatLink] = []
     /// Held while a room looks for a WebSocket, or opens one.
     let connecting = AsyncSemaphore(permits: 1)
