@@ -80,6 +80,9 @@ extension Live {
                 node, #"{"method": "GET", "path": "/rooms?name=team"}"#,
                 #"{"method": "GET", "path": "/rooms?limit=1"}"#)
             #expect(lists.statuses == [200, 400])
+            let invalid = try bulk(
+                node, #"{"method": "GET", "path": "/rooms/\#(id)/messages?limit=0"}"#)
+            #expect(invalid.bodies.first?["error_code"] as? String == "INVALID_REQUEST")
         }
     }
 }

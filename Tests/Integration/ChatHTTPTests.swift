@@ -109,6 +109,28 @@ extension Live {
             for (method, target, body, outcome) in expected {
                 #expect(try sendRequest(method, node, target, body).outcome == outcome, "\(target)")
             }
+            let deletion = #"{"method": "DELETE", "path": "\#(room)/messages/1"}"#
+            let batch = #"{"username": "ben", "operations": [\#(deletion)]}"#
+            #expect(try sendRequest("POST", node, "/batch", batch).status == 400)
+            let invalidFields = [
+                ("/rooms", #""room_name": " a", "creator_id": "a""#, "room_name"),
+                ("/rooms", #""room_name": "a", "creator_id": "a ""#, "creator_id"),
+                (
+                    "/rooms",
+                    #""room_name": "a", "creator_id": "a", "private": true, "users": [""]"#,
+                    "users"
+                ),
+                (
+                    room + "/messages",
+                    #""username": "a", "content": "a", "client_message_id": """#,
+                    "client_message_id"
+                ),
+            ]
+            for (target, fields, name) in invalidFields {
+                let answer = try sendRequest("POST", node, target, "{\(fields)}")
+                #expect(answer.outcome == "400 INVALID_REQUEST")
+                #expect((answer.json["detail"] as? String)?.hasPrefix(name) == true, "\(name)")
+            }
             for target in ["/rooms", room + "/messages"] {
                 #expect(try HTTPAnswer.get(node.ports.xmlRPC, target).status == 404)
             }

@@ -86,7 +86,7 @@ package enum FieldNames {
     /// True if an unknown name was probably meant for a chat request's acting user. A request
     /// without that user may have a moderator's power.
     package static func suggestsUser(_ name: String) -> Bool {
-        ["user", "username", "userid", "actinguser", "author", "sender"]
+        ["user", "username", "userid", "actinguser", "asuser", "author", "sender"]
             .contains(words(of: name).joined())
     }
 

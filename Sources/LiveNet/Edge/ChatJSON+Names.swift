@@ -138,11 +138,6 @@ extension ChatJSON {
             case .ignorable: ignored.append(part.name)
             }
         }
-        if typesWithDefaultUser.contains(type.text),
-            !fields.contains(where: { $0.name == "username" })
-        {
-            refused += ignored.filter(FieldNames.suggestsUser)
-        }
         // Fields next to `data` may belong to the client's own envelope.
         for part in others {
             if data == nil, case .known(let name) = FieldNames.meaning(of: part.name, among: known),
@@ -152,6 +147,11 @@ extension ChatJSON {
             } else {
                 ignored.append(part.name)
             }
+        }
+        if typesWithDefaultUser.contains(type.text),
+            !fields.contains(where: { $0.name == "username" })
+        {
+            refused += ignored.filter(FieldNames.suggestsUser)
         }
         var writer = JSONWriter()
         writer.beginObject()

@@ -70,11 +70,7 @@ public enum HTTPRouter {
             let action = try action(of: request, isRPCPort, subject, host)
             return (action, subject, access)
         } catch {
-            var problem = error
-            if problem.code == nil, ChatEdge.serves(request) {
-                problem.code = [400: .invalidRequest, 401: .unauthenticated][problem.status.code]
-            }
-            return (.refuse(problem), subject, nil)
+            return (.refuse(ChatEdge.addingCode(to: error, of: request)), subject, nil)
         }
     }
 

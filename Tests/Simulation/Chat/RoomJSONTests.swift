@@ -114,6 +114,8 @@ struct RoomJSONTests {
             return try? ChatJSON.request(parsing: Array(text.utf8), with: reader).get()
         }
         #expect(parse(#""user":"eve""#) == nil)
+        let outside = #"{"type":"get_history","username":"eve","data":{"room_id":"\#(room)"}}"#
+        #expect((try? ChatJSON.request(parsing: Array(outside.utf8), with: reader).get()) == nil)
         #expect(
             parse(#""username":"eve","user_id":7"#)
                 == .chat(.getHistory(room: room, user: "eve", HistoryRange())))

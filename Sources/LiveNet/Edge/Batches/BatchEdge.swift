@@ -52,6 +52,9 @@ public enum BatchEdge: ServiceEdge {
         for (index, operation) in operations.enumerated() {
             commands.append(try command(operation, index, batchRequest))
         }
+        for command in commands.compactMap(\.roomCommand) {
+            try batchRequest.checkNoUserIsIgnored(unless: command.requester.user)
+        }
         let grantCount = commands.count { Services.traits(of: $0).grantsResource }
         guard grantCount <= maxGrants else {
             throw HTTPProblem(

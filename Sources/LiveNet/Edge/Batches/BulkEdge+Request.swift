@@ -49,8 +49,9 @@ extension BulkEdge {
         }
         var request = HTTPRequest(method: method, target: path, body: parts.body ?? [])
         if let key = parts.idempotencyKey { request.fields.append("Idempotency-Key", key) }
-        let found = try ServiceRoutes.match(
-            request, target, bulk.reader, parts.parameters, at: bulk.host)
+        let found = try Result { () throws(HTTPProblem) in
+            try ServiceRoutes.match(request, target, bulk.reader, parts.parameters, at: bulk.host)
+        }.mapError { ChatEdge.addingCode(to: $0, of: request) }.get()
         // A 404 would be mistaken for an empty queue or a missing value.
         guard let operation = found.request else {
             throw .invalid(

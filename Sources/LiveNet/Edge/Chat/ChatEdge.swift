@@ -18,6 +18,14 @@ public enum ChatEdge: ServiceEdge {
         return first == "rooms" || first == "users"
     }
 
+    /// Adds the `error_code` that every error of a chat route has.
+    static func addingCode(to problem: HTTPProblem, of request: HTTPRequest) -> HTTPProblem {
+        guard problem.code == nil, serves(request) else { return problem }
+        var problem = problem
+        problem.code = [400: .invalidRequest, 401: .unauthenticated][problem.status.code]
+        return problem
+    }
+
     private static let actingUser = "the acting user; the token's sub if missing"
     private static let epoch = "the epoch of the numbers; the current one if missing"
     private static let paging: KeyValuePairs = [

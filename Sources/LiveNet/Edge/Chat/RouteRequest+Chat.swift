@@ -21,9 +21,37 @@ extension RouteRequest {
     private func checked(_ command: RoomCommand, key: String) throws(HTTPProblem) -> ServiceMessage
     {
         try checkNoUserIsIgnored(unless: command.requester.user)
-        guard command.hasValidFields(for: key) else { throw HTTPProblem(.invalidRequest) }
+        guard command.hasValidFields(for: key) else { throw Self.problem(of: command, key: key) }
         guard command.hasValidContent else { throw HTTPProblem(inRoom: .invalidContent) }
         return .room(key, command)
+    }
+
+    /// Names the field that makes a command invalid.
+    private static func problem(of command: RoomCommand, key: String) -> HTTPProblem {
+        func invalidName(_ field: String) -> HTTPProblem {
+            .invalid(
+                field,
+                "\(field): a name has 1 to \(TextRules.maximumName) bytes, no control characters, "
+                    + "and no space at either end.")
+        }
+        switch command.action {
+        case .create where !TextRules.isName(key): return invalidName("room_name")
+        case .create(let description, _) where !TextRules.isDescription(description):
+            return .invalid(
+                "description",
+                "A description has at most \(TextRules.maximumDescription) bytes, and no control "
+                    + "characters except tabs and line breaks.")
+        case .create(_, let users?) where !users.allSatisfy(TextRules.isName):
+            return invalidName("users")
+        case .create: return invalidName("creator_id")
+        case .publish(_, _, let id?) where !TextRules.hasValidNameLength(id):
+            return .invalid(
+                "client_message_id", "client_message_id has 1 to \(TextRules.maximumName) bytes.")
+        case .addUser(let user) where !TextRules.isName(user),
+            .removeUser(let user) where !TextRules.hasValidNameLength(user):
+            return invalidName("user")
+        default: return invalidName("username")
+        }
     }
 
     func roomCreation() throws(HTTPProblem) -> ServiceMessage {
@@ -135,7 +163,7 @@ extension RouteRequest {
     }
 
     /// Throws if the request has no acting user, but seems to name one in the wrong way.
-    private func checkNoUserIsIgnored(unless user: String?) throws(HTTPProblem) {
+    func checkNoUserIsIgnored(unless user: String?) throws(HTTPProblem) {
         guard user == nil, let name = ignoredNames.list.first(where: FieldNames.suggestsUser)
         else { return }
         throw .invalid(
