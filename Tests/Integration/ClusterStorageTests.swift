@@ -30,6 +30,7 @@ extension Live {
             try store(0..<16, letter: "a", at: leader)
             let metrics = try HTTPAnswer.get(leader.ports.http, "/metrics").json
             #expect(try #require(metrics["log_memory_bytes"] as? Int) < 10 * 900_000)
+            #expect(try #require(metrics["disk_free_bytes"] as? Int) > 0)
 
             try follower.startAndServe()
             try cluster.waitUntilEqual()

@@ -92,6 +92,20 @@ tests:
           - exp_labels: {severity: ticket, instance: a}
             exp_annotations: {summary: The disk of a takes 992.5ms for a write.}
 
+  - name: a disk has too little room for the log and a snapshot
+    interval: 15s
+    input_series:
+      - {series: 'parley_state_bytes{instance="a"}', values: "104857600x60"}
+      - {series: 'parley_disk_free_bytes{instance="a"}', values: "314572800x60"}
+      - {series: 'parley_state_bytes{instance="b"}', values: "104857600x60"}
+      - {series: 'parley_disk_free_bytes{instance="b"}', values: "419430400x60"}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: ParleyDiskNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations: {summary: a has 300MiB of disk left. It stops if a snapshot does not fit.}
+
   - name: the state is large, clients are refused, Redis is behind
     interval: 15s
     input_series:

@@ -46,6 +46,7 @@ extension LiveNode {
             Metric("log_batches_total", storage.batches, "Batches of the log that are durable."),
             Metric("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),
             Metric("log_memory_bytes", node.raft.log.residentBytes, "Entries held in memory."),
+            Metric("disk_free_bytes", diskFreeBytes, "Free space for the data directory."),
             Metric("state_bytes", node.state.byteCount, "An estimate of the replicated state."),
             Metric(
                 "state_limit_bytes", settings.limits.stateBytes,
@@ -190,6 +191,12 @@ extension LiveNode {
     }
 
     /// The second number of `statm` is the resident memory in pages.
+    private var diskFreeBytes: Int {
+        var disk = statvfs()
+        guard statvfs(settings.dataDirectory, &disk) == 0 else { return 0 }
+        return Int(clamping: UInt64(disk.f_bavail) &* UInt64(disk.f_frsize))
+    }
+
     private static var residentBytes: Int {
         guard let file = fopen("/proc/self/statm", "r") else { return 0 }
         defer { fclose(file) }
