@@ -124,6 +124,8 @@ extension ImageAgent {
         guard !bytes.isEmpty, piece.end <= lease.length else {
             return end(connection, .failed(.invalidRequest), &node)
         }
+        // No member stores a piece of an image that has been removed or has expired.
+        guard node.state.images[upload.id] != nil else { return end(connection, .notFound, &node) }
         uploads.update(connection) {
             // Time spent waiting for the client does not count as a stall.
             if $0.bufferedCount == 0 { $0.lastProgressAt = node.now }
@@ -252,7 +254,9 @@ extension ImageAgent {
             // With a checksum, pieces are not added until the end, so they may sit on disk for as
             // long as the client keeps sending.
             let waits = upload.bufferedCount > 0 || upload.isFinished || !upload.hasChecksum
-            if !upload.pieces.isEmpty, waits,
+            if upload.bufferedCount > 0, !upload.isAdding, node.state.images[upload.id] == nil {
+                end(connection, .notFound, &node)
+            } else if !upload.pieces.isEmpty, waits,
                 node.now - upload.lastProgressAt >= node.imageStallTimeout
             {
                 let isFull = copies[TextKey(upload.id)]?.writeFailures ?? 0 > 0

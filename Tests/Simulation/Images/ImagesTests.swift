@@ -430,6 +430,25 @@ struct ImagesTests {
         #expect(!net.marks.contains(.imageRotten))
     }
 
+    @Test("an upload whose image is removed ends as not found, without waiting for a timeout")
+    func removalDuringUpload() {
+        for isPieceInFlight in [false, true] {
+            var net = ready()
+            make(&net, "a")
+            let client = net.connectClient(1)
+            _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: true)))
+            if isPieceInFlight {
+                net.images[0].fullUntil = .max
+                net.images[1].fullUntil = .max
+                _ = net.send(1, client, piece(0..<50))
+            }
+            _ = net.send(2, net.connectClient(2), .service(.image("a", .remove), request: nil))
+            if !isPieceInFlight { net.step(1, piece(0..<50, from: client)) }
+            net.run(isPieceInFlight ? 600 : 1)
+            #expect(net.received(1, client).last == .reply(.images(.notFound)))
+        }
+    }
+
     @Test("removing an image deletes its files")
     func removal() {
         var net = ready()
