@@ -36,7 +36,12 @@ extension Live {
             try cluster.waitUntilEqual()
             #expect(!follower.logged("snapshot installed"))
             var backup = Backup()
-            try backup.add(sections: try sendRequest("GET", leader, "/backup").body)
+            try eventually("no election is in progress") {
+                let answer = try sendRequest("GET", leader, "/backup")
+                guard answer.status != 503 else { return false }
+                try backup.add(sections: answer.body)
+                return true
+            }
             #expect(try backup.state().services.state(of: Cache.self)?.count == 16)
         }
 
@@ -61,25 +66,24 @@ extension Live {
             let cluster = try Cluster(starts: false)
             for node in cluster.nodes { node.environment["STATE_LIMIT"] = "128M" }
             try cluster.start()
-            let follower = try cluster.follower()
-            let writer = cluster.others(than: follower)[0]
-            try store(0..<76, letter: "a", at: writer)
+            try store(0..<76, letter: "a", at: try cluster.leader())
             try cluster.waitUntilEqual()
-            let leader = try cluster.leader()
-            let losses = leader.output.ranges(of: "link down").count
+            let follower = try cluster.follower()
+            let others = cluster.others(than: follower)
+            let writer = others[0]
             follower.process?.signal(SIGSTOP)
-            // The leader keeps its log for a follower that is still responding.
-            try eventually("the link is down") {
-                leader.output.ranges(of: "link down").count > losses
+            // A leader keeps its log for a follower that is still responding. Either may lead.
+            try eventually("the links are down") {
+                others.allSatisfy {
+                    ($0.status?["connected"] as? [String])?.contains(follower.name) == false
+                }
             }
             // Until the others have compacted the first of these.
             try store(0..<8, letter: "b", at: writer)
             let missed = try #require(writer.statusValue("applied_index"))
             try eventually("snapshots are taken", within: 120) {
                 try store(8..<12, letter: "b", at: writer)
-                return cluster.others(than: follower).allSatisfy {
-                    $0.statusValue("snapshot_index") ?? 0 >= missed
-                }
+                return others.allSatisfy { $0.statusValue("snapshot_index") ?? 0 >= missed }
             }
 
             follower.process?.signal(SIGCONT)
@@ -87,7 +91,9 @@ extension Live {
             try follower.waitUntilReady()
             try cluster.waitUntilEqual()
             #expect(follower.isRunning)
-            #expect(names(in: follower.dataDirectory, prefix: "snapshot-").count == 1)
+            try eventually("the older snapshots are deleted") {
+                names(in: follower.dataDirectory, prefix: "snapshot-").count == 1
+            }
         }
 
         @Test("a deleted message disappears from the disk, at the latest after a restart")

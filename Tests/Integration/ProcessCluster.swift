@@ -16,7 +16,9 @@ final class Cluster {
             NodeProcess($0 + 1, in: path, ports: $1, peers: count > 1 ? peers : nil)
         }
         if count > 1 { for node in nodes { node.environment["ENCRYPTION_KEY"] = Cluster.key } }
-        if starts { try start() }
+        guard starts else { return }
+        try start()
+        try waitUntilSettled()
     }
 
     static func peers(_ ports: [NodeProcess.Ports]) -> String {
@@ -39,6 +41,17 @@ final class Cluster {
     func start() throws {
         for node in nodes where !node.isRunning { try node.start() }
         for node in nodes { try node.waitUntilReady() }
+    }
+
+    /// A ready node may still refuse new routes, or lack the link that a signal needs.
+    private func waitUntilSettled() throws {
+        try eventually("all nodes have their links and the newest version\n\(logTails)") {
+            nodes.allSatisfy { node in
+                guard let status = node.status else { return false }
+                return (status["connected"] as? [String])?.count == nodes.count - 1
+                    && status["cluster_version"] as? Int == status["newest_version"] as? Int
+            }
+        }
     }
 
     func killAll() {

@@ -54,6 +54,7 @@ class Cluster:
     def __enter__(self) -> Self:
         try:
             self.start(*NODES)
+            until(lambda: all(map(self._is_settled, NODES)), "all links and the newest version")
         except BaseException:
             self.__exit__()
             raise
@@ -110,6 +111,12 @@ class Cluster:
             return self.request("GET", "/ready", node=node, timeout=1)[0] == 200
         except OSError:
             return False
+
+    def _is_settled(self, node: int) -> bool:
+        """A ready node may still refuse new routes, or lack the link that a signal needs."""
+        status = self.request("GET", "/cluster", node=node)[1]
+        is_linked = len(status["connected"]) == len(NODES) - 1
+        return is_linked and bool(status["cluster_version"] == status["newest_version"])
 
     def leader(self) -> int:
         def find() -> int | None:

@@ -47,7 +47,8 @@ def numbers(cluster: Cluster, queue: str) -> list[int]:
 
 
 def paths(gateway: Gateway) -> list[str]:
-    return [request.path for request in gateway.requests]
+    """Without the probes that accompany a slow request."""
+    return [request.path for request in gateway.requests if request.path != "/health"]
 
 
 # Calls
@@ -83,16 +84,17 @@ def test_threads_share_requests_behind_slow_ones(
     gateway: Gateway, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def have_all_come() -> bool:
-        return len(gateway.operations) + len(parley._cluster._changes._waiting) == 20
+        return len(gateway.seen("/increment")) + len(parley._cluster._changes._waiting) >= 20
 
-    def hold(_: Request) -> None:
-        until(have_all_come, "the other calls")
+    def hold(request: Request) -> None:
+        if request.path != "/health":
+            until(have_all_come, "the other calls")
 
     monkeypatch.setattr("parley._lanes._MAX_DELAY", TIMEOUT)
     gateway.intercept = hold
     with Parley(gateway.url) as parley, ThreadPoolExecutor(20) as pool:
         totals = sorted(pool.map(lambda _: parley.cache.increment(name), range(20)))
-    assert (totals, len(gateway.requests) <= 3) == (list(range(1, 21)), True)
+    assert (totals, len(paths(gateway)) <= 3) == (list(range(1, 21)), True)
 
 
 def test_slow_requests_do_not_hold_back_later_calls(gateway: Gateway, name: str) -> None:
@@ -106,7 +108,7 @@ def test_slow_requests_do_not_hold_back_later_calls(gateway: Gateway, name: str)
         slow: list[asyncio.Task[int]] = []
         for _ in range(4):
             slow.append(asyncio.create_task(parley.cache.increment(f"{name}-slow")))
-            await asyncio.to_thread(until, lambda: len(gateway.requests) == len(slow), "the call")
+            await asyncio.to_thread(until, lambda: len(paths(gateway)) == len(slow), "the call")
         await parley.cache.set(name, 1)
         assert not any(task.done() for task in slow)
         is_over.set()
@@ -256,13 +258,13 @@ def test_send_many_keeps_the_order_across_bulks(
         ids = parley.send_many(name, iter(items), attempts=7)
         job = parley.job(name, ids[345])
     assert job and (job.data["n"], job.attempts) == (345, 7)
-    assert (numbers(cluster, name), len(gateway.requests) < 10) == (list(range(600)), True)
+    assert (numbers(cluster, name), len(paths(gateway)) < 10) == (list(range(600)), True)
 
 
 def test_a_failed_send_many_tells_which_items_were_sent(
     cluster: Cluster, gateway: Gateway, name: str
 ) -> None:
-    gateway.intercept = lambda _: problem(507, "Full") if len(gateway.requests) > 1 else None
+    gateway.intercept = lambda _: problem(507, "Full") if len(paths(gateway)) > 1 else None
     with Parley(gateway.url) as parley, pytest.raises(Full) as caught:
         parley.send_many(name, [{"n": n} for n in range(600)])
     kinds = [type(result) for result in caught.value.results]
@@ -350,12 +352,12 @@ def test_a_blocked_loop_keeps_its_jobs_and_acknowledges_the_finished_ones(
             until(lambda: cluster.request("GET", path)[1]["in_flight"] == 1, "the other job's ack")
             # The second request returns when the first one's lease has expired.
             for _ in range(2):
-                cluster.request("POST", f"/lock/{name}?ttl=2&wait={TIMEOUT}", timeout=TIMEOUT)
+                cluster.request("POST", f"/lock/{name}?ttl=7&wait={TIMEOUT}", timeout=TIMEOUT)
             stop.set()
 
     async def main(parley: AsyncParley) -> None:
         _, id = await parley.send_many(name, [{"blocks": False}, {"blocks": True}], keep=600)
-        await parley.work(name, handle, concurrency=2, lease=1.5, stop=stop)
+        await parley.work(name, handle, concurrency=2, lease=6, stop=stop)
         job = await parley.job(name, id)
         assert job and (job.state, job.deliveries) == ("done", 1)
 

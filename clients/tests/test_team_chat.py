@@ -56,6 +56,11 @@ class User(Console):
     def __init__(self, browser: Browser, cluster: Cluster, address: str) -> None:
         super().__init__(browser, cluster)
         self.page.unroute_all()
+        # The library gives up on a slow node, and a node without a leader refuses "typing".
+        self.allowed += [
+            "WebSocket is closed before the connection is established",
+            "^Parley: A signal .* was refused: The cluster is temporarily unavailable",
+        ]
         #: Everything that the nodes have sent over WebSocket.
         self.frames: list[str | bytes] = []
         self.page.on("websocket", lambda socket: socket.on("framereceived", self._on_frame))
@@ -93,10 +98,6 @@ class User(Console):
         self.page.get_by_role("dialog").get_by_role("button", name="Delete").click()
 
 
-def room_path(cluster: Cluster, name: str) -> str:
-    return f"/rooms/{call(cluster, 'GET', f'/rooms?name=team/{name}')['rooms'][0]['room_id']}"
-
-
 def test_three_users_keep_one_conversation_while_the_leader_dies(
     closed_cluster: Cluster, address: str, browser: Browser, tmp_path: Path
 ) -> None:
@@ -121,12 +122,17 @@ def test_three_users_keep_one_conversation_while_the_leader_dies(
     ben.say("Lunch?")
     expect(cat.entry("ben")).to_have_accessible_name("ben, online, 1 unread")
     expect(cat.entry("launch")).to_have_count(0)
+    # The count may come from the list of rooms, before the message itself.
+    cat.enter("ben")
+    expect(cat.texts).to_have_text(["Lunch?"])
     assert any("Lunch?" in str(frame) for frame in cat.frames)
     assert not any("surprise" in str(frame) for frame in cat.frames)
     expect(ann.entry("ben")).to_have_accessible_name("ben, online")
 
-    ann.page.reload()
     conversation += ["ann removed cat.", "The surprise party for cat is on Friday."]
+    # While a message is unconfirmed, the page asks before it unloads.
+    expect(ann.texts).to_have_text(conversation)
+    ann.page.reload()
     expect(ann.texts).to_have_text(conversation)
     scroll_through_history(closed_cluster, cat)
     cat.press("Sign out")
@@ -200,8 +206,6 @@ def fail_over(cluster: Cluster, ann: User, ben: User, cat: User, before: list[st
     for user in [ann, ben, cat]:
         user.allow_failed_connections(leader)
         user.allow_failed_connections(other)
-        user.allowed.append(r"^Failed to load resource: .* status of 50[34]")
-        user.allowed.append("WebSocket is closed before the connection is established")
     # With a second node paused, no election can end the failover before the users have acted.
     cluster.pause(other)
     cluster.kill(leader)
@@ -209,7 +213,8 @@ def fail_over(cluster: Cluster, ann: User, ben: User, cat: User, before: list[st
     ben.act("nearly done", "Edit")
     ben.say("Yes, the release notes are ready.")
     cat.delete("hunter2")
-    ann.sees("Reconnecting", "Sending", within=".conversation")
+    ann.sees("Sending", within="#outbox")
+    expect(ann.page.get_by_text("Reconnecting")).to_be_visible()
     for user in [ben, cat]:
         user.sees("Saving", within="#messages")
     cluster.resume(other)
@@ -226,11 +231,13 @@ def fail_over(cluster: Cluster, ann: User, ben: User, cat: User, before: list[st
 
 
 def scroll_through_history(cluster: Cluster, user: User) -> None:
-    path = f"{room_path(cluster, 'public/general')}/messages"
+    user.enter("general")
     hostile: list[object] = [{"picture": "../backup", "replyTo": MARKUP}, {"replyTo": 1}, None, 7]
     bodies = [{"username": "test", "content": f"{n}", "data": hostile[n % 4]} for n in range(60)]
-    operations = [{"method": "POST", "path": path, "body": body} for body in bodies]
-    call(cluster, "POST", "/batch", {"operations": operations})
+    with Parley(cluster.nodes, token=cluster.access) as parley:
+        room = parley.chat.find_room("team/public/general")
+        assert room
+        parley.batch([parley.operation("room.publish", room.id, body) for body in bodies])
     user.page.reload()
     expect(user.texts).to_have_text([f"{n}" for n in range(10, 60)])
     expect(user.page.locator("blockquote").last).to_contain_text("Welcome to the team, ann!")
