@@ -74,6 +74,7 @@ export class Address {
     this.status = status;
     this.name = status.node;
     this.state = status.ready ? "serves" : "not ready";
+    lowestVersion = Math.min(...statuses().map((each) => each.cluster_version));
     if (!answering().includes(this)) return;
     const text = await this.client.call("node.metrics", { accept: "text/plain" });
     this.meter.add(new TextDecoder().decode(text));
@@ -114,7 +115,10 @@ export function answering() {
 export const statuses = () => answering().flatMap((each) => each.status ?? []);
 
 /** False during a rolling update from a release that has chat only over WebSocket. */
-export const hasChatRoutes = () => !statuses().some((status) => status.cluster_version < 13);
+export const hasChatRoutes = () => lowestVersion >= 13;
+
+/** The lowest cluster version that the nodes reported when any of them last answered. */
+let lowestVersion = Infinity;
 
 /** The address that the views use. */
 export const addressInUse = () => addresses.find((each) => each.url === parley.node);

@@ -36,8 +36,12 @@ class Console:
         self.cluster = cluster
         self.page = browser.new_context(reduced_motion="reduce").new_page()
         self.errors: list[str] = []
-        # Any request can meet an election. The library repeats it, but the browser logs it.
-        self.allowed = [r"^Failed to load resource: .* status of 50[34] "]
+        # Any request can meet an election or a slow node. The library repeats it, but the browser
+        # logs it.
+        self.allowed = [
+            r"^Failed to load resource: .* status of 50[34] ",
+            r"WebSocket is closed before the connection is established",
+        ]
         self.page.set_default_timeout(TIMEOUT_MS)
         self.page.on("console", self._on_console_message)
         self.page.on("request", self._allow_reads_of_deleted_item)

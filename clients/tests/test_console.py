@@ -77,7 +77,7 @@ def test_every_view_outlives_the_node_that_served_the_page(
     page.on("request", lambda request: hosts.add(urlsplit(request.url).netloc))
     console.open(node=leader)
     expect(page.locator(".link.feeds")).to_have_text([re.compile(r"lag \d")] * 2)
-    expect(console.row(f"node{leader}")).to_contain_text("leader")
+    expect(console.row(f"node{own_cluster.leader()}")).to_contain_text("leader")
     console.inspect("cluster")
     console.go("/chat/tea")
     console.sees("watching", "Tea at four?")
@@ -86,8 +86,9 @@ def test_every_view_outlives_the_node_that_served_the_page(
 
     # The node hangs first, so that the message is certainly in flight when the node dies.
     console.allow_failed_connections(leader)
+    page.get_by_label("Message", exact=True).fill("Yes, please.")
     own_cluster.pause(leader)
-    console.submit({"Message": "Yes, please."})
+    page.keyboard.press("Enter")
     console.sees("sending")
     console.kill(leader)
     expect(page.locator(".unsent")).to_have_count(0)
@@ -340,6 +341,7 @@ def test_jobs_schedules_and_settings(own_cluster: Cluster, new_console: Opener) 
     expect(console.row("1")).to_contain_text("TimeoutError")
     console.inspect("job")
     console.press("Retry the job")
+    console.sees("is ready again", within="#toast")
     # The view polls the job once more before the response to its removal arrives.
     removals: list[Route] = []
     page.route(f"**{queue}/messages/{dead}", lambda route: removals.append(route), times=1)
