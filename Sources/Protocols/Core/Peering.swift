@@ -67,7 +67,11 @@ package struct Peering: Equatable, Sendable {
         var version = versions.upperBound
         for member in members where member.id != id {
             let announced = accepts(member.id) ? hellos[member.id]?.newestVersion : nil
-            let newest = announced ?? newestVersions[NodeID(member.id.number)]
+            // A member that this node replaces sends no hello, and counts with this node's version.
+            let isPredecessor = member.id.number == id.number && member.id < id
+            let known =
+                isPredecessor ? versions.upperBound : newestVersions[NodeID(member.id.number)]
+            let newest = announced ?? known
             guard let newest else { return nil }
             version = min(version, newest)
         }

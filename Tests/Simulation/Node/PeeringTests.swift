@@ -173,6 +173,25 @@ struct PeeringTests {
         #expect(peering.commonVersion(of: founders) == 5)
     }
 
+    @Test("a member with a lost disk does not keep its own replacement from raising the version")
+    func versionOfPredecessor() {
+        let new = Member(id: node(3).nextDirectory, incarnation: Incarnation(99))
+        var configured = NodeConfiguration(
+            id: new.id, members: [node(1), node(2), node(3)], incarnation: new.incarnation,
+            boot: Boot(1), seed: 1)
+        configured.versions = 1...6
+        var peering = Peering(configured, founders: founders)
+        _ = peering.handleHello(bootstrapped(1).hello, from: node(1), state)
+        #expect(peering.commonVersion(of: founders + [new]) == nil)
+        _ = peering.handleHello(bootstrapped(2).hello, from: node(2), state)
+        #expect(peering.commonVersion(of: founders + [new]) == 6)
+        // While the old member is connected, its own version counts.
+        var hello = bootstrapped(3).hello
+        hello.newestVersion = 5
+        #expect(peering.handleHello(hello, from: node(3), state) == .accepted)
+        #expect(peering.commonVersion(of: founders + [new]) == 5)
+    }
+
     @Test("a node that founded a second cluster alone counts as wiped by its original one")
     func secondCluster() {
         let cluster = Peering(configuration(2), founders: [member(1)])

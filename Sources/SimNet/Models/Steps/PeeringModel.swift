@@ -45,6 +45,9 @@ struct PeeringModel: StepModel {
         var common = versions.upperBound
         for member in members where member.id != local.id {
             let current = accepted.contains(member.id) ? hellos[member.id]?.newestVersion : nil
+            if current == nil, member.id.number == local.id.number, member.id < local.id {
+                continue
+            }
             guard let version = current ?? programVersions[member.id.number] else { return nil }
             common = min(common, version)
         }
