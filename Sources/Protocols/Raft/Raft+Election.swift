@@ -109,6 +109,7 @@ extension Raft {
             && step.now >= leases.voteBlockedUntil
             && (mayVote(for: request.last) || needsLogEnd(sender))
         if !granted { step.mark(.preVoteDenied) }
+        recordLogEnd(sender, inPreVote: request, for: requestedTerm)
         // A granted pre-vote is not binding and carries the requested term. A rejection carries
         // this node's term.
         send(

@@ -59,7 +59,7 @@ extension Raft {
     /// The peers that must still report their log end before this node votes again, unless the
     /// others elect a leader without it.
     public var unheardForRepair: [NodeID] {
-        guard let repair, leader == nil, !hasEnoughLogEnds(repair) else { return [] }
+        guard let repair, leader == nil, !areEnough(repair.logEnds.values) else { return [] }
         return quorum.voters.filter { $0 != id && !repair.logEnds.contains($0) }
     }
 
@@ -68,9 +68,9 @@ extension Raft {
 
     /// True if one of the peers that have reported must have everything that this node
     /// acknowledged, or if all peers have reported.
-    private func hasEnoughLogEnds(_ repair: Repair) -> Bool {
-        repair.logEnds.values.count(where: \.isComplete) >= requiredPeerCount
-            || repair.logEnds.count == quorum.voters.count - 1
+    private func areEnough(_ logEnds: [Repair.LogEnd]) -> Bool {
+        logEnds.count(where: \.isComplete) >= requiredPeerCount
+            || logEnds.count == quorum.voters.count - 1
     }
 
     /// Records that the sender's log ends at or before `last`. Ignored unless the term is later
@@ -84,13 +84,24 @@ extension Raft {
         repair?.logEnds[sender] = Repair.LogEnd(last: last, isComplete: isComplete)
     }
 
+    /// Records the log end in a pre-vote request, because its sender may never get to request
+    /// votes: with one of four members down, it needs the pre-vote of a peer with a longer log.
+    mutating func recordLogEnd(
+        _ sender: NodeID, inPreVote request: VoteRequest, for requestedTerm: Term
+    ) {
+        // The sender is still in the term before the requested one. Up to `startTerm`, it could
+        // yet acknowledge an entry that this node has lost.
+        guard let startTerm = repair?.startTerm, requestedTerm > startTerm.next else { return }
+        recordLogEnd(sender, request.last, isComplete: !request.isInRepair)
+    }
+
     /// True if voting for a log that ends at `last` cannot lose entries that this node acknowledged
     /// (Raft section 5.4.1).
     func mayVote(for last: SnapshotPoint) -> Bool {
         guard log.isCovered(by: last) else { return false }
         guard let repair else { return true }
-        return hasEnoughLogEnds(repair)
-            && repair.logEnds.allSatisfy { last.isUpToDate(with: $0.value.last) }
+        // A longer log elsewhere is no obstacle: its node may have died since it reported.
+        return areEnough(repair.logEnds.values.filter { last.isUpToDate(with: $0.last) })
     }
 
     /// True if the sender should be allowed to campaign just so that this node learns where its log

@@ -37,6 +37,38 @@ struct RaftRepairTests {
         #expect(solo.raft.unheardForRepair == [node(1), node(3)])
     }
 
+    @Test("a pre-vote request counts toward the repair if its sender is in a new term")
+    func preVote() {
+        var solo = damaged(of: [1, 2, 3, 4])
+        func requestPreVote(_ sender: UInt32, _ term: UInt64, _ last: SnapshotPoint) -> Bool {
+            let request = VoteRequest(last: last, transfer: false, isInRepair: false)
+            return solo.receive(sender, term, .preVoteRequest(request))
+                == [sent(sender, term, .preVoteResponse(granted: true))]
+        }
+        // Member 4 is down. Member 1 has the longest log, so it never lets member 3 campaign.
+        _ = solo.receive(1, 2, voteRequest(point(6, 1)))
+        #expect(solo.persisted() == [sent(1, 2, .voteResponse(granted: false))])
+        // Member 3 is still in term 1, where its log may grow.
+        #expect(!requestPreVote(3, 2, point(5, 1)))
+        #expect(solo.raft.unheardForRepair == [node(3), node(4)])
+        #expect(!requestPreVote(1, 3, point(6, 1)))
+        #expect(requestPreVote(3, 3, point(5, 1)))
+        #expect(solo.raft.unheardForRepair.isEmpty)
+        #expect(requestPreVote(1, 3, point(6, 1)))
+    }
+
+    @Test("a member in repair votes for a log that covers those of enough peers, if not of all")
+    func longerLogElsewhere() {
+        var solo = damaged(of: [1, 2, 3, 4])
+        // Member 4 reports a sixth entry and dies. Without members 1 and 3, it was not committed.
+        _ = solo.receive(4, 2, voteRequest(point(6, 1)))
+        #expect(solo.persisted() == [sent(4, 2, .voteResponse(granted: false))])
+        _ = solo.receive(3, 3, voteRequest(point(5, 1)))
+        #expect(solo.persisted() == [sent(3, 3, .voteResponse(granted: false))])
+        _ = solo.receive(1, 4, voteRequest(point(5, 1)))
+        #expect(solo.persisted() == [sent(1, 4, .voteResponse(granted: true))])
+    }
+
     @Test("with five members, a member in repair needs the log ends of three peers")
     func five() {
         var solo = damaged(of: [1, 2, 3, 4, 5])

@@ -66,4 +66,31 @@ struct StorageScenarioTests {
                 expect client2 reads r1 B
                 """)
     }
+
+    @Test("three of four nodes elect a leader if one is in repair and all their logs differ")
+    func repairAmongFour() throws {
+        _ = try trace(
+            of: """
+                nodes 4
+                for 40s
+                0.000 candidates node1
+                2.000 client0 at node1
+                3.000 crash node4
+                4.000 rot tail node3
+                4.000 client0 write r0 A
+                4.100 crash node3
+                4.200 client0 write r0 B
+                4.250 crash node2
+                4.260 client1 at node1
+                4.300 client1 write r0 C
+                4.400 crash node1
+                4.500 candidates all
+                5.000 restart node1
+                5.000 restart node2
+                5.000 restart node3
+                20.000 client2 at node2
+                20.000 client2 write r1 D
+                expect client2 writes r1 done
+                """)
+    }
 }

@@ -96,6 +96,9 @@ extension RaftModel {
         let granted =
             wanted > term && !hasLiveLeader && now >= votesBlockedUntil
             && (mayVote(for: request.last) || isUnheard)
+        if let start = repair?.startTerm, wanted > start.next {
+            recordLogEnd(of: peer, request.last, isComplete: !request.isInRepair)
+        }
         send(
             .preVoteResponse(granted: granted), to: peer, in: granted ? wanted : term,
             after: .hardState)
@@ -117,9 +120,9 @@ extension RaftModel {
         func covers(_ end: SnapshotPoint) -> Bool {
             candidate.term > end.term || candidate.term == end.term && candidate.index >= end.index
         }
-        guard let repair else { return covers(last) }
-        return covers(last) && hasHeardEnough(repair)
-            && repair.logEnds.allSatisfy { covers($0.value.last) }
+        guard var heard = repair else { return covers(last) }
+        for (peer, end) in heard.logEnds where !covers(end.last) { heard.logEnds[peer] = nil }
+        return covers(last) && hasHeardEnough(heard)
     }
 
     // MARK: Repair
