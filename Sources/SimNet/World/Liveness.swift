@@ -67,6 +67,12 @@ extension World {
         if !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) {
             core = undamaged
         }
+        // An upload resumes only from its safe bytes. If a host of the core has lost its copy, the
+        // only other one may be outside the core.
+        for id in core.flatMap({ hosts[$0].images.lost })
+        where undamaged.contains(where: { nodes[$0].state.images[id]?.isComplete == false }) {
+            core = undamaged
+        }
         for host in hosts.indices { environment.hosts[host].isCore = core.contains(host) }
     }
 

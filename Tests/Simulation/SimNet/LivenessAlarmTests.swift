@@ -1,0 +1,26 @@
+import Protocols
+import SimNet
+import Testing
+
+@testable import SimWorld
+
+@Suite("Rare situations in which the core alone cannot serve")
+struct LivenessAlarmTests {
+    @Test(
+        "the faults stop for all hosts if one of the core has lost an unfinished upload",
+        arguments: [false, true])
+    func lostUpload(isLost: Bool) throws {
+        var world = try Scenario.parse("clients all\nfocus image\ncore node2 node3").world()
+        var upload: String?
+        while upload == nil || !world.isBootstrapped, world.advance() {
+            let images = world.nodes[0].state.images.table.values
+            upload = images.first(where: { !$0.value.isComplete })?.key.text
+        }
+        let id = try #require(upload)
+        world.hosts[2].images.lost = [isLost ? id : "removed"]
+        world.beginSettling()
+        let numbers = world.coreIDs.map(\.number)
+        let expected: [UInt32] = isLost ? [1, 2, 3] : [2, 3]
+        #expect(numbers == expected)
+    }
+}
