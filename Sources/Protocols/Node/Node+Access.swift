@@ -165,11 +165,14 @@ extension Node {
         }
     }
 
-    /// If the wall clock has jumped, the token deadlines are recomputed.
+    /// Recomputes the token deadlines if the wall clock has jumped, or if a step back of any size
+    /// may have made an expired token valid again.
     mutating func onWallClock(_ reading: WallTime) {
         let shift = reading.milliseconds - core.wallTime.milliseconds
         core.setWallTime(reading)
-        guard abs(shift) > 1_000 else { return }
+        let mayReviveToken = core.callers.lastExpiry.map { reading < $0 } ?? false
+        guard abs(shift) > 1_000 || mayReviveToken else { return }
+        core.callers.lastExpiry = nil
         // The time that a client has to present its first token does not depend on the wall clock.
         for connection in core.callers.longLived where core.clients.access(of: connection) != nil {
             core.callers.setTokenDeadline(connection, until: core.now)
@@ -200,6 +203,7 @@ extension Node {
             guard !access.isExpired(at: core.wallTime) else {
                 // The token becomes valid again if the wall clock jumps back.
                 core.callers.setWaitDeadline(of: connection, at: .distantFuture)
+                core.callers.lastExpiry = core.wallTime
                 continue
             }
             let remaining = max(access.remainingLifetime(at: core.wallTime), .milliseconds(1))

@@ -59,6 +59,28 @@ import Testing
                 == [.reply(.serviceFailed(service: Queues.number, key: "a", .unauthenticated))])
     }
 
+    @Test("a wait ends with a token that a small step of the wall clock has made valid again")
+    func tokenRevivedBySmallStep() {
+        var net = NodeNet.closed(1)
+        let (connection, start) = (net.connectClient(1), net.wall.milliseconds)
+        let token = Access(
+            issuer: "web",
+            expires: WallTime(milliseconds: start - Access.leeway.milliseconds + 100),
+            write: ["*"].compactMap(Scope.init))
+        net.step(1, .access(connection, token, lasts: false))
+        net.run(200)
+        // A step of 700 ms is no jump, and leaves the token 600 ms.
+        net.step(1, .wallClock(WallTime(milliseconds: start - 500)))
+        var options = ReceiveOptions()
+        options.wait = .seconds(50)
+        let receive = ClientRequest.service(.queue("a", .receive(options)), request: nil)
+        #expect(net.send(1, connection, receive, for: 500) == [])
+        net.run(200)
+        #expect(
+            net.received(1, connection)
+                == [.reply(.serviceFailed(service: Queues.number, key: "a", .unauthenticated))])
+    }
+
     @Test("between steps, a node judges a token by its last reading of the wall clock")
     func expiryBetweenSteps() {
         var net = NodeNet.closed(1)

@@ -15,6 +15,9 @@ package struct Callers: Equatable, Sendable {
     private var tokenDeadlines = TimerHeap<Instant, ConnectionID>()
     /// When the token of each other connection, such as an HTTP one, expires and ends its waits.
     private var waitDeadlines = TimerHeap<Instant, ConnectionID>()
+    /// When such a token was last found expired and lost its deadline. It may be valid again if the
+    /// wall clock returns to an earlier time.
+    package var lastExpiry: WallTime?
 
     /// How long a chat client has to present its first token.
     package static let authenticationTimeout = Interval.seconds(10)
