@@ -40,10 +40,9 @@ extension RequestRules {
         case .awaitJob(_, let wait):
             return wait > .zero && waits.contains(wait) && isPrintable(name)
         case .configure(let change):
-            let storesName = change.isPaused == true || change.rate ?? 0 != 0 || change.per != nil
             return (0...1_000_000).contains(change.rate ?? 0)
                 && change.per.map(ratePeriods.contains) ?? true
-                && (!storesName || isPrintable(name))
+                && (!storesSettings(change) || isPrintable(name))
         case .schedule(let id, let definition, _, _):
             return isPrintable(name) && isPrintable(id)
                 && (1...maxNameBytes).contains(id.utf8.count)
@@ -52,6 +51,11 @@ extension RequestRules {
         case .runSchedule: return false
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob: return true
         }
+    }
+
+    /// False if the change can only restore defaults, which take no space and need no queue.
+    package static func storesSettings(_ change: QueueSettingsChange) -> Bool {
+        change.isPaused == true || change.rate ?? 0 != 0 || change.per != nil
     }
 
     private static func isValid(_ message: NewMessage) -> Bool {
