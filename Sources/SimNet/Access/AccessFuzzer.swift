@@ -43,7 +43,7 @@ package struct AccessFuzzer {
         try PoolFuzzer.run(prng.split())
     }
 
-    private init(_ seeded: Prng) throws(Violation) {
+    init(_ seeded: Prng) throws(Violation) {
         var prng = seeded
         var limits = NodeLimits()
         limits.callerRate = prng.pick([0, 0, 1, 2])
@@ -157,6 +157,13 @@ package struct AccessFuzzer {
         else { return }
         // A revocation, or another caller's image, is on its way into the log.
         let rival = limits.callerRate == 0 && prng.chance(1, in: 6) ? drawRival(of: client) : nil
+        try send(request, from: index, after: rival)
+    }
+
+    mutating func send(_ request: ClientRequest, from index: Int, after rival: ClientRequest?)
+        throws(Violation)
+    {
+        let client = clients[index]
         if let rival { try submit(rival) }
         let (isValid, isAllowed) = (!hasEnded(client.token), allows(client.token, request))
         let isRefused = mode == .closed && !(isValid && isAllowed)
@@ -165,6 +172,12 @@ package struct AccessFuzzer {
         _ = host.takeMessages(for: client.connection)
         try host.step(.request(client.connection, request))
         if let rival { try finish(rival) } else { try host.settle() }
+        if rival != nil, !isRefused, host.closed.contains(client.connection) {
+            // The revocation has suppressed the answer, but an admitted request may create a room.
+            for (id, _) in host.node.state.rooms.table where !rooms.contains(id) {
+                rooms.append(id)
+            }
+        }
         guard !host.closed.contains(client.connection), request != .images(.discard) else { return }
         let answer = host.takeMessages(for: client.connection).first
         let error = answer?.reportedError

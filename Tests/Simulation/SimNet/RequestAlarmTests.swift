@@ -2,6 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
+@testable import SimAccess
 @testable import SimModels
 
 @Suite("Rare requests for which a correct node must pass")
@@ -21,5 +22,30 @@ struct RequestAlarmTests {
             #expect(AdmissionModel.needsRoom(command) == needsRoom)
             #expect(AdmissionModel.needsRoom(batch) == needsRoom)
         }
+    }
+
+    @Test("a list may show a room whose creator was disconnected by a revocation")
+    func unansweredCreation() throws {
+        var prng = Prng(seed: 1)
+        var fuzzer = try AccessFuzzer(prng.split())
+        while fuzzer.mode != .closed { fuzzer = try AccessFuzzer(prng.split()) }
+        for user in ["ann", "ben"] {
+            let connection = try fuzzer.host.connect()
+            let token = Access(
+                issuer: "web", user: user,
+                expires: WallTime(milliseconds: fuzzer.host.wall + 900_000),
+                write: ["*"].compactMap { Scope($0) })
+            try fuzzer.host.step(.access(connection, token, lasts: true))
+            fuzzer.clients.append(
+                AccessFuzzer.Client(connection: connection, lasts: true, token: token))
+        }
+        let revoke = ServiceMessage(Revocations.self, "web/ann", command: .revoke)
+        try fuzzer.send(
+            .chat(.createRoom(name: "a", creator: "ann", description: "")), from: 0,
+            after: .service(revoke, request: nil))
+        try fuzzer.send(.chat(.listRooms), from: 1, after: nil)
+        let (closed, rooms) = (fuzzer.host.closed, fuzzer.rooms)
+        let creator = fuzzer.clients[0].connection
+        #expect(closed == [creator] && rooms.count == 1)
     }
 }
