@@ -34,6 +34,38 @@ struct DiskSpaceTests {
         #expect((next == leader) == (fullDisks == 2))
     }
 
+    /// Lets all nodes measure their disks ten times a second, and returns the successive leaders.
+    private func leaders(_ net: inout NodeNet, full: [UInt32], seconds: Int) -> [UInt32] {
+        var leaders = [net.leader]
+        for _ in 0..<seconds * 10 {
+            for id in net.followers + [net.leader] {
+                let free = full.contains(id) ? 0 : 1 << 30
+                net.step(id, .diskUsage(DiskUsage(capacity: 1 << 30, free: free)))
+                net.deliver()
+            }
+            net.run(100, by: 20)
+            if let leader = net.leaders.first, leader != leaders.last { leaders.append(leader) }
+        }
+        return leaders
+    }
+
+    @Test("a full leader hands over to a member that is not full", arguments: [0, 3])
+    func fullSuccessor(position: Int) {
+        var net = NodeNet.newest(5)
+        let full = [net.leader, net.followers[position]]
+        let leaders = leaders(&net, full: full, seconds: 3)
+        #expect(leaders.count == 2 && !full.contains(leaders[1]))
+    }
+
+    @Test("a full leader tries again after a transfer has failed")
+    func failedHandover() {
+        var net = NodeNet.newest(3)
+        let (leader, followers) = (net.leader, net.followers)
+        _ = leaders(&net, full: [], seconds: 1)
+        net.cuts = [(leader, followers[0])]
+        #expect(leaders(&net, full: [leader], seconds: 7) == [leader, followers[1]])
+    }
+
     @Test("one full disk limits no healthy node, even before the third member has reported")
     func unreportedMember() {
         var net = NodeNet.newest(3)

@@ -6,6 +6,11 @@ package struct DiskSpace: Equatable, Sendable {
         let at: Instant
     }
 
+    struct Handover: Equatable, Sendable {
+        let target: NodeID
+        let at: Instant
+    }
+
     package fileprivate(set) var usage: DiskUsage?
     /// The disk is overrun, and next to nothing is free.
     package fileprivate(set) var isFull = false
@@ -20,12 +25,14 @@ package struct DiskSpace: Equatable, Sendable {
     /// The local snapshot in progress is no purge, so it may free nothing: followers may still need
     /// the log and the previous snapshot.
     var isSnapshotOptional = false
-    /// The last term in which the node tried to give up the leadership because its disk was full.
-    fileprivate var yieldedTerm: Term?
+    /// The last attempt to give up the leadership because the disk was full.
+    fileprivate var handover: Handover?
 
     /// A member's budget outlasts its restart, but a member that is gone must not limit the others.
     fileprivate static let budgetLife = Interval.seconds(60)
     fileprivate static let logRoomLife = Interval.seconds(2)
+    /// A transfer that fails blocks writes for an election timeout.
+    fileprivate static let handoverInterval = Interval.seconds(5)
 }
 
 /// What the tightest of the members' disks allows, in bytes.
@@ -74,10 +81,16 @@ extension NodeCore {
     /// is used up, and be left with uncommitted entries that keep it from compacting its log.
     private mutating func yieldLeadershipIfFull() {
         guard disk.isFull, disk.limits.hasHealthyMajority, raft.role == .leader,
-            disk.yieldedTerm != raft.term
+            disk.handover.map({ now - $0.at >= DiskSpace.handoverInterval }) ?? true
         else { return }
-        disk.yieldedTerm = raft.term
-        stepRaft(.transfer(nil))
+        // Any other member could be full too, and hand the leadership back.
+        let healthy = raft.quorum.voters.filter {
+            peering.accepts($0) && disk.reports[$0]?.budget.isOverrun == false
+        }
+        let untried = healthy.filter { $0 > disk.handover?.target ?? NodeID(0) }
+        guard let target = untried.min() ?? healthy.min() else { return }
+        disk.handover = DiskSpace.Handover(target: target, at: now)
+        stepRaft(.transfer(target))
     }
 
     private func logRoom(_ usage: DiskUsage) -> Int {
