@@ -42,8 +42,8 @@ public struct NodeCore: Equatable, Sendable {
     private var wall = WallReading()
     /// The time of the current step.
     package private(set) var now = Instant.zero
-    /// When the state last advanced.
-    package var appliedAt = Instant.zero
+    /// When the state last advanced, or the node started.
+    package var appliedAt: Instant
     package var freshness = Freshness()
     /// The cluster time of this node's newest command, or of the opening of its session.
     package var clock: ClockReading?
@@ -88,6 +88,7 @@ public struct NodeCore: Equatable, Sendable {
             seed: prng.next(), now: now)
         if tailBytes > 0 { raft.keepOnDisk(tailBytes: tailBytes) }
         self.prng = prng
+        appliedAt = now
         peering = Peering(configuration, founders: founders)
         maintenance = Maintenance(now, snapshotBytes: durable.snapshot?.size ?? 0)
         if founders.isEmpty, configuration.members.count == 1 { maintenance.mustBootstrap = true }

@@ -199,6 +199,15 @@ struct NodeStartTests {
         #expect(net[slow].raft.snapshot?.point.index ?? .zero > before)
     }
 
+    @Test("the machine's uptime does not age the leases in a restarted node's snapshot")
+    func clockAfterRestart() throws {
+        let net = NodeNet.ready()
+        let start = Instant.zero + .seconds(86_400)
+        let node = try Node(net[1].configuration, durable: net.disks[0], now: start)
+        let time = node.core.clusterTime(at: start + .seconds(1))
+        #expect(time == node.state.stamp + .seconds(1))
+    }
+
     @Test("a node refuses a directory of another incarnation, but not another member list")
     func refusals() {
         let net = NodeNet.ready()
