@@ -73,8 +73,13 @@ extension Node {
     mutating func mustCatchUp(
         _ requirements: ClientRequest.Requirements, _ connection: ConnectionID
     ) -> Bool {
-        requirements.hasUnknownRoom
-            && core.refusal(of: requirements.permissions, by: core.clients.access(of: connection))
+        guard requirements.hasUnknownRoom else { return false }
+        // A moderator counts as one only once the node has learned the cluster's version.
+        let isEarlyModerator =
+            core.state.effectiveVersion < RoomCommand.since
+            && requirements.permissions.contains { $0.kind == ChatRequest.moderationScope }
+        return isEarlyModerator
+            || core.refusal(of: requirements.permissions, by: core.clients.access(of: connection))
                 == .forbidden
     }
 

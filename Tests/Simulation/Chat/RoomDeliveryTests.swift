@@ -273,6 +273,14 @@ struct RoomPermissionTests {
         #expect(net[1].state.lastMessages(in: secret, limit: 1).map(\.isDeleted) == [true])
     }
 
+    @Test("a moderator may join at a node that has not replayed its log yet")
+    mutating func moderatorAfterRestart() {
+        net.restart(1)
+        let auditor = net.connectUser("cat", read: ["moderate*:"])
+        _ = net.send(1, auditor, .joinRoom(room: secret, user: "cat", since: nil), for: 3_000)
+        #expect(net.events(1, auditor) == ["joined", "a"])
+    }
+
     @Test("a client can neither claim a role nor send the agent's commands")
     mutating func forgery() {
         let ben = net.connectUser("ben", write: ["room*:"])
