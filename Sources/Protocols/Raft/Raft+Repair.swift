@@ -20,7 +20,7 @@
 /// - If no leader can be elected without the node, it must first learn where the logs of enough
 ///   peers end, in a term later than any in which it voted or acknowledged. Enough means all peers,
 ///   or so many with complete logs that every majority that includes this node also includes one of
-///   them. It then votes only for logs that are at least as up to date as all of theirs, and
+///   them. It then votes only for logs that are at least as up to date as enough of theirs, and
 ///   becomes leader only if that many peers vote for it.
 ///
 /// The term and vote themselves are never lost (see `LogWriter`).

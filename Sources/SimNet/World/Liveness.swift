@@ -150,8 +150,9 @@ extension World {
                 && nodes[$0].state.applied == nodes[core[0]].state.applied
                 && nodes[$0].raft.commitIndex == nodes[core[0]].raft.commitIndex
         }
-        return phase == .settling && isServed && isConverged && missingImages(core).isEmpty
-            && overdueRemovals(core).isEmpty ? core : nil
+        // Without a quorum, restarted nodes stay at their snapshots, which may happen to be equal.
+        return phase == .settling && isServed && isConverged && !hasLostQuorum
+            && missingImages(core).isEmpty && overdueRemovals(core).isEmpty ? core : nil
     }
 
     /// Members that are marked for removal and could be removed, but are still present.

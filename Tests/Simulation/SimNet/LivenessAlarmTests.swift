@@ -23,4 +23,14 @@ struct LivenessAlarmTests {
         let expected: [UInt32] = isLost ? [1, 2, 3] : [2, 3]
         #expect(numbers == expected)
     }
+
+    @Test("the state of a core without a quorum is not final", arguments: [1, 2])
+    func lostQuorum(coreSize: Int) throws {
+        var world = try Scenario.parse("nodes 3").world()
+        while world.now < 4_000_000_000, world.advance() {}
+        world.beginSettling()
+        for host in 0..<3 { world.environment.hosts[host].isCore = host < coreSize }
+        let isFinal = world.convergedCore != nil
+        #expect(isFinal == (coreSize == 2))
+    }
 }

@@ -19,9 +19,19 @@ struct RequestAlarmTests {
         for (change, needsRoom) in changes {
             let command = ServiceMessage.queue("a", .configure(change))
             let batch = ServiceMessage(Batch([command, .queue("a", .purge)]))
-            #expect(AdmissionModel.needsRoom(command) == needsRoom)
-            #expect(AdmissionModel.needsRoom(batch) == needsRoom)
+            for message in [command, batch] {
+                #expect(ClientRequest.service(message, request: nil).addsNothing != needsRoom)
+            }
         }
+    }
+
+    @Test("a client may ask for a private room under two names that look the same")
+    func equivalentNames() {
+        let room = roomID(1)
+        let subscriptions = ["\u{E9}", "e\u{301}"].map {
+            ChatObserver.Subscription(room: room, user: TextKey($0), token: nil)
+        }
+        #expect(subscriptions[0] != subscriptions[1])
     }
 
     @Test("a list may show a room whose creator was disconnected by a revocation")

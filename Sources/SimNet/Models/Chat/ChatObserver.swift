@@ -3,9 +3,10 @@
 /// Unlike `ChatViews`, it does not predict what a node sends or when, and it runs in every seed.
 struct ChatObserver: Sendable {
     /// A request to join or watch a room.
-    private struct Subscription: Equatable, Sendable {
+    struct Subscription: Equatable, Sendable {
         let room: UniqueID
-        let user: String?
+        /// Names differ by their bytes, even if they look the same.
+        let user: TextKey?
         let token: Access?
     }
 
@@ -61,7 +62,7 @@ struct ChatObserver: Sendable {
         let token = clients[step.id, id].token
         requested.record(request, token: token)
         func subscribe(to room: UniqueID, as user: String?) {
-            let new = Subscription(room: room, user: user, token: token)
+            let new = Subscription(room: room, user: user.map { TextKey($0) }, token: token)
             clients.update(step.id, id) {
                 if !$0.subscriptions.contains(new) { $0.subscriptions.append(new) }
             }
@@ -147,7 +148,7 @@ struct ChatObserver: Sendable {
             let isAllowed = clients[step.id, id].subscriptions.contains { asked in
                 asked.room == room
                     && indexes.contains {
-                        step.failure(in: room, as: asked.user, asked.token, at: $0) == nil
+                        step.failure(in: room, as: asked.user?.text, asked.token, at: $0) == nil
                     }
             }
             try step.require(

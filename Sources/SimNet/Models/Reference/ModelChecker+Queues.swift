@@ -95,7 +95,7 @@ extension QueueCommand {
         case .acknowledge, .complete, .giveBack, .fail, .refund, .extend, .report, .revive, .purge,
             .purgeDead, .cancelJob, .retryJob, .unschedule:
             true
-        case .configure(let change): change == QueueSettingsChange(isPaused: false, rate: 0)
+        case .configure(let change): !RequestRules.storesSettings(change)
         case .send, .awaitJob, .schedule, .runSchedule: false
         }
     }

@@ -89,21 +89,11 @@ struct AdmissionModel: StepModel {
             let maybeInvalid: [RequestError?] = isValid == nil ? [.invalidRequest] : []
             if isUnavailable { return [.unavailable] + maybeInvalid }
             if isOverloaded(request, step) { return [.overloaded] + maybeInvalid }
-            guard isFull, Self.needsRoom(operation) else { return [nil] + maybeInvalid }
+            guard isFull, !request.addsNothing else { return [nil] + maybeInvalid }
             // A keyed operation may have a stored answer, or need room only for its key.
             return (operation.batch?.key == nil ? [.stateFull] : [.stateFull, nil]) + maybeInvalid
         }
         pendingBulk = (client, isQuery, allowed)
-    }
-
-    static func needsRoom(_ operation: ServiceMessage) -> Bool {
-        guard operation.batch?.key == nil else { return true }
-        return (operation.batch?.commands ?? [operation]).contains { part in
-            if case .configure(let change)? = part.command(to: Queues.self) {
-                return RequestRules.storesSettings(change)
-            }
-            return !ClientRequest.service(part, request: nil).addsNothing
-        }
     }
 
     private mutating func checkBulk(_ step: NodeStep) throws(Violation) {
