@@ -18,8 +18,19 @@ package struct MemoryChecker: Checker {
     static let internalRequests = 64
 
     private var steps = 0
+    /// The most bytes that one service request has counted for while pending.
+    private var maxRequestBytes = 0
+
+    /// A node admits a request of any size while it is below a limit, so one command may exceed it.
+    private var overshoot: Int { MemoryChecker.maxEntryBytes + maxRequestBytes }
 
     package init() {}
+
+    package mutating func willStep(_ event: NodeEvent) {
+        guard case .request(_, .service(let message, _)) = event else { return }
+        let overhead = (message.bulk?.items.count ?? 0) * NodeCore.commandOverhead
+        maxRequestBytes = max(maxRequestBytes, message.body.count + overhead)
+    }
 
     /// Counts a step, and returns true if the node must be checked.
     package mutating func isDue() -> Bool {
@@ -52,7 +63,7 @@ package struct MemoryChecker: Checker {
         {
             try compare(
                 id, "uncommitted bytes", node.pointee.raft.uncommittedBytes,
-                limit: raft.uncommittedBytes + MemoryChecker.maxEntryBytes)
+                limit: raft.uncommittedBytes + overshoot)
         }
         // Other clusters may have as many pending calls as clients have requests.
         let requestSources = node.pointee.configuration.federation.peers.isEmpty ? 1 : 2
@@ -61,11 +72,11 @@ package struct MemoryChecker: Checker {
             limit: requestSources * limits.pendingRequests + MemoryChecker.internalRequests)
         try compare(
             id, "pending bytes", node.withNode { $0.pendingBytes },
-            limit: limits.pendingBytes + MemoryChecker.maxEntryBytes)
+            limit: limits.pendingBytes + overshoot)
         // Requests that were in flight when the limit was reached may also have to wait.
         try compare(
             id, "waiting bytes", node.withNode { $0.waitingBytes },
-            limit: 2 * limits.pendingBytes + MemoryChecker.maxEntryBytes)
+            limit: 2 * limits.pendingBytes + overshoot)
         try checkState(id, node)
     }
 
@@ -116,8 +127,8 @@ package struct MemoryChecker: Checker {
         }
     }
 
-    /// The largest entry that a client can cause: 5,000 characters of up to four bytes, and the
-    /// rest of the command.
+    /// The largest entry without the body of a service request: a chat message of 5,000 characters
+    /// of up to four bytes, and the rest of the command.
     private static let maxEntryBytes = 64 << 10
 
     /// The minimum size of a message in a history: its ID, its time and two lengths.

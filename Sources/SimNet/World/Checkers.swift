@@ -120,6 +120,7 @@ public struct Checkers: Sendable {
         switch event {
         case .request, .disconnected:
             if case .request(_, let request) = event { messages.count(request) }
+            memory.willStep(event)
             freshReads.willStep(id, event, committed: committed.last)
             presence.willStep(id, event)
             deletion.willStep(id, event)

@@ -1,0 +1,35 @@
+import Protocols
+import SimCodecs
+import SimNet
+import Testing
+
+@testable import SimModels
+@testable import SimWorld
+
+@Suite("Limits and refusals that a checker must allow")
+struct BoundAlarmTests {
+    @Test(
+        "pending bytes may exceed their limit by one request, if a client has sent it",
+        arguments: [1, 200])
+    func largeRequest(operations: Int) {
+        var net = NodeNet.newest(3) { $0.limits.pendingBytes = 512 }
+        let leader = net.leader
+        let client = net.connectClient(leader)
+        // One operation is large because of its value, and 200 are because of their overhead.
+        let value = [UInt8](repeating: UInt8(ascii: "1"), count: operations == 1 ? 100_000 : 1)
+        let put = ServiceMessage.cache("a", .put(value, ifVersion: nil, life: nil))
+        let bulk = Bulk([Bulk.Item](repeating: .message(put), count: operations))
+        let event = NodeEvent.request(client, .service(ServiceMessage(bulk), request: nil))
+        net.step(leader, event)
+
+        let stepped = net[leader]
+        var checker = MemoryChecker()
+        func passes() -> Bool {
+            withUnsafePointer(to: stepped) { (try? checker.check(NodeID(leader), $0)) != nil }
+        }
+        let passesWithoutRequest = passes()
+        checker.willStep(event)
+        let results = [passesWithoutRequest, passes()]
+        #expect(results == [false, true])
+    }
+}
