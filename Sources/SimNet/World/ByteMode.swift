@@ -415,7 +415,7 @@ extension ServerMessage {
     /// The message without the fields that the chat protocol omits or fills in itself: a room's
     /// creator and description, the clusters that answered a room list, and the reason for a failed
     /// deletion. `forbidden` has the same code as `unauthorized`.
-    fileprivate var normalized: ServerMessage {
+    var normalized: ServerMessage {
         switch self {
         case .chat(.roomCreated(var room, let at, let members)):
             room.description = ""
@@ -438,7 +438,8 @@ extension ServerMessage {
         case .chat(.globalRoomsList(let rooms, _)):
             return .chat(.globalRoomsList(rooms.map(\.withoutUnrequestedDetails)))
         case .chat(.deletionFailed(let room, let transaction, let error, _)):
-            return .chat(.deletionFailed(room: room, transaction: transaction, error, reason: nil))
+            let code: RequestError = error == .forbidden ? .unauthorized : error
+            return .chat(.deletionFailed(room: room, transaction: transaction, code, reason: nil))
         default: return self
         }
     }

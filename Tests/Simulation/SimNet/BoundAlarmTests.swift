@@ -32,4 +32,16 @@ struct BoundAlarmTests {
         let results = [passesWithoutRequest, passes()]
         #expect(results == [false, true])
     }
+
+    @Test("a deletion that a token forbids is read as unauthorized, and as no other error")
+    func forbiddenDeletion() throws {
+        let codecs = try #require(chatCodecs)
+        let room = UniqueID(high: 1, low: 1)
+        func failure(_ error: RequestError) -> ServerMessage {
+            .chat(.deletionFailed(room: room, transaction: nil, error, reason: nil))
+        }
+        let read = codecs.decodeMessage(codecs.encodeMessage(failure(.forbidden)))
+        #expect(read?.normalized == failure(.forbidden).normalized)
+        #expect(read?.normalized != failure(.invalidState).normalized)
+    }
 }
