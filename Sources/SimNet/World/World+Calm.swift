@@ -118,6 +118,11 @@ extension Options {
         if undersizedRoomLimit > 0 { bounds.allowedErrors.append(.roomLimit) }
         if undersizedMemberLimit > 0 { bounds.allowedErrors.append(.roomFull) }
         if undersizedStateBytes > 0 { bounds.allowedErrors.append(.stateFull) }
+        // Near these limits, a closed node refuses a request that would fit the caller's share only
+        // without the caller's pending requests.
+        if load.tokens, undersizedStateBytes > 0 || undersizedRoomLimit > 0 {
+            bounds.allowedErrors.append(.overloaded)
+        }
         if load.hasGreedyCaller { bounds.allowedErrors += [.stateFull, .overloaded] }
         if limits.imageQuota > 0 { bounds.allowedErrors.append(.stateFull) }
         if limits.rateLimit | limits.callerRate | limits.callerConnections > 0 {

@@ -44,4 +44,27 @@ struct BoundAlarmTests {
         #expect(read?.normalized == failure(.forbidden).normalized)
         #expect(read?.normalized != failure(.invalidState).normalized)
     }
+
+    @Test("a calm closed node may refuse a burst of requests near its state limit")
+    func burstNearStateLimit() throws {
+        let scenario = try Scenario.parse(
+            """
+            nodes 1
+            seed 20104290
+            for 8s
+            clients 0 1 2 3 9 11
+            settling 1s
+            cramped 8192
+            operations 16
+            tokens yes
+            """)
+        var world = scenario.world()
+        #expect(world.run().verdict == .held)
+
+        // Neither tokens nor a small limit alone excuse the refusal.
+        for option in ["tokens yes", "cramped 8192"] {
+            let bounds = try Scenario.parse(option).options.calm
+            #expect(!bounds.allowedErrors.contains(.overloaded))
+        }
+    }
 }
