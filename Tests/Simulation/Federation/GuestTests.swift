@@ -37,6 +37,26 @@ struct GuestTests {
                 == [.chat(.joinFailed(room: tea, .unavailable))])
     }
 
+    @Test("a delayed copy of a join that a full room refused leaves no guest behind")
+    func delayedRefusedJoin() {
+        var (net, tea, ann, _) = ready(memberLimit: 2)
+        let cat = net.client(1)
+        let answers = net.send(1, cat, .joinRoom(room: tea, user: "cat", since: nil), for: 500)
+        #expect(answers == [.chat(.joinFailed(room: tea, .unavailable))])
+        let join = net.calls.last {
+            if case .joinRoom(_, "cat", _) = $0.call { true } else { false }
+        }
+        guard let join, join.3.number != nil else {
+            Issue.record("the join has no outbox number")
+            return
+        }
+        _ = net.send(0, ann, .leaveRoom(room: tea, user: "ann"))
+        net.nets[0].call(1, ConnectionID(slot: 1 << 20, generation: 10_000), join.call, join.3)
+        net.deliverCalls()
+        net.run(500)
+        #expect(net.state(0).members(of: tea) == ["bob"])
+    }
+
     @Test("a client whose join reveals a deletion is notified, and stays connected")
     func roomGone() {
         var (net, tea, ann, bob) = ready()

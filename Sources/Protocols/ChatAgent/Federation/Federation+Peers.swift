@@ -289,6 +289,11 @@ extension Federation {
             // A peer that supports contexts is retried until it can report the outcome.
             peerStatuses.update(peer) { $0.faults += 1 }
             return retryDelivery(number, to: peer, &node)
+        case .answered(.refused(.invalidRequest, let text))
+        where isJoin && peerStatuses[peer]?.understandsContext == true:
+            // The host does not log this refusal, so it may still accept a delayed copy of the
+            // join. An unknown outcome queues a leave, which undoes or supersedes that copy.
+            answer = .refused(.unknown, text)
         case .answered(let given): answer = given
         case .fault(_, let text): answer = .refused(.unknown, text)
         // A legacy system answers a join with all of the room's messages, which may be too large to

@@ -125,6 +125,10 @@ extension CallViews {
             } else {
                 answer = .refused(.unknown, "")
             }
+        // A delayed copy of the join may still be accepted.
+        case .answered(.refused(.invalidRequest, _))
+        where isJoin && peers[call.peer].supportsContext:
+            answer = .refused(.unknown, "")
         case .answered(let given): answer = given
         }
         guard let answer else {
