@@ -427,6 +427,8 @@ extension ServerMessage {
         case .chat(.createFailed(.forbidden, _)): return .chat(.createFailed(.unauthorized))
         case .chat(.joinFailed(let room, .forbidden, _)):
             return .chat(.joinFailed(room: room, .unauthorized))
+        case .chat(.leaveFailed(let room, .forbidden)):
+            return .chat(.leaveFailed(room: room, .unauthorized))
         case .chat(.messageFailed(let room, let id, .forbidden, _)):
             return .chat(.messageFailed(room: room, clientMessageID: id, .unauthorized))
         case .chat(.requestFailed(let request, .forbidden)):

@@ -45,6 +45,14 @@ struct BoundAlarmTests {
         #expect(read?.normalized != failure(.invalidState).normalized)
     }
 
+    @Test("a leave that a token forbids is read as unauthorized")
+    func forbiddenLeave() throws {
+        let codecs = try #require(chatCodecs)
+        let sent = ServerMessage.chat(.leaveFailed(room: UniqueID(high: 1, low: 1), .forbidden))
+        let read = codecs.decodeMessage(codecs.encodeMessage(sent))
+        #expect(read?.normalized == sent.normalized)
+    }
+
     @Test("a calm closed node may refuse a burst of requests near its state limit")
     func burstNearStateLimit() throws {
         let scenario = try Scenario.parse(
