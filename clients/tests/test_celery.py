@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 import uuid
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
@@ -16,6 +17,7 @@ from celery.app.task import Context
 from celery.exceptions import ChordError, TaskRevokedError
 from celery.exceptions import TimeoutError as ResultTimeout
 from kombu import Connection, Consumer, Exchange, Producer, Queue
+from kombu.common import Broadcast
 from kombu.exceptions import EncodeError
 from kombu.serialization import registry
 
@@ -261,13 +263,41 @@ def test_a_sender_binds_its_queue_again_in_an_emptied_cluster(url: str, observer
     assert [job.data["body"] for job in observer.jobs("ready", "eu")] == ["1", "2"]
 
 
-def test_a_shared_auto_delete_queue_outlives_one_consumer(url: str, observer: Observer) -> None:
-    queue = Queue("q", Exchange("work"), "q", durable=False, auto_delete=True)
+@pytest.mark.parametrize(
+    "queue",
+    [
+        Queue("q", Exchange("work"), "q", durable=False, auto_delete=True),
+        Queue("q", Exchange("work"), "q", expires=60, auto_delete=True),
+        Broadcast("news", "q"),
+    ],
+    ids=["transient", "expires", "broadcast"],
+)
+def test_a_shared_auto_delete_queue_outlives_one_consumer(
+    url: str, observer: Observer, queue: Any
+) -> None:
     with connect(url) as staying, connect(url) as leaving:
         Producer(staying, queue.exchange).publish("kept", "q", declare=[queue])
         # The message stays with this connection until it closes.
         receive(leaving, queue, 1)
         assert len(observer.jobs("active", "q")) == 1
+
+
+def test_a_queue_is_renewed_while_its_channel_has_another_consumer(url: str) -> None:
+    queue = Queue("q", Exchange("work"), "q", durable=False, auto_delete=True)
+    with connect(url, lease=2) as connection, Consumer(connection, [queue]):
+        receive(connection, queue, 0)
+        # Longer than the queue's lifetime of two leases.
+        time.sleep(5)
+        Producer(connection, queue.exchange).publish("kept", "q")
+        assert connection.default_channel.get_table("work")
+
+
+def test_a_control_queue_goes_away_with_its_consumer(url: str) -> None:
+    """It may not be exclusive, but a restarted worker must not find old commands."""
+    queue = Queue("a@host.celery.pidbox", Exchange("celery.pidbox", "fanout"), auto_delete=True)
+    with connect(url) as connection:
+        receive(connection, queue, 0)
+        assert not connection.default_channel.get_table("celery.pidbox")
 
 
 def test_an_argument_may_be_a_file_name_that_is_not_utf_8(url: str, app: Any) -> None:
@@ -336,7 +366,7 @@ def test_the_queue_of_a_subscriber_goes_away_with_it(url: str, observer: Observe
             Producer(connection, news).publish("hello")
             return bool(observer.jobs("ready", queue))
 
-        live = Queue("live", news, auto_delete=True)
+        live = Queue("live", news, exclusive=True)
         live(connection).declare()
         with subprocess.Popen(command, env=environment, stdin=subprocess.PIPE) as subscriber:
             until(lambda: reaches("dead"), "a message for the subscriber", TIMEOUT)

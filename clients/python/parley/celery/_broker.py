@@ -149,12 +149,8 @@ class Channel(virtual.Channel):
         return any(binding.queue == queue for _, binding in self._renewals)
 
     def _may_be_shared(self, queue: str) -> bool:
-        """False for the queues of subscribers, and for Celery's reply and event queues."""
-        options = self._declarations[queue]
-        if options.get("exclusive") or (options.get("arguments") or {}).get("x-expires"):
-            return False
-        own = [binding for _, binding in self._renewals if binding.queue == queue]
-        return all(binding.exchange_type != "fanout" for binding in own)
+        """A control or reply queue has one owner, even if Celery does not make it exclusive."""
+        return not (self._declarations[queue].get("exclusive") or queue.endswith(".pidbox"))
 
     def _stop_renewing(self, *keys: tuple[str, Binding]) -> None:
         for key in keys:
@@ -241,6 +237,8 @@ class Channel(virtual.Channel):
             return
         consumer, queue, _ = self._active.pop(consumer_tag)
         consumer.cancel()
+        if any(other == queue for _, other, _ in self._active.values()):
+            return
         if self._is_bound(queue) and self._declarations.get(queue, {}).get("auto_delete"):
             if self._may_be_shared(queue):
                 # It expires when its other consumers, too, have stopped renewing it.
