@@ -263,6 +263,22 @@ def test_a_sender_binds_its_queue_again_in_an_emptied_cluster(url: str, observer
     assert [job.data["body"] for job in observer.jobs("ready", "eu")] == ["1", "2"]
 
 
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_a_sender_does_not_restore_a_binding_that_was_removed(
+    url: str, observer: Observer, is_deleted: bool
+) -> None:
+    queue = Queue("eu", Exchange("topics", "topic"), "eu.*")
+    with connect(url) as sender, connect(url) as operator:
+        queue(sender).declare()
+        queue(operator).declare()
+        if is_deleted:
+            queue(operator).delete()
+        else:
+            queue(operator).unbind_from(queue.exchange, "eu.*")
+        Producer(sender, queue.exchange).publish(1, "eu.paris")
+    assert not observer.jobs("ready", "eu")
+
+
 @pytest.mark.parametrize(
     "queue",
     [

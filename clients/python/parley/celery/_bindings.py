@@ -31,9 +31,15 @@ class Bindings:
         self._namespace = namespace
         self._cluster = namespace.cluster
         self._key = f"{namespace.prefix}celery-bindings-{exchange}"
+        #: Exists once a permanent binding has been removed. An emptied cluster has lost it, too.
+        self._unbound_key = f"{namespace.prefix}celery-unbound-{exchange}"
 
     def read(self) -> list[Binding]:
         return [Binding(*each) for each in self._namespace.client.cache.get(self._key) or []]
+
+    def has_removals(self) -> bool:
+        """True if a missing permanent binding may have been removed on purpose."""
+        return bool(self._namespace.client.cache.get(self._unbound_key))
 
     async def add(self, binding: Binding, lifetime: float | None) -> None:
         """A temporary queue is removed after `lifetime` seconds, unless `keep_alive` runs."""
@@ -71,8 +77,10 @@ class Bindings:
             own = [each for each in bindings if each.queue == queue]
             removed = [each for each in own if routing_key in (None, each.routing_key)]
             kept = [each for each in bindings if each not in removed]
-            purge = [self._purge(queue)] if routing_key is None else []
-            if not removed or await self._write(kept, version, purge):
+            also = [self._purge(queue)] if routing_key is None else []
+            if any(not each.is_temporary for each in removed):
+                also.append(operation("cache.set", self._unbound_key, {"data": True}))
+            if not removed or await self._write(kept, version, also):
                 return
 
     async def remove_expired(self, recipients: list[Binding] | None = None) -> None:

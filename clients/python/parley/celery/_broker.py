@@ -191,6 +191,8 @@ class Channel(virtual.Channel):
             # The cluster may have been replaced, and kombu declares a queue once per connection.
             own = [each for name, each in self._permanent if name == exchange]
             matching = [each for each in own if self._matches(exchange, each, routing_key)]
+            if matching and bindings.has_removals():
+                return
             for binding in matching:
                 self._cluster.run(bindings.add, binding, None)
         recipients = list({each.queue: each for each in matching}.values())
