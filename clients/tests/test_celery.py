@@ -2,6 +2,7 @@
 
 import json
 import os
+import runpy
 import subprocess
 import sys
 import time
@@ -467,3 +468,15 @@ def test_a_chord_counts_a_repeated_member_once(app: Any, observer: Observer) -> 
     app.backend.set_chord_size("g", 2)
     assert [finish(1), finish(1)] == [[], []]
     assert [finish(0), finish(0)] == [["([0, 1],)"]] * 2
+
+
+# The example
+
+
+def test_the_django_example_keeps_the_scheme_and_port_of_a_node(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("PARLEY_HTTP_NODES", "https://a:8443/, https://b,http://c,d:8001")
+    settings = runpy.run_path(str(ROOT / "examples/django-celery/words/settings.py"))
+    nodes = ["parleys://a:8443", "parleys://b:443", "parley://c:80", "parley://d:8001"]
+    assert settings["CELERY_BROKER_URL"].split(";") == [f"{node}/words" for node in nodes]
