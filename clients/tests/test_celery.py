@@ -28,7 +28,7 @@ from installing import run
 from parley import JobInfo, JobState, OutcomeUnknown, Parley, ParleyError
 from parley._cluster import Cluster as LibraryCluster
 from parley._requests import Answer, Request
-from parley.celery import _results
+from parley.celery import _broker, _results
 
 TIMEOUT = 90
 DAY = 86_400
@@ -315,6 +315,31 @@ def test_a_control_queue_goes_away_with_its_consumer(url: str) -> None:
     with connect(url) as connection:
         receive(connection, queue, 0)
         assert not connection.default_channel.get_table("celery.pidbox")
+
+
+def test_only_a_subscriber_misses_tasks_when_it_is_behind(
+    url: str, app: Any, observer: Observer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_broker, "_MAX_UNREAD", 1)
+    work = Queue("work", Exchange("topics", "topic"), "work", expires=60)
+    news = Broadcast("news", "subscriber")
+    with connect(url) as connection:
+        news(connection).declare()
+        for queue in [work, news] * 2:
+            app.tasks["echo"].apply_async([1], queue=queue)
+    assert [len(observer.jobs("ready", queue)) for queue in ("work", "subscriber")] == [2, 1]
+
+
+def test_a_queue_that_no_longer_expires_keeps_its_tasks(url: str, observer: Observer) -> None:
+    work = Exchange("work")
+    with connect(url) as old:
+        Queue("q", work, "q", expires=60)(old).declare()
+    with connect(url) as new:
+        Producer(new, work).publish("kept", "q", declare=[Queue("q", work, "q")])
+        # As if the old declaration had expired.
+        observer.client.cache.delete(f"{observer.prefix}celery-subscriber-q")
+        Queue("other", work, "other")(new).declare()
+    assert len(observer.jobs("ready", "q")) == 1
 
 
 def test_an_argument_may_be_a_file_name_that_is_not_utf_8(url: str, app: Any) -> None:

@@ -96,7 +96,9 @@ class Bindings:
             gone = [q for q in checked if self._mark(q) not in alive or q.queue not in listed]
             # A batch has at most 64 operations.
             now, recipients = gone[:60], gone[60:]
-            purges = [self._purge(each.queue) for each in now]
+            # A newer version of the application may have declared the queue without `expires`.
+            permanent = {each.queue for each in bindings if not each.is_temporary}
+            purges = [self._purge(each.queue) for each in now if each.queue not in permanent]
             kept = [each for each in bindings if each not in now]
             if now and not await self._write(kept, version, purges):
                 recipients = gone

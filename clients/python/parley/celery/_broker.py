@@ -196,15 +196,23 @@ class Channel(virtual.Channel):
             for binding in matching:
                 self._cluster.run(bindings.add, binding, None)
         recipients = list({each.queue: each for each in matching}.values())
+        # A task queue with `expires` is temporary too, but must not miss tasks.
+        is_task = "task" in message["headers"]
+        subscribers = {
+            each.queue
+            for each in recipients
+            if each.is_temporary and (each.exchange_type == "fanout" or not is_task)
+        }
         requests = []
-        for queue, _, is_temporary, _ in recipients:
-            name, limit = self._namespace.prefix + queue, _MAX_UNREAD if is_temporary else None
+        for queue, *_ in recipients:
+            name = self._namespace.prefix + queue
+            limit = _MAX_UNREAD if queue in subscribers else None
             requests.append(job_request(name, message, key, priority=priority, limit=limit))
         answers = self._namespace.send_all(requests)
         if any(each.is_temporary for each in recipients):
             self._cluster.run(bindings.remove_expired, recipients)
         for recipient, answer in zip(recipients, answers, strict=True):
-            if recipient.is_temporary and answer.is_error(429):
+            if recipient.queue in subscribers and answer.is_error(429):
                 warn_once("A subscriber misses messages, because it has too many unread ones.")
             else:
                 answer.check()
