@@ -2,8 +2,10 @@
 
 import json
 import os
+import runpy
 import subprocess
 import sys
+import time
 import uuid
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
@@ -16,6 +18,7 @@ from celery.app.task import Context
 from celery.exceptions import ChordError, TaskRevokedError
 from celery.exceptions import TimeoutError as ResultTimeout
 from kombu import Connection, Consumer, Exchange, Producer, Queue
+from kombu.common import Broadcast
 from kombu.exceptions import EncodeError
 from kombu.serialization import registry
 
@@ -25,7 +28,7 @@ from installing import run
 from parley import JobInfo, JobState, OutcomeUnknown, Parley, ParleyError
 from parley._cluster import Cluster as LibraryCluster
 from parley._requests import Answer, Request
-from parley.celery import _results
+from parley.celery import _broker, _results
 
 TIMEOUT = 90
 DAY = 86_400
@@ -261,13 +264,82 @@ def test_a_sender_binds_its_queue_again_in_an_emptied_cluster(url: str, observer
     assert [job.data["body"] for job in observer.jobs("ready", "eu")] == ["1", "2"]
 
 
-def test_a_shared_auto_delete_queue_outlives_one_consumer(url: str, observer: Observer) -> None:
-    queue = Queue("q", Exchange("work"), "q", durable=False, auto_delete=True)
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_a_sender_does_not_restore_a_binding_that_was_removed(
+    url: str, observer: Observer, is_deleted: bool
+) -> None:
+    queue = Queue("eu", Exchange("topics", "topic"), "eu.*")
+    with connect(url) as sender, connect(url) as operator:
+        queue(sender).declare()
+        queue(operator).declare()
+        if is_deleted:
+            queue(operator).delete()
+        else:
+            queue(operator).unbind_from(queue.exchange, "eu.*")
+        Producer(sender, queue.exchange).publish(1, "eu.paris")
+    assert not observer.jobs("ready", "eu")
+
+
+@pytest.mark.parametrize(
+    "queue",
+    [
+        Queue("q", Exchange("work"), "q", durable=False, auto_delete=True),
+        Queue("q", Exchange("work"), "q", expires=60, auto_delete=True),
+        Broadcast("news", "q"),
+    ],
+    ids=["transient", "expires", "broadcast"],
+)
+def test_a_shared_auto_delete_queue_outlives_one_consumer(
+    url: str, observer: Observer, queue: Any
+) -> None:
     with connect(url) as staying, connect(url) as leaving:
         Producer(staying, queue.exchange).publish("kept", "q", declare=[queue])
         # The message stays with this connection until it closes.
         receive(leaving, queue, 1)
         assert len(observer.jobs("active", "q")) == 1
+
+
+def test_a_queue_is_renewed_while_its_channel_has_another_consumer(url: str) -> None:
+    queue = Queue("q", Exchange("work"), "q", durable=False, auto_delete=True)
+    with connect(url, lease=2) as connection, Consumer(connection, [queue]):
+        receive(connection, queue, 0)
+        # Longer than the queue's lifetime of two leases.
+        time.sleep(5)
+        Producer(connection, queue.exchange).publish("kept", "q")
+        assert connection.default_channel.get_table("work")
+
+
+def test_a_control_queue_goes_away_with_its_consumer(url: str) -> None:
+    """It may not be exclusive, but a restarted worker must not find old commands."""
+    queue = Queue("a@host.celery.pidbox", Exchange("celery.pidbox", "fanout"), auto_delete=True)
+    with connect(url) as connection:
+        receive(connection, queue, 0)
+        assert not connection.default_channel.get_table("celery.pidbox")
+
+
+def test_only_a_subscriber_misses_tasks_when_it_is_behind(
+    url: str, app: Any, observer: Observer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_broker, "_MAX_UNREAD", 1)
+    work = Queue("work", Exchange("topics", "topic"), "work", expires=60)
+    news = Broadcast("news", "subscriber")
+    with connect(url) as connection:
+        news(connection).declare()
+        for queue in [work, news] * 2:
+            app.tasks["echo"].apply_async([1], queue=queue)
+    assert [len(observer.jobs("ready", queue)) for queue in ("work", "subscriber")] == [2, 1]
+
+
+def test_a_queue_that_no_longer_expires_keeps_its_tasks(url: str, observer: Observer) -> None:
+    work = Exchange("work")
+    with connect(url) as old:
+        Queue("q", work, "q", expires=60)(old).declare()
+    with connect(url) as new:
+        Producer(new, work).publish("kept", "q", declare=[Queue("q", work, "q")])
+        # As if the old declaration had expired.
+        observer.client.cache.delete(f"{observer.prefix}celery-subscriber-q")
+        Queue("other", work, "other")(new).declare()
+    assert len(observer.jobs("ready", "q")) == 1
 
 
 def test_an_argument_may_be_a_file_name_that_is_not_utf_8(url: str, app: Any) -> None:
@@ -336,7 +408,7 @@ def test_the_queue_of_a_subscriber_goes_away_with_it(url: str, observer: Observe
             Producer(connection, news).publish("hello")
             return bool(observer.jobs("ready", queue))
 
-        live = Queue("live", news, auto_delete=True)
+        live = Queue("live", news, exclusive=True)
         live(connection).declare()
         with subprocess.Popen(command, env=environment, stdin=subprocess.PIPE) as subscriber:
             until(lambda: reaches("dead"), "a message for the subscriber", TIMEOUT)
@@ -421,3 +493,15 @@ def test_a_chord_counts_a_repeated_member_once(app: Any, observer: Observer) -> 
     app.backend.set_chord_size("g", 2)
     assert [finish(1), finish(1)] == [[], []]
     assert [finish(0), finish(0)] == [["([0, 1],)"]] * 2
+
+
+# The example
+
+
+def test_the_django_example_keeps_the_scheme_and_port_of_a_node(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("PARLEY_HTTP_NODES", "https://a:8443/, https://b,http://c,d:8001")
+    settings = runpy.run_path(str(ROOT / "examples/django-celery/words/settings.py"))
+    nodes = ["parleys://a:8443", "parleys://b:443", "parley://c:80", "parley://d:8001"]
+    assert settings["CELERY_BROKER_URL"].split(";") == [f"{node}/words" for node in nodes]

@@ -149,12 +149,8 @@ class Channel(virtual.Channel):
         return any(binding.queue == queue for _, binding in self._renewals)
 
     def _may_be_shared(self, queue: str) -> bool:
-        """False for the queues of subscribers, and for Celery's reply and event queues."""
-        options = self._declarations[queue]
-        if options.get("exclusive") or (options.get("arguments") or {}).get("x-expires"):
-            return False
-        own = [binding for _, binding in self._renewals if binding.queue == queue]
-        return all(binding.exchange_type != "fanout" for binding in own)
+        """A control or reply queue has one owner, even if Celery does not make it exclusive."""
+        return not (self._declarations[queue].get("exclusive") or queue.endswith(".pidbox"))
 
     def _stop_renewing(self, *keys: tuple[str, Binding]) -> None:
         for key in keys:
@@ -195,18 +191,28 @@ class Channel(virtual.Channel):
             # The cluster may have been replaced, and kombu declares a queue once per connection.
             own = [each for name, each in self._permanent if name == exchange]
             matching = [each for each in own if self._matches(exchange, each, routing_key)]
+            if matching and bindings.has_removals():
+                return
             for binding in matching:
                 self._cluster.run(bindings.add, binding, None)
         recipients = list({each.queue: each for each in matching}.values())
+        # A task queue with `expires` is temporary too, but must not miss tasks.
+        is_task = "task" in message["headers"]
+        subscribers = {
+            each.queue
+            for each in recipients
+            if each.is_temporary and (each.exchange_type == "fanout" or not is_task)
+        }
         requests = []
-        for queue, _, is_temporary, _ in recipients:
-            name, limit = self._namespace.prefix + queue, _MAX_UNREAD if is_temporary else None
+        for queue, *_ in recipients:
+            name = self._namespace.prefix + queue
+            limit = _MAX_UNREAD if queue in subscribers else None
             requests.append(job_request(name, message, key, priority=priority, limit=limit))
         answers = self._namespace.send_all(requests)
         if any(each.is_temporary for each in recipients):
             self._cluster.run(bindings.remove_expired, recipients)
         for recipient, answer in zip(recipients, answers, strict=True):
-            if recipient.is_temporary and answer.is_error(429):
+            if recipient.queue in subscribers and answer.is_error(429):
                 warn_once("A subscriber misses messages, because it has too many unread ones.")
             else:
                 answer.check()
@@ -241,6 +247,8 @@ class Channel(virtual.Channel):
             return
         consumer, queue, _ = self._active.pop(consumer_tag)
         consumer.cancel()
+        if any(other == queue for _, other, _ in self._active.values()):
+            return
         if self._is_bound(queue) and self._declarations.get(queue, {}).get("auto_delete"):
             if self._may_be_shared(queue):
                 # It expires when its other consumers, too, have stopped renewing it.
