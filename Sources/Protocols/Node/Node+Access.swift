@@ -74,13 +74,13 @@ extension Node {
         _ requirements: ClientRequest.Requirements, _ connection: ConnectionID
     ) -> Bool {
         guard requirements.hasUnknownRoom else { return false }
+        let access = core.clients.access(of: connection)
+        if let error = core.refusal(of: requirements.permissions, by: access) {
+            return error == .forbidden
+        }
         // A moderator counts as one only once the node has learned the cluster's version.
-        let isEarlyModerator =
-            core.state.effectiveVersion < RoomCommand.since
+        return core.state.effectiveVersion < RoomCommand.since
             && requirements.permissions.contains { $0.kind == ChatRequest.moderationScope }
-        return isEarlyModerator
-            || core.refusal(of: requirements.permissions, by: core.clients.access(of: connection))
-                == .forbidden
     }
 
     /// Handles a request again once this node has caught up.

@@ -281,6 +281,18 @@ struct RoomPermissionTests {
         #expect(net.events(1, auditor) == ["joined", "a"])
     }
 
+    @Test("a node that has not replayed its log yet refuses a moderator's expired token at once")
+    mutating func expiredModeratorAfterRestart() {
+        net.restart(1)
+        let client = net.connectClient(1)
+        let token = Access(
+            issuer: "web", user: "cat", expires: WallTime(milliseconds: 0),
+            write: ["*"].compactMap(Scope.init))
+        net.step(1, .access(client, token, lasts: false))
+        let delete = RoomCommand.Action.deleteMessage(sequence: 1)
+        #expect(net.run(delete, in: secret, by: nil, via: client) == .failure(.unauthenticated))
+    }
+
     @Test("a client can neither claim a role nor send the agent's commands")
     mutating func forgery() {
         let ben = net.connectUser("ben", write: ["room*:"])

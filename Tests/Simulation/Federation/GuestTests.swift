@@ -39,7 +39,10 @@ struct GuestTests {
 
     @Test("a delayed copy of a join that a full room refused leaves no guest behind")
     func delayedRefusedJoin() {
-        var (net, tea, ann, _) = ready(memberLimit: 2)
+        var (net, tea, ann, bob) = ready(memberLimit: 2)
+        // Without a mirror, only the host knows that the room is full.
+        _ = net.send(1, bob, .leaveRoom(room: tea, user: "bob"), for: 500)
+        _ = net.send(0, ann, .joinRoom(room: tea, user: "dan", since: nil), for: 500)
         let cat = net.client(1)
         let answers = net.send(1, cat, .joinRoom(room: tea, user: "cat", since: nil), for: 500)
         #expect(answers == [.chat(.joinFailed(room: tea, .unavailable))])
@@ -54,7 +57,7 @@ struct GuestTests {
         net.nets[0].call(1, ConnectionID(slot: 1 << 20, generation: 10_000), join.call, join.3)
         net.deliverCalls()
         net.run(500)
-        #expect(net.state(0).members(of: tea) == ["bob"])
+        #expect(net.state(0).members(of: tea) == ["dan"])
     }
 
     @Test("a client whose join reveals a deletion is notified, and stays connected")
