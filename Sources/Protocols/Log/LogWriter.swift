@@ -19,8 +19,9 @@ public struct LogPosition: Hashable, Comparable, Sendable {
 /// perform `syncOperations`. When they complete, call `synced(through:)` with the remembered
 /// position and acknowledge all writes up to it. More batches may be appended during a sync.
 ///
-/// A term or vote is never in the last synced batch: an empty batch follows it, so that damage to
-/// it is always detected. A node must not vote twice in a term.
+/// A term, vote or membership is never in the last synced batch: an empty batch follows it, so that
+/// damage to it is always detected. A node must not vote twice in a term, and a node in repair must
+/// know which majorities it was part of.
 ///
 /// A new segment is created only after the previous one is synced, and its header and directory
 /// entry are synced before its first batch. So damage in any segment but the last is corruption.
@@ -119,7 +120,10 @@ public struct LogWriter: Equatable, Sendable {
         for part in length > batchLimit ? parts(of: writes) : [writes] {
             operations += appendBatch(part)
         }
-        guard writes.contains(where: { $0.hardState != nil }) else { return operations }
+        let needsGuard = writes.contains { write in
+            write.hardState != nil || write.entries.contains { $0.kind == .membership }
+        }
+        guard needsGuard else { return operations }
         return operations + [.sync(name)] + appendBatch([], afterSync: true)
     }
 

@@ -23,7 +23,7 @@
 ///   them. It then votes only for logs that are at least as up to date as enough of theirs, and
 ///   becomes leader only if that many peers vote for it.
 ///
-/// The term and vote themselves are never lost (see `LogWriter`).
+/// The term, the vote and the membership are never lost (see `LogWriter`).
 @usableFromInline
 struct Repair: Equatable, Sendable {
     /// The term at restart. All earlier votes and acknowledgments are from this term or before.
@@ -59,12 +59,17 @@ extension Raft {
     /// The peers that must still report their log end before this node votes again, unless the
     /// others elect a leader without it.
     public var unheardForRepair: [NodeID] {
-        guard let repair, leader == nil, !areEnough(repair.logEnds.values) else { return [] }
+        guard let repair, leader == nil, !areEnough(logEndsOfVoters(repair)) else { return [] }
         return quorum.voters.filter { $0 != id && !repair.logEnds.contains($0) }
     }
 
     /// Every majority that includes this node includes at least one of any set of this many peers.
     private var requiredPeerCount: Int { quorum.voters.count - quorum.majority + 1 }
+
+    /// A peer may have been removed since it reported.
+    private func logEndsOfVoters(_ repair: Repair) -> [Repair.LogEnd] {
+        repair.logEnds.filter { quorum.contains($0.key) }.map(\.value)
+    }
 
     /// True if one of the peers that have reported must have everything that this node
     /// acknowledged, or if all peers have reported.
@@ -101,7 +106,7 @@ extension Raft {
         guard log.isCovered(by: last) else { return false }
         guard let repair else { return true }
         // A longer log elsewhere is no obstacle: its node may have died since it reported.
-        return areEnough(repair.logEnds.values.filter { last.isUpToDate(with: $0.last) })
+        return areEnough(logEndsOfVoters(repair).filter { last.isUpToDate(with: $0.last) })
     }
 
     /// True if the sender should be allowed to campaign just so that this node learns where its log

@@ -123,12 +123,20 @@ struct LogTailTests {
         ) { try short.recover(machine: 7, lostTail: .repairFromPeers) }
     }
 
-    @Test("damage to a vote is refused, even in the last synced batch")
-    func vote() throws {
+    @Test(
+        "damage to a vote or a membership is refused, even in the last synced batch",
+        arguments: [
+            LogWrite(hardState: HardState(term: Term(5), vote: NodeID(3))),
+            LogWrite(entries: [
+                Entry(
+                    index: LogIndex(1), term: Term(1), stamp: .zero, kind: .membership, payload: [])
+            ]),
+        ])
+    func vote(write: LogWrite) throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start(machine: 7).writer
         let start = writer.end.offset
-        disk.commit(&writer, LogWrite(hardState: HardState(term: Term(5), vote: NodeID(3))))
+        disk.commit(&writer, write)
         for offset in start..<start + 60 {
             #expect(throws: RecoveryError.self) {
                 try damaged(disk, at: offset).recover(machine: 8, lostTail: .repairFromPeers)

@@ -67,6 +67,28 @@ struct StorageScenarioTests {
                 """)
     }
 
+    @Test("a damaged tail does not undo the removal of a member")
+    func damagedRemoval() throws {
+        let trace = try trace(
+            of: """
+                nodes 4
+                seed 11
+                for 50s
+                focus member
+                clients 0
+                operations 4
+                0.000 candidates node1
+                20.000 heal
+                20.400 drop append node2->node4 for 2s
+                20.400 cut node2<->node1 for 8s
+                20.400 cut node3<->node1 for 500ms
+                20.400 rot tail node3
+                20.520 crash node2 for 8s
+                20.520 crash node3 for 500ms
+                """)
+        #expect(trace.contains { $0.contains("membersChanged([node2, node3, node4]") })
+    }
+
     @Test("three of four nodes elect a leader if one is in repair and all their logs differ")
     func repairAmongFour() throws {
         _ = try trace(

@@ -139,8 +139,9 @@ extension RaftModel {
     }
 
     private func hasHeardEnough(_ repair: Repair) -> Bool {
-        intersectsEveryMajority(repair.logEnds.count { $0.value.isComplete })
-            || repair.logEnds.count == voters.count - 1
+        let heard = repair.logEnds.filter { voters.contains($0.key) }
+        return intersectsEveryMajority(heard.count { $0.value.isComplete })
+            || heard.count == voters.count - 1
     }
 
     private mutating func recordLogEnd(of peer: NodeID, _ end: SnapshotPoint, isComplete: Bool) {
