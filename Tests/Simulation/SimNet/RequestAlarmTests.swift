@@ -34,6 +34,21 @@ struct RequestAlarmTests {
         #expect(subscriptions[0] != subscriptions[1])
     }
 
+    @Test("a wait that is withdrawn in the step in which it began is not expected to go on")
+    func withdrawnWait() {
+        var model = ServiceModel(
+            limits: StateLimits(), connectionIDs: ConnectionIDMap(clientCount: 0))
+        model.begin(LogIndex(1), .zero, version: NodeConfiguration.newestVersion)
+        let options = AcquireOptions(
+            owner: "", isShared: false, lease: .seconds(9), wait: .seconds(9))
+        let commands = (1...3).map { CommandID(session: SessionID($0), sequence: 1) }
+        for command in commands {
+            model.apply(ServiceMessage(Locks.self, "door", command: .acquire(options)), by: command)
+        }
+        model.withdrawWaits(of: SessionID(2))
+        #expect(model.answers.map(\.commandID) == [commands[0], commands[2]])
+    }
+
     @Test("a list may show a room whose creator was disconnected by a revocation")
     func unansweredCreation() throws {
         var prng = Prng(seed: 1)

@@ -336,6 +336,8 @@ struct ServiceModel: Sendable {
             .sorted { $0.commandID.sequence < $1.commandID.sequence }
         waiting.removeAll { $0.commandID.session == session }
         for (commandID, command) in canceled {
+            // The wait may have begun since the last comparison.
+            answers.removeAll { $0.commandID == commandID }
             cancel(commandID, of: command.service, command.key)
         }
     }
