@@ -37,6 +37,8 @@ package struct CalmChecker: Checker {
     private var transferTerms: [UInt64: Term] = [:]
     /// The nodes that are shutting down.
     private var isDraining = PerNode(false)
+    /// When each connection's latest request to a service arrived.
+    private var arrivals = PerConnection(Instant.distantFuture)
 
     package init(_ bounds: Bounds) { self.bounds = bounds }
 
@@ -81,6 +83,11 @@ package struct CalmChecker: Checker {
         _ id: NodeID, _ node: NodeRef, _ event: NodeEvent, _ effects: [NodeEffect],
         before: ReplicaSummary?, localTime: Instant, at now: Instant
     ) throws(Violation) {
+        switch event {
+        case .request(let connection, .service): arrivals.update(id, connection) { $0 = now }
+        case .disconnected(let connection): arrivals.remove(id, connection)
+        default: break
+        }
         guard !isDisturbedIndefinitely, now >= calmSince else { return }
         try check(of: node, id, event, effects, before, localTime, now)
         recordThrottling(of: node, at: now)
@@ -140,6 +147,13 @@ package struct CalmChecker: Checker {
                 // The request may have begun during the disturbance, or waited for a snapshot.
                 if error == .unavailable || error == .outcomeUnknown,
                     now - calmSince < bounds.requestTimeout || now <= throttledUntil
+                {
+                    continue
+                }
+                // Cluster time stands still without a leader, so a wait that spans an election may
+                // expire at its node before it does in the log.
+                if case .serviceFailed(_, _, .outcomeUnknown) = message,
+                    arrivals[id, connection] < calmSince
                 {
                     continue
                 }

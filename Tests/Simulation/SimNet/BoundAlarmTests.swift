@@ -53,6 +53,33 @@ struct BoundAlarmTests {
         #expect(read?.normalized == sent.normalized)
     }
 
+    @Test("only a wait that spans a disturbance may time out", arguments: [1, 11])
+    func waitAcrossElection(arrival: Int64) {
+        let stepped = NodeNet.newest(1)[1]
+        var checker = CalmChecker(CalmChecker.Bounds())
+        checker.disturbed(until: .zero + .seconds(10), isDisturbedIndefinitely: false)
+        func passes(_ event: NodeEvent, _ effects: [NodeEffect], at seconds: Int64) -> Bool {
+            let now = Instant.zero + .seconds(seconds)
+            return withUnsafePointer(to: stepped) {
+                (try? checker.stepped(
+                    NodeID(1), NodeRef(pointer: $0), event, effects, before: nil, localTime: now,
+                    at: now))
+                    != nil
+            }
+        }
+        let client = ConnectionID(slot: 1, generation: 1)
+        let options = AcquireOptions(
+            owner: "", isShared: false, lease: .seconds(9), wait: .seconds(9))
+        let acquire = ServiceMessage(Locks.self, "door", command: .acquire(options))
+        let timeout = ServerMessage.serviceFailed(
+            service: Locks.number, key: "door", .outcomeUnknown)
+        let results = [
+            passes(.request(client, .service(acquire, request: nil)), [], at: arrival),
+            passes(.tick, [.reply(client, timeout)], at: 20),
+        ]
+        #expect(results == [true, arrival == 1])
+    }
+
     @Test("a calm closed node may refuse a burst of requests near its state limit")
     func burstNearStateLimit() throws {
         let scenario = try Scenario.parse(
