@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from cluster import NODES, PROGRAMS, Cluster, Proxy
+from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy
 from gateway import Gateway, overtake_first_job, page
 from ports import free_ports
 
@@ -180,6 +180,39 @@ def test_https_trusts_the_named_authority_only(program: Path, tmp_path: Path) ->
     subprocess.run(command, check=True, capture_output=True)
     with Cluster(tmp_path, TLS_CERT=certificate, TLS_KEY=key) as cluster:
         run_scenario(program, "encrypted", cluster, authority=lambda: certificate)
+
+
+CONNECT_DURING_EXIT = """
+#include <stdio.h>
+#include <stdlib.h>
+#include "CParleyClient.h"
+
+static const char *url;
+
+static void handshake(void) {
+    char cause[PARLEY_CAUSE_SIZE];
+    parley_connect(url, NULL, NULL, NULL, 30000, cause);
+    puts(cause);
+}
+
+int main(int count, char **arguments) {
+    url = arguments[count - 1];
+    // Exit handlers run in reverse order, so this one follows any that TLS registers.
+    atexit(handshake);
+    handshake();
+}
+"""
+
+
+def test_tls_still_works_while_the_process_exits(cluster: Cluster, tmp_path: Path) -> None:
+    """The library's threads may be in a handshake when the application's `main` returns."""
+    library, program = ROOT / "clients/swift/Sources/CParleyClient", tmp_path / "program"
+    build = ["clang", f"-I{library}/include", "-xc", "-", f"{library}/stream.c", "-lcurl", "-ldl"]
+    subprocess.run([*build, "-o", program], input=CONNECT_DURING_EXIT, text=True, check=True)
+    # The node does not speak TLS, so both handshakes must get equally far and then fail.
+    url = cluster.url(1).replace("http:", "https:")
+    before, during = subprocess.check_output([program, url], text=True).splitlines()
+    assert during == before
 
 
 def test_responses_of_proxies_and_failing_nodes(program: Path, cluster: Cluster) -> None:

@@ -1,14 +1,28 @@
 #include "CParleyClient.h"
 
 #include <curl/curl.h>
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
 _Static_assert(PARLEY_CAUSE_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors there");
 
-static void initialize(void) { curl_global_init(CURL_GLOBAL_DEFAULT); }
+// By default, OpenSSL frees its global state at exit, while our threads may still be using it. It is
+// looked up at run time, because libcurl may have been built with another TLS library.
+static void keep_openssl_at_exit(void) {
+    const uint64_t no_atexit = 0x80000;  // OPENSSL_INIT_NO_ATEXIT
+    int (*init_crypto)(uint64_t, const void *) =
+        dlsym(dlopen(NULL, RTLD_LAZY), "OPENSSL_init_crypto");
+    if (init_crypto) init_crypto(no_atexit, NULL);
+}
+
+static void initialize(void) {
+    keep_openssl_at_exit();
+    curl_global_init(CURL_GLOBAL_DEFAULT);
+}
 
 // A child process that inherited the socket would keep our request in a wait queue.
 static int close_on_exec(void *unused, curl_socket_t socket, curlsocktype purpose) {
