@@ -38,8 +38,11 @@ import Testing
         #expect(net.received(1, connection) == [])
     }
 
-    @Test("a wait ends with a token that a jump of the wall clock has made valid again")
-    func revivedToken() {
+    /// With 500, the clock goes back by less than the second that counts as a jump.
+    @Test(
+        "a wait ends with a token that the wall clock has made valid again",
+        arguments: [500, 2_000])
+    func revivedToken(setback: Int64) {
         var net = NodeNet.closed(1)
         let (connection, start) = (net.connectClient(1), net.wall.milliseconds)
         let token = Access(
@@ -48,33 +51,11 @@ import Testing
             write: ["*"].compactMap(Scope.init))
         net.step(1, .access(connection, token, lasts: false))
         net.run(200)
-        net.step(1, .wallClock(WallTime(milliseconds: start - 2_000)))
+        net.step(1, .wallClock(WallTime(milliseconds: start - setback)))
         var options = ReceiveOptions()
         options.wait = .seconds(50)
         let receive = ClientRequest.service(.queue("a", .receive(options)), request: nil)
-        #expect(net.send(1, connection, receive, for: 2_000) == [])
-        net.run(200)
-        #expect(
-            net.received(1, connection)
-                == [.reply(.serviceFailed(service: Queues.number, key: "a", .unauthenticated))])
-    }
-
-    @Test("a wait ends with a token that a small step of the wall clock has made valid again")
-    func tokenRevivedBySmallStep() {
-        var net = NodeNet.closed(1)
-        let (connection, start) = (net.connectClient(1), net.wall.milliseconds)
-        let token = Access(
-            issuer: "web",
-            expires: WallTime(milliseconds: start - Access.leeway.milliseconds + 100),
-            write: ["*"].compactMap(Scope.init))
-        net.step(1, .access(connection, token, lasts: false))
-        net.run(200)
-        // A step of 700 ms is no jump, and leaves the token 600 ms.
-        net.step(1, .wallClock(WallTime(milliseconds: start - 500)))
-        var options = ReceiveOptions()
-        options.wait = .seconds(50)
-        let receive = ClientRequest.service(.queue("a", .receive(options)), request: nil)
-        #expect(net.send(1, connection, receive, for: 500) == [])
+        #expect(net.send(1, connection, receive, for: setback) == [])
         net.run(200)
         #expect(
             net.received(1, connection)
