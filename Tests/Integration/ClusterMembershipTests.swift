@@ -184,10 +184,12 @@ extension Live {
             try cluster.waitUntilSettled()
             let room = try cluster.nodes[0].createRoom()
             func waitUntilNotReady(because reason: String) throws {
-                try eventually("/ready of \(node.name) says '\(reason)'") {
+                var body = ""
+                try eventually("/ready of \(node.name) says '\(reason)' instead of \(body)") {
                     small.fill()
                     let answer = try? HTTPAnswer.get(node.ports.http, "/ready")
-                    return String(decoding: answer?.body ?? [], as: UTF8.self).contains(reason)
+                    body = String(decoding: answer?.body ?? [], as: UTF8.self)
+                    return body.contains(reason)
                 }
             }
             try waitUntilNotReady(because: "is full")

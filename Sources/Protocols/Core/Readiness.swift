@@ -37,7 +37,10 @@ extension NodeCore {
 
     /// Logs when the disk stalls and when it recovers.
     package mutating func checkDisk() {
-        let isStalled = raft.isDiskStalled(at: now)
+        // If the write that waits for space is a snapshot's, the log may have none in progress: the
+        // node drops entries while it compacts.
+        let isBlocked = disk.blockedAt.map { now - $0 >= configuration.raft.diskStall } ?? false
+        let isStalled = isBlocked || raft.isDiskStalled(at: now)
         guard isStalled != maintenance.isDiskStalled else { return }
         maintenance.isDiskStalled = isStalled
         emit(.note(isStalled ? .diskStalled : .diskRecovered))

@@ -34,6 +34,22 @@ struct DiskSpaceTests {
         #expect((next == leader) == (fullDisks == 2))
     }
 
+    @Test("a node whose snapshot waits for space is stalled, although its log is idle")
+    func blockedSnapshot() {
+        var net = NodeNet.newest(3)
+        let id = net.followers[0]
+        var usage = DiskUsage(capacity: 1 << 30, free: 0)
+        usage.isBlocked = true
+        net.step(id, .diskUsage(usage))
+        net.run(1_000, by: 20)
+        #expect(net[id].notReady == .diskFull)
+        net.run(1_000, by: 20)
+        #expect(net[id].notReady == .diskStalled)
+        net.step(id, .diskUsage(DiskUsage(capacity: 1 << 30, free: 1 << 29)))
+        net.run(300, by: 20)
+        #expect(net[id].notReady == nil)
+    }
+
     /// Lets all nodes measure their disks ten times a second, and returns the successive leaders.
     private func leaders(_ net: inout NodeNet, full: [UInt32], seconds: Int) -> [UInt32] {
         var leaders = [net.leader]

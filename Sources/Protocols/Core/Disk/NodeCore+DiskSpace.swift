@@ -14,6 +14,8 @@ package struct DiskSpace: Equatable, Sendable {
     package fileprivate(set) var usage: DiskUsage?
     /// The disk is overrun, and next to nothing is free.
     package fileprivate(set) var isFull = false
+    /// Since when a write has been waiting for space.
+    fileprivate(set) var blockedAt: Instant?
     /// The latest budget of each member, including this node.
     fileprivate var reports = SortedMap<NodeID, Report>()
     fileprivate var limits = DiskLimits()
@@ -63,6 +65,7 @@ extension NodeCore {
         budget.isOverrun =
             usage.isBlocked || room <= 0 || footprint > room + max(room, 0) / 4 + budget.margin / 4
         disk.usage = usage
+        disk.blockedAt = usage.isBlocked ? disk.blockedAt ?? now : nil
         disk.isFull = usage.isBlocked || budget.isOverrun && usage.free < budget.margin / 2
         onDiskBudget(budget, of: configuration.id)
         yieldLeadershipIfFull()
