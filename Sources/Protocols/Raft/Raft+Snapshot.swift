@@ -4,6 +4,8 @@
 package struct IncomingSnapshot: Equatable, Sendable {
     var point: SnapshotPoint
     var count: Int
+    /// The term of the leader that sends it.
+    var term = Term.zero
     package var chunks: [[UInt8]] = []
     /// The total size of the chunks so far.
     var size = 0
@@ -207,11 +209,14 @@ extension Raft {
     }
 
     private mutating func receive(_ chunk: SnapshotChunk, from sender: NodeID, _ step: inout Step) {
+        // The snapshots of two members may differ in their bytes, even at the same index.
+        if incoming?.isSaving == false, incoming?.term != term { incoming = nil }
         var arriving =
             incoming?.point == chunk.point && incoming?.count == chunk.count
             ? incoming! : IncomingSnapshot(point: chunk.point, count: chunk.count)
         guard !arriving.isSaving else { return }
         incoming = nil
+        arriving.term = term
         if chunk.number == arriving.chunks.count { accept(chunk, into: &arriving, &step) }
         if arriving.chunks.count == arriving.count {
             arriving.isSaving = true

@@ -149,6 +149,16 @@ struct RaftSnapshotTests {
         #expect(solo.receive(2, 1, chunk(newer, 1)) == [.saveSnapshot(newer, token(1))])
     }
 
+    @Test("a new leader's snapshot does not continue that of the old one, even at the same index")
+    func otherLeader() {
+        var solo = Solo(term: 1, terms: [1])
+        let same = snapshot(point(9, 1), chunks: 2)
+        _ = solo.receive(2, 1, chunk(same, 0))
+        _ = solo.receive(3, 2, chunk(same, 1))
+        #expect(solo.raft.canTakeSnapshot, "nothing is being saved")
+        #expect(solo.raft.incoming?.chunks == [])
+    }
+
     @Test("a snapshot of entries that are already committed locally is ignored (Raft 7)")
     func stale() {
         var solo = Solo(term: 1, terms: [1, 1, 1])

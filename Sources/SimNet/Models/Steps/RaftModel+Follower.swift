@@ -9,6 +9,7 @@ extension RaftModel {
     struct IncomingSnapshot: Sendable {
         let point: SnapshotPoint
         let count: Int
+        var term = Term.zero
         var chunks: [[UInt8]] = []
         var isSaving = false
     }
@@ -131,8 +132,9 @@ extension RaftModel {
             commit(through: point.index, log)
             return send(.snapshotResponse(.installed(commit)), to: peer, after: .allWrites)
         }
-        if incoming?.point != point || incoming?.count != chunk.count {
-            incoming = IncomingSnapshot(point: point, count: chunk.count)
+        let isFromFormerLeader = incoming?.isSaving == false && incoming?.term != term
+        if incoming?.point != point || incoming?.count != chunk.count || isFromFormerLeader {
+            incoming = IncomingSnapshot(point: point, count: chunk.count, term: term)
         }
         guard incoming?.isSaving == false else { return }
         if chunk.number == incoming?.chunks.count {
