@@ -209,6 +209,9 @@ private struct FileTable {
         case .append(let name, let more): bytes[name, default: []] += more
         case .overwrite(let name, let new): bytes[name]?.replaceSubrange(..<new.count, with: new)
         case .truncate(let name, let length): bytes[name] = bytes[name].map { Array($0[..<length]) }
+        case .punchHole(let name, let range):
+            let length = bytes[name]?.count ?? 0
+            for offset in range.clamped(to: 0..<length) { bytes[name]?[offset] = 0 }
         case .rename(let old, let new): bytes[new] = bytes.removeValue(forKey: old)
         case .delete(let name): bytes[name] = nil
         case .sync, .syncDirectory: break

@@ -1,3 +1,4 @@
+import CUV
 import Glibc
 
 /// Performs file operations in one directory with POSIX calls. Used by one thread at a time.
@@ -99,6 +100,7 @@ package final class FileExecutor {
         case .truncate(let name, let length):
             let file = try openFile(name, 0, "open")
             if ftruncate(file, off_t(length)) != 0 { throw failure("truncate", name) }
+        case .punchHole(let name, let range): try punchHole(in: name, range)
         case .sync(let name):
             let file = try openFile(name, 0, "open")
             if fdatasync(file) != 0 { throw failure("sync", name) }
@@ -150,6 +152,26 @@ package final class FileExecutor {
         }
         guard isComplete else { throw failure("write", name) }
         bytesWritten += UInt64(bytes.count)
+    }
+
+    private func punchHole(in name: String, _ range: Range<Int>) throws(StorageFailure) {
+        let file = try openFile(name, 0, "open", mode: 0)
+        var status = stat()
+        guard fstat(file, &status) == 0 else { throw failure("write", name) }
+        let range = range.clamped(to: 0..<Int(status.st_size))
+        let mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE
+        guard !range.isEmpty,
+            withSpace(0, { fallocate(file, mode, off_t(range.lowerBound), off_t(range.count)) })
+                != 0
+        else { return }
+        guard errno == EOPNOTSUPP else { throw failure("write", name) }
+        // Without holes, the space is freed only with the whole file.
+        let zeros = [UInt8](repeating: 0, count: min(range.count, 1 << 20))
+        let isComplete = transferAll(range.count) { done in
+            let count = min(range.count - done, zeros.count)
+            return withSpace(count) { pwrite(file, zeros, count, off_t(range.lowerBound + done)) }
+        }
+        guard isComplete else { throw failure("write", name) }
     }
 
     /// Repeats a system call for as long as it lacks space and `makeSpace` allows.

@@ -10,6 +10,9 @@ public struct HTTPClient {
     public let prefix: String
     /// Pins the client to one IP address of the host; nil to use the first that accepts.
     private var ip: String?
+    /// Gets the body of a successful binary response piece by piece, which is then left out of the
+    /// response. The flag is true for the first piece.
+    public var onBinaryBody: (([UInt8], _ isFirst: Bool) throws -> Void)?
 
     public init(_ endpoint: Endpoint, trust: TLSContext? = nil, prefix: String = "") {
         self.endpoint = endpoint
@@ -78,9 +81,9 @@ public struct HTTPClient {
             method, prefix + path, host: endpoint,
             fields: [("User-Agent", "parley"), ("Connection", "close")] + fields.pairs,
             contentLength: body.count)
-        // The limit is high because a backup holds the whole state.
+        // The limit is high because a backup holds all data.
         var parser = HTTP1ResponseParser(
-            limits: HTTP1Limits(maximumBodyBytes: 1 << 36), isForHead: method == "HEAD")
+            limits: HTTP1Limits(maximumBodyBytes: 1 << 50), isForHead: method == "HEAD")
         func failure(_ reason: String) -> Failure {
             isRetryable ? .unavailable(reason) : .unknown(reason)
         }
@@ -101,6 +104,7 @@ public struct HTTPClient {
         }
         try sendPending()
         var buffer = [UInt8](repeating: 0, count: 64 << 10)
+        var isFirstPiece = true
         while true {
             let count = recv(socket, &buffer, buffer.count, 0)
             if count < 0, errno == EINTR { continue }
@@ -116,14 +120,32 @@ public struct HTTPClient {
                 }
                 try sendPending()
             }
+            var response: HTTPResponse?
             do {
                 if !bytes.isEmpty { parser.feed(bytes) }
-                if let response = try count > 0 ? parser.next() : parser.end() { return response }
+                response = try count > 0 ? parser.next() : parser.end()
             } catch {
                 throw failure("the answer is not valid HTTP: \(error.explanation)")
             }
+            try divertBody(of: &response, &parser, isFirst: &isFirstPiece)
+            if let response { return response }
             if count == 0 { throw failure("the connection ended before the answer") }
         }
+    }
+
+    /// Passes what has arrived of a binary body to `onBinaryBody`.
+    private func divertBody(
+        of response: inout HTTPResponse?, _ parser: inout HTTP1ResponseParser, isFirst: inout Bool
+    ) throws {
+        guard let onBinaryBody else { return }
+        func isBinary(_ status: HTTPStatus, _ fields: HTTPFields) -> Bool {
+            status == .ok && fields["content-type"] == "application/octet-stream"
+        }
+        var piece = parser.takeBody(if: isBinary)
+        if let whole = response, isBinary(whole.status, whole.fields) {
+            (piece, response!.body) = (whole.body, [])
+        }
+        if !piece.isEmpty { try onBinaryBody(piece, exchange(&isFirst, with: false)) }
     }
 
     /// Throws if no connection can be made. Sends no request.

@@ -3,10 +3,12 @@ struct BackupPins {
     /// The files of one backup. They are pinned until the last reference is gone, on any thread.
     private final class Pin: FileSource {
         let names: Set<String>
+        let snapshot: LogIndex?
         let reader: DirectoryReader
 
-        init(_ names: [String], _ reader: DirectoryReader) {
+        init(_ names: [String], _ snapshot: LogIndex?, _ reader: DirectoryReader) {
             self.names = Set(names)
+            self.snapshot = snapshot
             self.reader = reader
         }
 
@@ -27,8 +29,13 @@ struct BackupPins {
         references.count { $0.pin?.names.isDisjoint(with: postponed) == false } < 2
     }
 
-    mutating func pin(_ names: [String], in reader: DirectoryReader) -> any FileSource {
-        let pin = Pin(names, reader)
+    /// The index of the oldest snapshot whose blocks a backup needs.
+    var oldestSnapshot: LogIndex? { references.compactMap { $0.pin?.snapshot }.min() }
+
+    mutating func pin(_ names: [String], snapshot: LogIndex? = nil, in reader: DirectoryReader)
+        -> any FileSource
+    {
+        let pin = Pin(names, snapshot, reader)
         references.append(Reference(pin: pin))
         return pin
     }

@@ -46,9 +46,11 @@ final class DiskMonitor: SpaceManager, @unchecked Sendable {
         var snapshots = 0
         for name in names {
             let kind = DataFile(name: name)
-            guard kind != .other, let length = DirectoryReader(path: path).length(of: name) else {
-                continue
-            }
+            let files = DirectoryReader(path: path)
+            guard kind != .other,
+                let length = kind == .blocks
+                    ? files.allocatedBytes(of: name) : files.length(of: name)
+            else { continue }
             usage.files += length
             if kind == .temporary { usage.unfinished += length }
             if case .snapshot = kind { snapshots += 1 }

@@ -32,7 +32,7 @@ extension LiveNode {
             .contradicted, .membersChanged, .asksToJoin, .clusterVersion:
             writeClusterNote(note)
         case .entriesLost, .snapshotTaken, .snapshotInstalled, .repaired, .diskStalled,
-            .diskRecovered:
+            .diskRecovered, .blockDamaged, .blockRepaired:
             writeStorageNote(note)
         case .slowClientDropped(let connection, let bytes):
             log.warning(
@@ -158,6 +158,13 @@ extension LiveNode {
                 "snapshot installed", ["index": .int(point.index.rawValue), "bytes": .int(bytes)])
         case .repaired:
             log.info("log repaired: this node has all acknowledged entries and votes again")
+        case .blockDamaged(let name):
+            logRateLimited(
+                .error,
+                "a block of chat history is damaged: asking the other members; check the disk",
+                ["block": "\(name)", "data_dir": .text(settings.dataDirectory)], count: "blocks")
+        case .blockRepaired(let name):
+            logRateLimited(.info, "block repaired", ["block": "\(name)"], count: "blocks")
         case .diskStalled where isWaitingForSpace:
             log.error(
                 "disk full: the preallocated space is used up, and this node serves no requests until "

@@ -114,7 +114,7 @@ public final class LiveNode: PeerLinkOwner {
         federation = FederationLinks(
             loop: loop, log: log, peers: settings.federation.peers,
             onResult: { [unowned self] in step(.called($0, $1)) })
-        recorder = Recorder.begin(settings, log: log, node, recorded, now: now)
+        recorder = Recorder.begin(settings, log: log, node, recorded, storage: storage, now: now)
         attach()
         starting.stop()
         do { try listen() } catch {
@@ -125,6 +125,7 @@ public final class LiveNode: PeerLinkOwner {
         }
         startClients()
         logReadiness(of: opened)
+        step(.storage(.compacted(through: opened.compactedThrough)))
         if let usage = storage.diskMonitor?.takeUsage() { onDiskUsage(usage) }
         step(.wallClock(loop.wallTime))
         links.start()
@@ -458,6 +459,10 @@ public final class LiveNode: PeerLinkOwner {
             line =
                 "the cluster uses version \(version), which this program does not know: start "
                 + "the newer program here"
+        case .blockLost(let index):
+            line =
+                "entry \(index.rawValue) needs chat history that is damaged in \(directory), and no "
+                + "other member has sent it: check the disk, and replace this member"
         case .hasImages: line = leftoverImagesMessage
         case .removed:
             return end(

@@ -47,7 +47,13 @@ extension LiveNode {
             Metric("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),
             Metric("log_memory_bytes", node.raft.log.residentBytes, "Entries held in memory."),
             Metric("disk_free_bytes", diskFreeBytes, "Free space for the data directory."),
-            Metric("state_bytes", node.state.byteCount, "An estimate of the replicated state."),
+            Metric("state_bytes", node.state.byteCount, "An estimate of the state in memory."),
+            Metric(
+                "state_disk_bytes", node.state.rooms.blockSizes.stored, "Chat history in packs."),
+            Metric("block_loads_total", counters[.blockLoaded], "Steps that loaded chat history."),
+            Metric(
+                "block_repairs_total", counters[.blockRepaired],
+                "Steps that replaced damaged chat history with a peer's."),
             Metric(
                 "state_limit_bytes", settings.limits.stateBytes,
                 "The state size at which writes are refused."),

@@ -28,7 +28,8 @@ final class Recorder {
     /// Starts recording a node created at `now`. Returns `nil` if recording is off, or after
     /// logging why it cannot start.
     static func begin(
-        _ settings: NodeSettings, log: Log, _ node: Node, _ durable: DurableState, now: Instant
+        _ settings: NodeSettings, log: Log, _ node: Node, _ durable: DurableState,
+        storage: Storage? = nil, now: Instant
     ) -> Recorder? {
         guard let directory = settings.recordDirectory else { return nil }
         let files: RecordingFiles
@@ -50,6 +51,11 @@ final class Recorder {
         }
         recorder.writer.writeStart(node.configuration, durable, emit: emit)
         recorder.writer.writeStarted(node)
+        storage?.readBlocks { block in
+            recorder.writer.write(block)
+            if recorder.writer.isBlockFull { emit(recorder.writer.takeBlock()) }
+            return outcome == .written
+        }
         emit(recorder.writer.takeBlock())
         guard outcome == .written else {
             recorder.report(outcome)

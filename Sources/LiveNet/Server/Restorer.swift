@@ -1,7 +1,8 @@
 /// Creates the data directory of a node that bootstraps a new cluster from a backup.
 public enum Restorer {
-    /// Writes the state into an empty directory. `images` holds the IDs of the images whose files
-    /// exist. `round` distinguishes clusters restored from the same state.
+    /// Writes the state into a directory that has at most the packs of its blocks. `images` holds the
+    /// IDs of the images whose files exist. `round` distinguishes clusters restored from the same
+    /// state.
     public static func bootstrap(
         _ node: NodeID, of members: [NodeID], in path: String, with state: ReplicatedState,
         images: Set<String>, round: UInt64 = 1
@@ -30,6 +31,8 @@ public enum Restorer {
                 token)
         }
         storage.onPersisted = { _ in loop.stop() }
+        let names = new.rooms.storedBlocks.map(\.name)
+        storage.perform(.blocks(.use(names, at: new.applied.index, ticket: 0)))
         storage.saveSnapshot(Snapshot(point: new.applied, chunks: new.snapshotChunks()), token)
         loop.run()
         failure = storage.close() ?? failure

@@ -12,6 +12,8 @@ public struct OpenedStorage {
     public let tornTail: Bool
     /// True if the directory was empty and has just been formatted.
     public let isNew: Bool
+    /// See `StorageResult.compacted`.
+    public let compactedThrough: LogIndex
 }
 
 /// The data directory: makes log writes and snapshots durable and reports their completion.
@@ -31,6 +33,7 @@ public final class Storage {
     private let loop: Loop
     private let executor: FileExecutor
     private let thread: StorageThread
+    private let blockReader = BlockReader()
     /// Nil unless the directory was opened with `managesSpace`.
     let diskMonitor: DiskMonitor?
     private var writer: LogWriter
@@ -115,7 +118,8 @@ public final class Storage {
         let storage = Storage(loop: loop, executor: executor, writer: recovered.writer, disk: disk)
         return OpenedStorage(
             storage: storage, durable: recovered.durable, identity: recovered.identity,
-            tornTail: recovered.tornTail, isNew: isNew)
+            tornTail: recovered.tornTail, isNew: isNew,
+            compactedThrough: recovered.compactedThrough)
     }
 
     /// Reads the state in the directory at `path`, whatever its node ID, without modifying its
@@ -212,6 +216,7 @@ public final class Storage {
             self?.deleteUnpinnedFiles()
         }
         thread.start(waker: waker)
+        blockReader.start(in: executor.path, waker: waker)
     }
 
     deinit { precondition(isClosed, "storage was released before close") }
@@ -228,6 +233,7 @@ public final class Storage {
         precondition(!isClosed)
         guard failure == nil else { return }
         let index = snapshot.point.index
+        if snapshot.stored == nil { enqueue(writer.willSave(snapshot)) }
         completions.append { [unowned self] in
             writer.saved(index)
             onSnapshotSaved?(token)
@@ -241,6 +247,7 @@ public final class Storage {
         precondition(!isClosed)
         guard failure == nil else { return }
         enqueue(backups.postponing(writer.compact(through: index, keeping: snapshots)))
+        enqueue(writer.freeBlocks(pinned: backups.oldestSnapshot))
     }
 
     /// Performs a request of a node that keeps old entries and snapshots only on disk. `onResult`
@@ -263,6 +270,19 @@ public final class Storage {
             let highest = writer.closeSegment()
             onResult?(.segmentClosed(highest: highest))
         case .compact(let index, let snapshots): compact(through: index, keeping: snapshots)
+        case .blocks(let request):
+            switch writer.perform(request) {
+            case .write(let operations, let result): enqueue(operations, result: .blocks(result))
+            case .read(let read): blockReader.perform(read)
+            }
+        }
+    }
+
+    /// Reads the undamaged blocks of the packs on this thread, until `consume` returns false.
+    func readBlocks(_ consume: (DataBlock) -> Bool) {
+        let (packs, files) = (writer.files.packs, DirectoryReader(path: executor.path))
+        _ = packs.names.allSatisfy {
+            packs.read([$0]).perform(on: files).blocks.allSatisfy(consume)
         }
     }
 
@@ -280,7 +300,9 @@ public final class Storage {
 
     /// A backup of what the node has applied. The files that it needs stay for as long as it exists.
     func backup(of node: inout Node, log: Log) -> Backup {
-        let files = backups.pin(writer.files.fileNames, in: DirectoryReader(path: executor.path))
+        let files = backups.pin(
+            writer.files.fileNames, snapshot: node.raft.snapshot?.point.index,
+            in: DirectoryReader(path: executor.path))
         return node.backup(writer.files, in: files) {
             log.error("a backup is cut short: \($0); check the disk")
         }
@@ -288,11 +310,13 @@ public final class Storage {
 
     private func deleteUnpinnedFiles() {
         guard backups.hasPostponed, failure == nil, !isClosed else { return }
-        enqueue(backups.postponing([]))
+        let deletions = backups.postponing([])
+        guard !deletions.isEmpty else { return }
+        enqueue(deletions + writer.freeBlocks(pinned: backups.oldestSnapshot))
     }
 
     private func enqueue(_ operations: [FileOperation], result: StorageResult? = nil) {
-        guard !operations.isEmpty else { return }
+        guard !operations.isEmpty || result != nil else { return }
         completions.append { [unowned self] in if let result { onResult?(result) } }
         thread.perform(operations.makeIterator())
     }
@@ -309,6 +333,7 @@ public final class Storage {
         onUsage = nil
         onFailure = nil
         readCompletions = []
+        blockReader.stop()
         thread.stop()
         loop.retireWaker()
         onReport()
@@ -378,6 +403,7 @@ public final class Storage {
         // Jobs that completed before a failure still count.
         for _ in 0..<report.backgroundJobs { completions.removeFirst()() }
         for content in report.reads where !isClosed { readCompletions.removeFirst()(content) }
+        for content in blockReader.takeResults() { onResult?(.blocks(writer.result(of: content))) }
         if report.logJobs > 0 {
             precondition(report.logJobs == 1, "only one batch may be in flight")
             lastBatch = report.lastLogJobDuration

@@ -110,10 +110,8 @@ extension History {
     /// The messages of a valid range. The cost depends on the size of the page, and only
     /// logarithmically on that of the history.
     public func page(_ range: HistoryRange) -> HistoryPage {
-        let end = min(range.before.map(resolving) ?? .max, lastSequence + 1)
-        let start = max(
-            range.after.map { min(resolving($0), lastSequence) + 1 } ?? 0, firstSequence)
-        let stored = start < end ? end - start : 0
+        let bounds = bounds(of: range)
+        let (start, end, stored) = (bounds.lowerBound, bounds.upperBound, UInt64(bounds.count))
         let count = min(stored, UInt64(range.limit))
         let isForward = range.after != nil
         var page: [ChatMessage] = []
@@ -127,5 +125,18 @@ extension History {
         return HistoryPage(
             messages: page, hasMore: UInt64(page.count) < stored, firstSequence: firstSequence,
             lastSequence: lastSequence, revision: revision)
+    }
+
+    /// The messages that the page of a valid range has at most.
+    func sequences(of range: HistoryRange) -> Range<UInt64> {
+        let bounds = bounds(of: range)
+        return range.after != nil ? bounds.prefix(range.limit) : bounds.suffix(range.limit)
+    }
+
+    private func bounds(of range: HistoryRange) -> Range<UInt64> {
+        let end = min(range.before.map(resolving) ?? .max, lastSequence + 1)
+        let start = max(
+            range.after.map { min(resolving($0), lastSequence) + 1 } ?? 0, firstSequence)
+        return start..<max(start, end)
     }
 }

@@ -9,6 +9,8 @@ extension Chat {
         case owner
         /// Follows the header, unless it is 0. The numbers in between are `RoomSupplement`'s.
         case erasureCount = 10
+        /// Follows the count, unless it is 0.
+        case lastErasure
     }
 
     /// The parts that are not yet written.
@@ -30,6 +32,8 @@ extension Chat {
                 guard chat.rooms.erasureCount > 0 else { return true }
                 begin(.erasureCount)
                 writer.item { $0.write(chat.rooms.erasureCount) }
+                guard chat.rooms.lastErasure > .zero else { return true }
+                writer.item { $0.write(kind: Part.lastErasure.rawValue, chat.rooms.lastErasure) }
             } else if let owner = pendingOwner {
                 pendingOwner = nil
                 begin(.owner)
@@ -71,6 +75,12 @@ extension Chat {
             let count = try reader.stream.number()
             guard count > 0, rooms.erasureCount == 0, rooms.table.isEmpty else { throw .malformed }
             rooms.erasureCount = count
+        case .lastErasure?:
+            guard rooms.erasureCount > 0, rooms.lastErasure == .zero, rooms.table.isEmpty else {
+                throw .malformed
+            }
+            rooms.lastErasure = try reader.stream.read()
+            guard rooms.lastErasure > .zero else { throw .malformed }
         case .room?: try rooms.readRoom(from: &reader, stamp: stamp)
         case .memberships?: try rooms.readMemberships(from: &reader)
         case .owner?:

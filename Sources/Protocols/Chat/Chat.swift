@@ -51,7 +51,8 @@ public struct Chat: Service {
 
     public var count: Int { rooms.table.count }
     /// Estimated memory use.
-    public var byteCount: Int { rooms.byteCount + clusters.byteCount }
+    public var byteCount: Int { nominalByteCount - rooms.blockSizes.evicted }
+    public var nominalByteCount: Int { rooms.byteCount + clusters.byteCount }
 
     /// The limits that apply to an entry.
     func limits(of entry: AppliedEntry) -> StateLimits {

@@ -1,101 +1,3 @@
-/// A run of consecutive messages in binary form.
-///
-/// Snapshots share its bytes by reference. A closed block changes only when the text of one of its
-/// messages is erased.
-struct HistoryBlock: Equatable, Sendable {
-    /// The number of the first message.
-    fileprivate(set) var firstSequence: UInt64
-    /// The encoded messages, concatenated.
-    var bytes: [UInt8]
-    /// Where each message begins in `bytes`.
-    var offsets: [UInt32]
-    /// The cluster time of the first message.
-    let firstStamp: ClusterTime
-    /// The cluster time of the last message.
-    var lastStamp: ClusterTime
-    /// The size of the `MessageChange`s of its messages.
-    var changeBytes = 0
-
-    var count: Int { offsets.count }
-    /// The number after the last message.
-    var endSequence: UInt64 { firstSequence + UInt64(offsets.count) }
-    /// Estimated memory use.
-    var byteCount: Int { bytes.count + count * 4 + History.blockBytes + changeBytes }
-
-    init(firstSequence: UInt64, at stamp: ClusterTime) {
-        self.firstSequence = firstSequence
-        bytes = []
-        offsets = []
-        firstStamp = stamp
-        lastStamp = stamp
-    }
-
-    /// Adopts encoded messages, validating each of them.
-    init(
-        firstSequence: UInt64, stamps: ClosedRange<ClusterTime>, checking bytes: [UInt8],
-        count: Int
-    ) throws(DecodeError) {
-        self.firstSequence = firstSequence
-        firstStamp = stamps.lowerBound
-        lastStamp = stamps.upperBound
-        self.bytes = bytes
-        offsets = []
-        var reader = ByteReader(bytes)
-        for _ in 0..<count {
-            offsets.append(UInt32(reader.offset))
-            try reader.skip(24)
-            let hasData = try reader.skipExtensionMarker()
-            _ = try reader.string()
-            _ = try reader.string()
-            if hasData { _ = try reader.byteString() }
-        }
-        try reader.finish()
-    }
-
-    func message(at position: Int) -> ChatMessage {
-        var reader = ByteReader(bytes)
-        do throws(DecodeError) {
-            try reader.skip(Int(offsets[position]))
-            let id = try reader.uniqueID()
-            let at: WallTime = try reader.read()
-            let hasData = try reader.skipExtensionMarker()
-            var message = ChatMessage(
-                id: id, sequence: firstSequence + UInt64(position), user: try reader.string(),
-                content: try reader.string(), at: at)
-            if hasData { message.data = try reader.byteString() }
-            return message
-        } catch {
-            preconditionFailure("a validated history block failed to decode: \(error)")
-        }
-    }
-
-    @inline(__always)
-    static func write(_ message: ChatMessage, to writer: inout ByteWriter) {
-        guard !message.isPlain, let data = message.data else {
-            return writer.write(fields: message.id, message.at, message.user, message.content)
-        }
-        writer.write(fields: message.id, message.at)
-        writer.writeExtensionMarker()
-        writer.write(fields: message.user, message.content, data)
-    }
-
-    /// Removes the content and data of a message. The bytes are copied, because shifting them in
-    /// place could leave the text in the array's spare capacity.
-    mutating func erase(at position: Int) {
-        var stub = message(at: position).plain
-        stub.content = ""
-        let start = Int(offsets[position])
-        let end = position + 1 < count ? Int(offsets[position + 1]) : bytes.count
-        var writer = ByteWriter(capacity: bytes.count)
-        writer.bytes += bytes[..<start]
-        HistoryBlock.write(stub, to: &writer)
-        let freed = UInt32(end - writer.bytes.count)
-        writer.bytes += bytes[end...]
-        bytes = writer.bytes
-        for index in position + 1..<count { offsets[index] -= freed }
-    }
-}
-
 /// The messages of one room, numbered from 1 without gaps. The oldest are dropped block by block.
 ///
 /// A restore from a backup raises all numbers by one epoch. Clients may have seen messages that the
@@ -113,8 +15,9 @@ public struct History: Equatable, Sendable {
     public private(set) var lastSequence: UInt64 = 0
     /// The number of messages kept.
     public private(set) var count = 0
-    /// Estimated memory use.
+    /// Estimated memory use while nothing is evicted.
     public private(set) var byteCount = 0
+    private(set) var blockSizes = BlockSizes()
     /// How many edits and deletions there have been.
     public private(set) var revision: UInt64 = 0
     private(set) var changes = MessageChanges()
@@ -142,38 +45,28 @@ public struct History: Equatable, Sendable {
     ) -> (sequence: UInt64, isTrimmed: Bool) {
         let size = History.size(of: message)
         let limit = min(limits.historyBlockBytes, maximumSnapshotChunk)
-        if let last = blocks.last, last.bytes.count + size <= limit,
+        if let last = blocks.last, last.length + size <= limit,
             limits.historyAge == .zero || stamp - last.firstStamp <= limits.historyAge / 8
         {
             // There is room in the open block.
         } else {
-            closeBlock()
+            if !blocks.isEmpty { blocks[blocks.count - 1].close() }
             blocks.append(HistoryBlock(firstSequence: lastSequence + 1, at: stamp))
             byteCount += History.blockBytes
         }
-        let open = blocks.count - 1
-        let start = blocks[open].bytes.count
-        blocks[open].offsets.append(UInt32(start))
-        blocks[open].lastStamp = stamp
-        // Lend the block's bytes to the writer to avoid a copy.
-        var writer = ByteWriter(capacity: 0)
-        swap(&writer.bytes, &blocks[open].bytes)
-        HistoryBlock.write(message, to: &writer)
-        swap(&writer.bytes, &blocks[open].bytes)
-        byteCount += blocks[open].bytes.count - start + 4
+        update(blocks.count - 1) { $0.append(message, at: stamp) }
         lastSequence += 1
         count += 1
         return (lastSequence, trim(limits))
     }
 
-    /// Frees the unused capacity of a full block.
-    private mutating func closeBlock() {
-        guard !blocks.isEmpty else { return }
-        let open = blocks.count - 1
-        if blocks[open].bytes.capacity > blocks[open].bytes.count * 9 / 8 {
-            blocks[open].bytes = blocks[open].bytes.withUnsafeBufferPointer { Array($0) }
-            blocks[open].offsets = blocks[open].offsets.withUnsafeBufferPointer { Array($0) }
-        }
+    /// Changes a block, and keeps the sizes up to date.
+    @inline(__always)
+    mutating func update(_ index: Int, _ body: (inout HistoryBlock) -> Void) {
+        let (bytes, sizes) = (blocks[index].byteCount, blocks[index].sizes)
+        body(&blocks[index])
+        byteCount += blocks[index].byteCount - bytes
+        blockSizes.replace(sizes, with: blocks[index].sizes)
     }
 
     private mutating func trim(_ limits: StateLimits) -> Bool {
@@ -195,6 +88,7 @@ public struct History: Equatable, Sendable {
     }
 
     private mutating func removeFirstBlocks(_ count: Int) {
+        for block in blocks[..<count] { blockSizes.replace(block.sizes) }
         blocks.removeFirst(count)
         changes.removeAll(below: History.numberInEpoch(of: firstSequence))
     }
@@ -218,30 +112,40 @@ public struct History: Equatable, Sendable {
         var messages: [ChatMessage] = []
         messages.reserveCapacity(min(limit, Int(lastSequence - start) + 1))
         var index = blockIndex(of: start)
-        var position = Int(start - blocks[index].firstSequence)
-        while messages.count < limit, index < blocks.count {
-            if position < blocks[index].count {
-                messages.append(blocks[index].message(at: position))
-                position += 1
-            } else {
-                index += 1
-                position = 0
-            }
+        for sequence in (start..<lastSequence + 1).prefix(limit) {
+            if sequence == blocks[index].endSequence { index += 1 }
+            messages.append(blocks[index].message(sequence))
         }
         changes.apply(to: &messages)
         return messages
     }
 
     /// Decodes messages only as they are read, for a reader that stops at a number of bytes.
+    /// Ends before the first one that is evicted.
     package func lazyMessages(_ sequences: some Sequence<UInt64>) -> some Sequence<ChatMessage> {
-        sequences.lazy.compactMap { self[$0] }
+        sequences.lazy.prefix { !isEvicted($0) }.compactMap { self[$0] }
+    }
+
+    func contains(_ sequence: UInt64) -> Bool {
+        sequence >= firstSequence && sequence <= lastSequence
+    }
+
+    /// True if the message must be loaded before it is read.
+    package func isEvicted(_ sequence: UInt64) -> Bool {
+        blockSizes.evicted > 0 && contains(sequence)
+            && blocks[blockIndex(of: sequence)].isEvicted(sequence)
+    }
+
+    package func isDeleted(_ sequence: UInt64) -> Bool {
+        contains(sequence)
+            && changes.byNumber.read(History.numberInEpoch(of: sequence)) { $0.editedAt == nil }
+                == true
     }
 
     /// The message with this sequence number, if it is still kept.
     package subscript(sequence: UInt64) -> ChatMessage? {
-        guard sequence >= firstSequence, sequence <= lastSequence else { return nil }
-        let index = blockIndex(of: sequence)
-        var message = blocks[index].message(at: Int(sequence - blocks[index].firstSequence))
+        guard contains(sequence) else { return nil }
+        var message = blocks[blockIndex(of: sequence)].message(sequence)
         changes.byNumber[History.numberInEpoch(of: sequence)]?.apply(to: &message)
         return message
     }
@@ -253,7 +157,7 @@ public struct History: Equatable, Sendable {
         return messages(from: lastSequence + 1 - back, limit: limit)
     }
 
-    private func blockIndex(of sequence: UInt64) -> Int {
+    func blockIndex(of sequence: UInt64) -> Int {
         blocks.indices.partitioningIndex { blocks[$0].endSequence > sequence }
     }
 
@@ -266,6 +170,7 @@ public struct History: Equatable, Sendable {
         lastSequence = block.endSequence - 1
         count += block.count
         byteCount += block.byteCount
+        blockSizes.replace(with: block.sizes)
     }
 
     /// Creates an empty history that continues after `sequence`.
@@ -276,10 +181,8 @@ public struct History: Equatable, Sendable {
     /// Edits a stored message, or deletes it if `edit` is nil, and brings `message` up to date.
     mutating func change(_ message: inout ChatMessage, _ edit: MessageEdit?, at: WallTime) {
         if message.revision == 0 {
-            let index = blockIndex(of: message.sequence)
-            byteCount -= blocks[index].bytes.count
-            blocks[index].erase(at: Int(message.sequence - blocks[index].firstSequence))
-            byteCount += blocks[index].bytes.count
+            let sequence = message.sequence
+            update(blockIndex(of: sequence)) { $0.erase(sequence) }
         }
         revision += 1
         let change = MessageChange(
@@ -297,9 +200,13 @@ public struct History: Equatable, Sendable {
 
     /// Up to `limit` stored messages whose latest change came after `revision`, in that order.
     public func messages(changedAfter revision: UInt64, limit: Int) -> [ChatMessage] {
+        sequences(changedAfter: revision, limit: limit).compactMap { self[$0] }
+    }
+
+    package func sequences(changedAfter revision: UInt64, limit: Int) -> [UInt64] {
         guard revision < self.revision else { return [] }
-        return changes.byRevision.elements(from: revision + 1).prefix(limit).compactMap {
-            self[History.origin(of: lastSequence) + $0.value]
+        return changes.byRevision.elements(from: revision + 1).prefix(limit).map {
+            History.origin(of: lastSequence) + $0.value
         }
     }
 

@@ -10,6 +10,9 @@ public struct HistoryLimits: Equatable, Sendable {
     /// How long, in cluster time, a room keeps a message; zero for no limit.
     public var age: Interval
 
+    /// The `count` or `bytes` that stands for no limit.
+    public static let unlimited = 1 << 61
+
     package init(count: Int, bytes: Int, age: Interval) {
         self.count = count
         self.bytes = bytes

@@ -122,6 +122,7 @@ extension Rooms {
         countByOwner.add(-1, to: room.owner)
         keyExpiry.cancel(id)
         byteCount -= room.baseBytes + room.contentBytes
+        blockSizes.replace(room.blockSizes)
         for (user, _) in room.members { byteCount -= Room.bytes(ofMember: user) }
         removeMemberships(in: id)
     }

@@ -3,7 +3,9 @@
 extension Rooms {
     package func checkInvariants(_ check: inout Invariants) {
         var (hosted, open, listed, sweeps, deletions, bytes) = (0, 0, 0, 0, 0, 0)
+        var sizes = BlockSizes()
         for (id, room) in table {
+            sizes.replace(with: room.blockSizes)
             if room.host == nil {
                 check("a room is found by its name", names[TextKey(room.name)] == id)
                 check("a room is listed", positions.contains(room.position))
@@ -38,6 +40,7 @@ extension Rooms {
         check(
             "only a pending sweep leaves former users in the index",
             privateRoomsByUser.count == listed || !deletedLists.isEmpty)
+        check("the sizes of the blocks add up", sizes == blockSizes)
         var memberships = 0
         for (key, users) in usersByKey {
             check("a membership has a room and a user", table.contains(key.room) && !users.isEmpty)
@@ -73,12 +76,15 @@ extension Rooms {
 extension History {
     fileprivate func checkInvariants(_ check: inout Invariants) {
         var (next, bytes, changeBytes) = (firstSequence, 0, 0)
+        var sizes = blockSizes
         for block in blocks {
+            sizes.replace(block.sizes)
             check("a history has no gaps", block.firstSequence == next && block.count > 0)
             next = block.endSequence
             bytes += block.byteCount
             changeBytes += block.changeBytes
         }
+        check("a history knows where its messages are", sizes == BlockSizes())
         check("a history ends with the newest message", next == lastSequence + 1)
         for (number, change) in changes.byNumber {
             check(

@@ -83,6 +83,7 @@ extension Room {
         prepared = try reader.stream.read()
         try readRemoteMembers(from: &reader.stream)
         history = try History(reading: &reader, stamp: stamp)
+        guard host == nil || history.blockSizes.stored == 0 else { throw .malformed }
         let total = try reader.count()
         sweepAt = try reader.stream.read()
         guard total == 0 || sweepAt != nil else { throw .malformed }
@@ -139,13 +140,7 @@ extension History {
             $0.write(count: blocks.count)
             $0.write(firstSequence)
         }
-        for block in blocks {
-            writer.item {
-                $0.write(count: block.count)
-                $0.write(fields: block.firstStamp, block.lastStamp)
-            }
-            writer.block(block.bytes)
-        }
+        for block in blocks { block.encode(into: &writer) }
     }
 
     fileprivate init(
@@ -157,15 +152,9 @@ extension History {
         self.init(after: next - 1)
         var last = ClusterTime.zero
         for _ in 0..<total {
-            // Each message takes at least 26 bytes.
-            let count = try reader.stream.count(limit: maximumSnapshotChunk / 26)
-            let first: ClusterTime = try reader.stream.read()
-            let newest: ClusterTime = try reader.stream.read()
-            guard last <= first, first <= newest, newest <= stamp else { throw .malformed }
-            last = newest
-            let bytes = try reader.block()
-            let block = try HistoryBlock(
-                firstSequence: next, stamps: first...newest, checking: bytes, count: count)
+            let block = try HistoryBlock(firstSequence: next, reading: &reader)
+            guard last <= block.firstStamp, block.lastStamp <= stamp else { throw .malformed }
+            last = block.lastStamp
             try append(block)
             next = block.endSequence
         }

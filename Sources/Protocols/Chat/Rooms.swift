@@ -13,8 +13,9 @@ public struct Membership: Equatable, Sendable {
 public struct Rooms: Equatable, Sendable {
     /// The rooms by id.
     public internal(set) var table = OrderedMap<UniqueID, Room>()
-    /// Estimated memory use.
+    /// Estimated memory use while nothing is evicted.
     public internal(set) var byteCount = 0
+    package internal(set) var blockSizes = BlockSizes()
     /// The rooms of this cluster by name.
     package var names = OrderedMap<TextKey, UniqueID>()
     /// The rooms of this cluster in order of creation.
@@ -27,6 +28,8 @@ public struct Rooms: Equatable, Sendable {
     var deletedLists: [(room: RoomPosition, users: OrderedMap<TextKey, Nothing>.Iterator)] = []
     /// How often a message was edited or deleted, or a room was deleted, since cluster version 13.
     package internal(set) var erasureCount: UInt64 = 0
+    /// The entry of the last erasure; zero if that was before cluster version 15.
+    package internal(set) var lastErasure = LogIndex.zero
     /// How many rooms each caller has created.
     package var countByOwner = OwnerTotals()
     /// Rooms with an undecided deletion, ascending.
@@ -294,18 +297,21 @@ public struct Rooms: Equatable, Sendable {
     /// Counts an erased text, unless snapshots of this cluster version have no place for the count.
     mutating func countErasure(_ entry: borrowing AppliedEntry) {
         if entry.version >= RoomCommand.since { erasureCount &+= 1 }
+        if entry.version >= BlockManifest.since { lastErasure = entry.index }
     }
 
-    /// Changes the history, message keys or users of a room, and keeps `byteCount` up to date.
+    /// Changes the history, message keys or users of a room, and keeps the sizes up to date.
     @discardableResult
     mutating func change<Result>(_ id: UniqueID, _ body: (inout Room) -> Result) -> Result? {
-        var change = 0
+        var (change, sizes) = (0, blockSizes)
         let result = table.update(id) { room -> Result in
-            let before = room.contentBytes
+            let (before, sizesBefore) = (room.contentBytes, room.blockSizes)
             let result = body(&room)
             change = room.contentBytes - before
+            sizes.replace(sizesBefore, with: room.blockSizes)
             return result
         }
+        blockSizes = sizes
         byteCount += change
         return result
     }
@@ -421,6 +427,7 @@ public struct Rooms: Equatable, Sendable {
         countByOwner.add(1, to: room.owner)
         if room.deletion != nil { trackDeletion(of: room.id) }
         byteCount += room.baseBytes + room.contentBytes
+        blockSizes.replace(with: room.blockSizes)
         for (user, _) in room.members { byteCount += Room.bytes(ofMember: user) }
         if let sweepAt = room.sweepAt { keyExpiry.schedule(room.id, at: sweepAt) }
         table[room.id] = room
@@ -429,7 +436,7 @@ public struct Rooms: Equatable, Sendable {
     /// Compares the rooms, memberships and counters. Everything else is derived from them.
     public static func == (a: Rooms, b: Rooms) -> Bool {
         a.table == b.table && a.usersByKey == b.usersByKey && a.historyCursor == b.historyCursor
-            && a.erasureCount == b.erasureCount
+            && a.erasureCount == b.erasureCount && a.lastErasure == b.lastErasure
     }
 }
 

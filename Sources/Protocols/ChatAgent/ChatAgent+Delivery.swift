@@ -44,48 +44,83 @@ extension ChatAgent {
 
     /// Sends the next batch of history to connections that are behind and ready for more.
     mutating func sendHistory(_ node: inout NodeCore) {
+        while fanOut.budget > 0, let cursor = fanOut.nextReader(node.now) {
+            fanOut.budget -= 1
+            sendBatch(from: cursor, &node)
+        }
+        if let next = fanOut.nextBatchAt { node.maintenance.scheduleResume(max(next, node.now)) }
+    }
+
+    /// Sends the batch whose blocks a client has waited for, before they are evicted again.
+    package mutating func resumeDelivery(
+        of room: UniqueID, to connection: ConnectionID, isLoaded: Bool, _ node: inout NodeCore
+    ) {
+        guard let cursor = fanOut.behind[Pair(room, connection)] else { return }
+        // Another node may have an intact copy.
+        guard isLoaded else { return drop(connection, &node) }
+        sendBatch(from: cursor, &node)
+        sendHistory(&node)
+    }
+
+    private mutating func sendBatch(from start: FanOut.HistoryCursor, _ node: inout NodeCore) {
         // Keep each batch to a small fraction of the client's backlog limit.
         let maxBytes = max(1, node.configuration.limits.clientBacklog / 32)
         let maxCount = node.configuration.limits.historyBatch
-        while fanOut.budget > 0, var cursor = fanOut.nextReader(node.now) {
-            fanOut.budget -= 1
-            // A client that has not read the last batch is woken when the driver next reports its
-            // backlog.
-            guard node.clients.isReady(cursor.connection) else { continue }
-            guard let room = node.state.room(cursor.room) else {
-                // A snapshot has removed the mirror. The client finds out why when it rejoins.
-                drop(cursor.connection, &node)
-                continue
-            }
-            // Messages that a mirror does not have yet are sent when they arrive.
-            guard cursor.next <= room.history.lastSequence + 1 else { continue }
-            if cursor.next < room.history.firstSequence {
-                // The missed messages were dropped from the history. The client finds out when it
-                // rejoins.
-                node.mark(.fanOutGapClosed)
-                drop(cursor.connection, &node)
-                continue
-            }
-            var next = cursor.next
-            var bytes = 0
-            for message in room.history.lazyMessages(
-                (next..<room.history.lastSequence + 1).prefix(maxCount))
-            {
-                guard bytes < maxBytes else { break }
-                bytes += message.payloadBytes
-                next = message.sequence + 1
-                fanOut.budget -= 1 + message.payloadBytes >> 11
-                node.reply(cursor.connection, .newMessage(room: cursor.room, message))
-            }
-            let history = room.history
-            if next > history.lastSequence, fanOut.lacksChanges(cursor, upTo: history.revision) {
-                let count = maxCount - Int(next - cursor.next)
-                sendChanges(&cursor, of: history, count: count, bytes: maxBytes - bytes, &node)
-            }
-            fanOut.advance(
-                cursor, to: next, last: history.lastSequence, revision: history.revision, node.now)
+        var cursor = start
+        // A client that has not read the last batch is woken when the driver next reports its
+        // backlog.
+        guard node.clients.isReady(cursor.connection) else { return }
+        guard let history = node.state.room(cursor.room)?.history else {
+            // A snapshot has removed the mirror. The client finds out why when it rejoins.
+            return drop(cursor.connection, &node)
         }
-        if let next = fanOut.nextBatchAt { node.maintenance.scheduleResume(max(next, node.now)) }
+        // Messages that a mirror does not have yet are sent when they arrive.
+        guard cursor.next <= history.lastSequence + 1 else { return }
+        if cursor.next < history.firstSequence {
+            // The missed messages were dropped from the history. The client finds out when it
+            // rejoins.
+            node.mark(.fanOutGapClosed)
+            return drop(cursor.connection, &node)
+        }
+        let sequences = (cursor.next..<history.lastSequence + 1).prefix(maxCount)
+        guard !awaitsBlocks(of: sequences, in: history, maxBytes, for: cursor, &node) else {
+            return
+        }
+        var next = cursor.next
+        var bytes = 0
+        for message in history.lazyMessages(sequences) {
+            guard bytes < maxBytes else { break }
+            bytes += message.payloadBytes
+            next = message.sequence + 1
+            fanOut.budget -= 1 + message.payloadBytes >> 11
+            node.reply(cursor.connection, .newMessage(room: cursor.room, message))
+        }
+        if next > history.lastSequence, fanOut.lacksChanges(cursor, upTo: history.revision) {
+            let count = maxCount - Int(next - cursor.next)
+            sendChanges(&cursor, of: history, count: count, bytes: maxBytes - bytes, &node)
+        }
+        fanOut.advance(
+            cursor, to: next, last: history.lastSequence, revision: history.revision, node.now)
+    }
+
+    /// True if the first message or change of a batch is evicted. Otherwise the batch ends before
+    /// the first one that is.
+    private func awaitsBlocks(
+        of sequences: Range<UInt64>, in history: History, _ maxBytes: Int,
+        for cursor: FanOut.HistoryCursor, _ node: inout NodeCore
+    ) -> Bool {
+        var needed: [BlockReference] = []
+        if let first = sequences.first {
+            guard history.isEvicted(first) else { return false }
+            needed = node.state.rooms.blocks(of: cursor.room, in: sequences, maxBytes: maxBytes)
+        } else if fanOut.lacksChanges(cursor, upTo: history.revision) {
+            let changed = history.sequences(changedAfter: cursor.revision, limit: 8)
+            guard changed.first.map(history.isEvicted) == true else { return false }
+            needed = node.state.rooms.blocks(of: cursor.room, holding: changed)
+        }
+        return node.awaits(
+            needed, for: .delivery(cursor.room, cursor.connection),
+            caller: node.clients.access(of: cursor.connection)?.callerKey)
     }
 
     /// Fills the rest of a batch with the changes that a follower has missed.
@@ -93,10 +128,12 @@ extension ChatAgent {
         _ cursor: inout FanOut.HistoryCursor, of history: History, count: Int, bytes: Int,
         _ node: inout NodeCore
     ) {
-        let changed = history.messages(changedAfter: cursor.revision, limit: count)
+        let changed = history.sequences(changedAfter: cursor.revision, limit: count)
         var bytes = bytes
-        for message in changed {
-            guard bytes > 0 else { return }
+        for sequence in changed {
+            guard bytes > 0, !history.isEvicted(sequence), let message = history[sequence] else {
+                return
+            }
             bytes -= message.payloadBytes
             cursor.revision = message.revision
             fanOut.budget -= 1

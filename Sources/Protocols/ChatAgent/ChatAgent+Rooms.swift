@@ -57,7 +57,12 @@ extension ChatAgent {
     mutating func catchUp(
         before request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
     ) {
-        roomReads[node.submitRead()] = RoomRequest(connection: connection, request: request)
+        // The query tells the node which blocks to load first.
+        var query: ServiceMessage?
+        if case .getHistory(let room, _, let range) = request {
+            query = ServiceMessage(Chat.self, "\(room)", query: ChatQuery(.history(range), by: nil))
+        }
+        roomReads[node.submitRead(query)] = RoomRequest(connection: connection, request: request)
     }
 
     /// Continues after `catchUp`, which failed unless `isCaughtUp`.

@@ -35,8 +35,7 @@ extension NodeCore {
     package mutating func takeSnapshotIfDue() {
         // This runs after every event, and the first condition is usually false.
         guard
-            maintenance.logBytes
-                >= max(configuration.limits.snapshotLogBytes, maintenance.snapshotBytes)
+            maintenance.logBytes >= logBytesPerSnapshot
                 || encodedSnapshot != nil || storage.purge.needsSnapshot && canCoverPurge(),
             !isTakingSnapshot, restoration.isEmpty, raft.canTakeSnapshot
         else { return }
@@ -47,6 +46,14 @@ extension NodeCore {
         maintenance.partLogBytes = maintenance.logBytes
         if configuration.limits.logTailBytes > 0 { beginDraft() }
         resumeEncoding()
+    }
+
+    /// With packs, messages are already written twice, so small snapshots are taken less often.
+    @inline(__always)
+    private var logBytesPerSnapshot: Int {
+        let (least, last) = (configuration.limits.snapshotLogBytes, maintenance.snapshotBytes)
+        let stored = state.rooms.blockSizes.stored
+        return max(least, last, stored == 0 ? 0 : min(stored, 4 * min(least, last)))
     }
 
     private mutating func resumeEncoding() {
@@ -143,6 +150,9 @@ extension NodeCore {
             else {
                 maintenance.snapshotAt = now + NodeCore.snapshotPause
                 return
+            }
+            guard finished.decoder.state.isUsable(with: configuration.limits) else {
+                return halt(.snapshotUnreadable(at: point.index))
             }
             maintenance.snapshotBytes = finished.size
             // The agents are notified later, in `Node.handleReplacedState`.

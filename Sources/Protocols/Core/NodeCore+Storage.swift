@@ -22,6 +22,8 @@ struct SnapshotDraft: Equatable, Sendable {
     var written = StoredSnapshot(source: .local)
     /// The last chunks, in reverse order. Most are blocks that the state shares.
     var remaining: [[UInt8]] = []
+    /// How many of them are the `BlockManifest`.
+    var manifestChunkCount = 0
 
     /// The snapshot advances this many times as fast as entries are applied, because what they
     /// overwrite stays in memory until it has passed.
@@ -42,8 +44,8 @@ struct Purge: Equatable, Sendable {
         let index: LogIndex
     }
 
-    /// The state's erasure count that the last purge covers. A node does not know what it purged
-    /// before it started.
+    /// The state's erasure count that the last purge covers. What the node purged before it started
+    /// is known only from `StorageResult.compacted`.
     var covered: UInt64 = 0
     /// The erasures that wait for their entries to be written to the segment that will be closed.
     var pending: Erasures?
@@ -63,6 +65,12 @@ extension NodeCore {
             return
         case .snapshotWritten(.leader, _): break
         case .segmentClosed: storage.purge.needsSnapshot = true
+        case .compacted(let index):
+            let last =
+                state.rooms.lastErasure > .zero ? state.rooms.lastErasure : state.applied.index
+            if last <= index { storage.purge.covered = state.erasureCount }
+            return
+        case .blocks: return
         }
         stepRaft(.storage(result))
     }
@@ -71,7 +79,13 @@ extension NodeCore {
     mutating func forward(_ request: StorageRequest) {
         emit(.storage(request))
         if case .writeSnapshot(let part) = request { disk.writtenBytes += part.size }
+        if case .writeSnapshot(let part) = request, part.number == 0, let first = part.chunks.first
+        {
+            blocks.exchange.streamEnd = BlockManifest.streamChunkCount(firstChunk: first)
+        }
         if case .compact = request {
+            // A repair must not bring back erased text that is being freed.
+            blocks.exchange.repairs.removeAll()
             (disk.deletingUntil, disk.isSnapshotOptional) = (now + .seconds(1), false)
         }
         guard case .writeSnapshot = request,
@@ -87,12 +101,16 @@ extension NodeCore {
 
     // MARK: Applying
 
-    /// False if the next entry must first be read from disk, or wait for the snapshot in progress.
+    /// False if the next entry must first be read from disk, or wait for the snapshot in progress
+    /// or for blocks.
     @inline(__always)
     package mutating func prepareToApply(_ entry: Entry) -> Bool {
-        guard entry.isEvicted else { return maintenance.logBytes <= storage.applyLimit }
-        readEntries(from: entry.index)
-        return false
+        guard !entry.isEvicted else {
+            readEntries(from: entry.index)
+            return false
+        }
+        guard maintenance.logBytes <= storage.applyLimit, !isEvictionBehind else { return false }
+        return state.rooms.blockSizes.evicted == 0 || !awaitsBlocks(for: entry)
     }
 
     package mutating func readEntries(from index: LogIndex) {
@@ -120,6 +138,7 @@ extension NodeCore {
             let isDone = encoder[0].encode(for: work)
             write(encoder[0].takeChunks())
             guard isDone, let finished = encoder.popLast() else { return nil }
+            storage.draft[0].manifestChunkCount = finished.manifestChunkCount
             var chunks = finished.finish()
             if storage.draft[0].written.chunkCount > 0 {
                 emit(.storage(.replaceFirstChunk(chunks.removeFirst())))
@@ -133,6 +152,11 @@ extension NodeCore {
         {
             chunks.append(chunk)
             bytes += chunk.count
+            if storage.draft[0].remaining.count < storage.draft[0].manifestChunkCount,
+                let names = BlockManifest.names(in: chunk)
+            {
+                emit(.storage(.blocks(.use(names, at: storage.draft[0].point.index, ticket: 0))))
+            }
         }
         write(chunks)
         guard storage.draft[0].remaining.isEmpty else { return nil }

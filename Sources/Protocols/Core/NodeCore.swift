@@ -26,6 +26,7 @@ public struct NodeCore: Equatable, Sendable {
     package var maintenance: Maintenance
     package var storage = NodeStorage()
     package var disk = DiskSpace()
+    var blocks = NodeBlocks()
     // Large values that are rarely present are stored as arrays of at most one, to keep a node
     // small.
 

@@ -27,6 +27,7 @@ extension NodeCore {
         do throws(DecodeError) {
             var decoder = try decoder(taking: &chunks, at: point, services, configuration)
             _ = try decoder.decode(for: .max)
+            guard decoder.state.isUsable(with: configuration.limits) else { throw .malformed }
             return decoder.state
         } catch {
             throw .snapshotUnreadable(error)
@@ -78,5 +79,12 @@ extension NodeCore {
             let payload = try? MembershipPayload(decoding: first.payload)
         else { throw .membershipUnreadable }
         return payload.members
+    }
+}
+
+extension ReplicatedState {
+    /// False if the state has blocks in packs, and the node's driver cannot read those.
+    func isUsable(with limits: NodeLimits) -> Bool {
+        limits.blockCacheBytes > 0 || rooms.blockSizes.stored == 0
     }
 }

@@ -200,6 +200,17 @@ package struct Requests: Equatable, Sendable {
         return read
     }
 
+    /// Puts back a read that `nextRead` has returned. It keeps its deadline.
+    mutating func suspend(_ read: PendingRead, number: UInt64) {
+        reads[number] = read
+        loads.change(read.caller, pending: 1, pendingWork: read.work)
+    }
+
+    /// Lets `nextRead` return a suspended read again, unless it has timed out.
+    mutating func resume(read number: UInt64) {
+        if let index = reads[number]?.index { confirmed.schedule(number, at: index) }
+    }
+
     /// Parks a command that its service answers later. Until then it costs nothing per step.
     mutating func wait(_ ticket: Ticket, _ command: PendingCommand, until deadline: Instant) {
         _ = removeWaiting(ticket)

@@ -12,6 +12,9 @@ public enum FileOperation: Equatable, Sendable {
     /// synced.
     case overwrite(String, [UInt8])
     case truncate(String, length: Int)
+    /// Replaces these bytes with zeros, and frees their space if the file system can. The length of
+    /// the file stays the same.
+    case punchHole(String, Range<Int>)
     /// Makes the file's content and length durable (`fdatasync`).
     case sync(String)
     /// Atomically replaces any file that already has the new name.

@@ -41,6 +41,8 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case learnerPromoted, newDirectoryNamed, removedNodeTold, leaderReplaced
     case accessRefused, accessEnded, accessJudgedAgain, waitEndedWithToken, waitWithdrawn
     case reserveRefused
+    // Blocks
+    case blockEvicted, blockLoaded, blockFetched, blockRepaired
 }
 
 /// A set of marks that iterates in declaration order.

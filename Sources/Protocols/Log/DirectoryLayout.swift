@@ -8,6 +8,8 @@ public enum DataFile: Equatable, Sendable {
     case snapshot(LogIndex)
     /// Records how far the log was synced.
     case syncMark
+    /// A pack of blocks, or the index of all packs.
+    case blocks
     /// A temporary file left by a crash; safe to delete.
     case temporary
     /// Not a storage file; ignored.
@@ -18,8 +20,10 @@ public enum DataFile: Equatable, Sendable {
         case DataFile.identityName: self = .identity
         case DataFile.syncMarkName: self = .syncMark
         case DataFile.temporaryName(DataFile.identityName),
-            DataFile.temporaryName(DataFile.syncMarkName):
+            DataFile.temporaryName(DataFile.syncMarkName),
+            DataFile.temporaryName(PackIndex.fileName):
             self = .temporary
+        case _ where name == PackIndex.fileName || DataFile.packNumber(name) != nil: self = .blocks
         case _ where name.hasPrefix("log-"):
             self = DataFile.number(inHex: name.dropFirst(4)).map { .log($0) } ?? .other
         case _ where name.hasPrefix("snapshot-"):
@@ -51,6 +55,12 @@ public enum DataFile: Equatable, Sendable {
     /// The name of the snapshot that covers the log through `index`.
     public static func snapshotName(_ index: LogIndex) -> String {
         "snapshot-" + hex(index.rawValue)
+    }
+
+    package static func packName(_ number: UInt32) -> String { "pack-" + hex(UInt64(number)) }
+    package static func packNumber(_ name: String) -> UInt32? {
+        guard name.hasPrefix("pack-") else { return nil }
+        return number(inHex: name.dropFirst(5)).flatMap { $0 < 1 << 31 ? UInt32($0) : nil }
     }
 
     private static func hex(_ number: UInt64) -> String {

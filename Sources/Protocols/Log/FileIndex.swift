@@ -39,6 +39,7 @@ public struct FileIndex: Equatable, Sendable {
     /// The last entry of the last extent.
     private var last = LogIndex.zero
     private var snapshots: [SnapshotLayout] = []
+    package internal(set) var packs = PackIndex()
 
     init(incarnation: Incarnation, segmentLimit: Int) {
         self.incarnation = incarnation

@@ -15,6 +15,8 @@ public enum Damage: String, Equatable, Sendable {
     case order = "an entry does not follow the ones before it"
     /// The log was written by a later boot than the identity file records.
     case bootWentBack = "the identity file is older than the log"
+    /// The index of the packs was written before the newest snapshot.
+    case outdated = "it is older than the snapshot"
     /// The log ends before the position to which it was synced.
     case shortened = "synced records are missing after this offset"
     /// The file is too short or too long.
@@ -94,6 +96,8 @@ public struct RecoveryResult: Equatable, Sendable {
     /// True if data after the last complete batch is truncated. That data was never acknowledged,
     /// unless `durable.mayLackTail` is set.
     public var tornTail: Bool
+    /// See `StorageResult.compacted`.
+    public var compactedThrough = LogIndex.zero
     /// The current boot.
     public var boot: Boot { identity.boot }
 }
@@ -156,12 +160,12 @@ extension DataDirectory {
         if listing.hasSyncMark {
             recovery.setSyncMark(SyncMark(decoding: try content(DataFile.syncMarkName)))
         }
-        guard !listing.segments.isEmpty else { return try recovery.firstBoot() }
-        for number in listing.segments {
-            let file = DataFile.logName(number)
-            if let fresh = try recovery.readSegment(number, try content(file)) { return fresh }
-        }
-        return try recovery.finish()
+        var result = try recovery.readLog(content)
+        var packs = PackIndex(packLimit: 2 * segmentLimit)
+        result.operations += try packs.recover(
+            names: names, snapshot: snapshot?.point.index ?? .zero, read: read)
+        result.writer.files.packs = packs
+        return result
     }
 }
 
@@ -184,7 +188,7 @@ private struct Listing {
             case .log(let number): segments.append(number)
             case .snapshot(let index): snapshots.append(index)
             case .temporary: temporaries.append(name)
-            case .other: break
+            case .blocks, .other: break
             }
         }
         segments.sort()
@@ -227,6 +231,18 @@ private struct DirectoryRecovery {
         var nextIdentity = identity
         nextIdentity.boot = Boot(identity.boot.rawValue + 1)
         return nextIdentity
+    }
+
+    mutating func readLog(
+        _ content: (String) throws(RecoveryError) -> [UInt8]
+    ) throws(RecoveryError) -> RecoveryResult {
+        guard !listing.segments.isEmpty else { return try firstBoot() }
+        for number in listing.segments {
+            if let fresh = try readSegment(number, try content(DataFile.logName(number))) {
+                return fresh
+            }
+        }
+        return try finish()
     }
 
     /// Creates the log on the first boot of a formatted directory. On any later boot, a missing log
@@ -317,7 +333,9 @@ private struct DirectoryRecovery {
             durable: DurableState(
                 hardState: replay.tail.hardState, snapshot: snapshot, entries: entries,
                 mayLackTail: mayLackTail),
-            operations: operations, writer: writer, identity: nextIdentity, tornTail: tornTail)
+            operations: operations, writer: writer, identity: nextIdentity, tornTail: tornTail,
+            compactedThrough: min(
+                listing.snapshots.first ?? .zero, replay.lowestIndex?.previous ?? point.index))
     }
 
     private var deletions: [FileOperation] { listing.temporaries.map { .delete($0) } }

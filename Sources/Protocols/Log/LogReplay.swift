@@ -17,6 +17,8 @@ struct LogReplay: Equatable {
     private(set) var recordedSyncOffset = 0
     /// The highest index ever written to the last segment read.
     private(set) var highestIndex = LogIndex.zero
+    /// The lowest index of an entry in any segment, including replaced ones.
+    private(set) var lowestIndex: LogIndex?
     /// Where the surviving entries are.
     private(set) var files: FileIndex
 
@@ -270,6 +272,7 @@ struct LogReplay: Equatable {
         entries.append(entry)
         tail.end = SnapshotPoint(index: entry.index, term: entry.term)
         highestIndex = max(highestIndex, entry.index)
+        lowestIndex = min(lowestIndex ?? entry.index, entry.index)
         return nil
     }
 }

@@ -40,7 +40,9 @@ public struct LogWriter: Equatable, Sendable {
     /// next recovery must fail.
     public var guarded: LogPosition { LogPosition(segment: segment, offset: guardedOffset) }
     /// Where the entries and snapshots are that have been written, whether durable or not.
-    public private(set) var files: FileIndex
+    public internal(set) var files: FileIndex
+    /// The last block of the last scan; nil before the first block.
+    var lastScanned: BlockName?
 
     /// A segment's number and the highest index ever written to it.
     struct Segment: Equatable, Sendable {
@@ -67,7 +69,7 @@ public struct LogWriter: Equatable, Sendable {
     /// The point to which recovery reset the log, if it did. The next batch records it.
     private var pendingStart: SnapshotPoint?
     /// The indexes of the durable snapshot files, in ascending order.
-    private var snapshots: [LogIndex]
+    private(set) var snapshots: [LogIndex]
     /// The snapshots that are being written part by part.
     private var unfinished: [SnapshotFileWriter] = []
     /// The next batch starts a new segment, however small the current one is.
@@ -198,7 +200,7 @@ public struct LogWriter: Equatable, Sendable {
     public mutating func finish(_ snapshot: Snapshot) -> [FileOperation] {
         let file = unfinished.remove(at: position(of: snapshot.stored?.source))
         files.add(file.layout)
-        return file.finish(snapshot)
+        return willSave(snapshot) + file.finish(snapshot)
     }
 
     /// The operations that delete an unfinished snapshot.

@@ -6,12 +6,19 @@
 /// ```
 /// section = kind 1, checksum 4, length 8, body       numbers are little-endian
 /// 1 point and chunks of the snapshot    2 entries    3 an image: id, name, length; its bytes follow
-/// 4 the end: without it, the file is incomplete
+/// 4 the end: without it, the file is incomplete      5 a `DataBlock` that the snapshot refers to
 /// ```
 public struct Backup: Equatable, Sendable {
     private var point = SnapshotPoint.zero
     private var chunks: [[UInt8]] = []
     private var entries: [Entry] = []
+    /// The blocks to write after the entries.
+    fileprivate var manifest: [BlockName] = []
+    /// The blocks that were added. A streamed backup has the bytes of only those in `needed`.
+    private var blocks = OrderedMap<BlockName, DataBlock?>()
+    private var isStreamed = false
+    /// The blocks that the entries read; nil before the first block.
+    private var needed: Set<BlockName>?
     /// Set if the chunks are only on disk.
     private var stored: StoredSnapshot?
     /// Where to read the chunks and the evicted entries.
@@ -35,6 +42,8 @@ public struct Backup: Equatable, Sendable {
         case image = 3
         /// Marks the file as complete.
         case end = 4
+        /// Chat history that is not in the snapshot. These sections follow the entries.
+        case block = 5
     }
 
     /// The header of a section.
@@ -62,6 +71,13 @@ public struct Backup: Equatable, Sendable {
 
     public init() {}
 
+    /// This backup, for a reader that stores its blocks elsewhere. Its `state` only refers to them.
+    package var streamed: Backup {
+        var backup = self
+        backup.isStreamed = true
+        return backup
+    }
+
     /// Captures what the node has applied.
     init(_ raft: Raft, through applied: LogIndex) {
         point = raft.snapshot?.point ?? .zero
@@ -88,6 +104,7 @@ public struct Backup: Equatable, Sendable {
         private let backup: Backup
         private var chunk = 0
         private var entry = 0
+        private var block = 0
         /// True if the sequence has ended early, because a file is unreadable or damaged.
         public private(set) var hasFailed = false
 
@@ -96,7 +113,20 @@ public struct Backup: Equatable, Sendable {
         public mutating func next() -> [UInt8]? {
             guard !hasFailed else { return nil }
             if chunk < backup.chunkCount { return nextChunk() }
-            return entry < backup.entries.count ? nextEntries() : nil
+            if entry < backup.entries.count { return nextEntries() }
+            return block < backup.manifest.count ? nextBlock() : nil
+        }
+
+        private mutating func nextBlock() -> [UInt8]? {
+            guard let disk = backup.disk else { return nil }
+            let read = disk.index.packs.read([backup.manifest[block]])
+            block += 1
+            if let found = read.perform(on: disk.files).blocks.first {
+                return Backup.section(.block, found.encoded())
+            }
+            disk.onFailure(.unreadable(file: "block \(backup.manifest[block - 1])"))
+            hasFailed = true
+            return nil
         }
 
         private mutating func nextChunk() -> [UInt8]? {
@@ -143,13 +173,14 @@ public struct Backup: Equatable, Sendable {
 
     private static let sectionBytes = 256 << 10
 
-    /// The snapshot and entry sections, without images and the end marker.
+    /// The sections of the snapshot, the entries and the blocks, without images and the end marker.
     public var sections: Sections { Sections(self) }
 
     /// The total size of `sections`.
     public var length: Int {
         var length = stored?.size ?? chunks.reduce(0) { $0 + $1.count }
         length += chunkCount * (16 + Header.length)
+        length += manifest.totalLength + manifest.count * (BlockName.encodedSize + Header.length)
         var filled = 0
         for entry in entries {
             if filled == 0 { length += Header.length }
@@ -172,9 +203,28 @@ public struct Backup: Equatable, Sendable {
                 index: LogIndex(try reader.fixed64()), term: Term(try reader.fixed64()))
             chunks.append(Array(body.dropFirst(16)))
         case .entries: while !reader.isAtEnd { entries.append(try reader.readBackupEntry()) }
+        case .block: try add(DataBlock(decoding: body))
         case .image, .end: break
         }
     }
+
+    package mutating func add(_ block: DataBlock) throws(DecodeError) {
+        if isStreamed, needed == nil {
+            // Later messages are in memory, so an entry reads no block that it would not read now.
+            let state = try snapshotState()
+            let reads = entries.lazy.flatMap { state.blocks(readBy: $0) }
+            needed = Set(reads.flatMap(\.blocks).map(\.name))
+        }
+        blocks[block.name] = .some(needed?.contains(block.name) == false ? nil : block)
+    }
+
+    /// The blocks that the snapshot refers to, if its chunks are in memory.
+    package var blockNames: [BlockName] {
+        BlockManifest.names(inChunks: chunks.count) { chunks[$0] } ?? []
+    }
+
+    /// True if the snapshot refers to a block that was not added.
+    package var lacksBlocks: Bool { !blockNames.allSatisfy(blocks.contains) }
 
     /// Adds all sections of an answer to `GET /backup`.
     public mutating func add(sections bytes: [UInt8]) throws(DecodeError) {
@@ -196,8 +246,7 @@ public struct Backup: Equatable, Sendable {
         entries = durable.entries
     }
 
-    /// The state after the last entry.
-    public func state() throws(DecodeError) -> ReplicatedState {
+    private func snapshotState() throws(DecodeError) -> ReplicatedState {
         let snapshot = chunks.isEmpty ? nil : Snapshot(point: point, chunks: chunks)
         let durable = DurableState(snapshot: snapshot, entries: entries)
         guard let opened = try? FirstVersion.open(durable) else { throw .malformed }
@@ -206,6 +255,20 @@ public struct Backup: Equatable, Sendable {
             state = try ReplicatedState(snapshotChunks: snapshot.chunks)
         }
         guard state.applied == point else { throw .malformed }
+        return state
+    }
+
+    /// The state after the last entry.
+    public func state() throws(DecodeError) -> ReplicatedState {
+        var state = try snapshotState()
+        guard !lacksBlocks else { throw .truncated }
+        for reference in state.rooms.storedBlocks {
+            guard let block = blocks[reference.name] ?? nil else { continue }
+            state.services.chat.rooms.load(block, into: reference)
+        }
+        guard isStreamed || state.services.chat.rooms.loadAll({ _ in nil }) else {
+            throw .malformed
+        }
         var effects: [StateEffect] = []
         for entry in entries {
             guard entry.index == state.applied.index.next, !entry.isEvicted else {
@@ -234,6 +297,12 @@ extension Node {
     ) -> Backup {
         var backup = backup
         backup.disk = Backup.Disk(index: index, files: files, onFailure: onFailure)
+        guard let snapshot = raft.snapshot, !index.packs.isEmpty else { return backup }
+        // If a chunk is unreadable, the backup ends when it gets there.
+        let manifest = BlockManifest.names(inChunks: snapshot.chunkCount) {
+            try? index.read(chunk: $0, of: snapshot.point)?.perform(on: files).chunk
+        }
+        backup.manifest = manifest ?? []
         return backup
     }
 }

@@ -30,8 +30,12 @@ extension Node {
         }
         applyRulesOfBulks(to: &candidates, isQuery: message.isQuery)
         var (admitted, total, next) = (bulk, RequestInfo(size: 0), 0)
+        var blocks = BulkBlocks()
         for index in admitted.items.indices where admitted.items[index].error == nil {
-            let item = admit(&candidates[next], adding: &total, from: connection)
+            var item = admit(&candidates[next], adding: &total, from: connection)
+            if let operation = item.message, !blocks.add(operation, &core) {
+                item = .refused(.overloaded)
+            }
             guard item.error != .unauthenticated else {
                 return core.refuse(message, .unauthenticated, to: connection)
             }

@@ -87,7 +87,7 @@ extension Node {
         case (.messageNotFound, .edit(let number, _)?),
             (.messageNotFound, .deleteMessage(let number)?):
             let sequence = room.history.resolving(number)
-            return room.history[sequence]?.isDeleted == true ? "The message was deleted" : nil
+            return room.history.isDeleted(sequence) ? "The message was deleted" : nil
         default: return nil
         }
     }

@@ -1,5 +1,8 @@
 // What only the simulator and tests call, between two steps.
 extension Node {
+    /// For a copy of the node that only checkers see.
+    package mutating func replaceState(with state: ReplicatedState) { core.state = state }
+
     /// The invariants that are cheap enough to check often. A halted node need not satisfy them.
     package func checkInvariants(_ check: inout Invariants) {
         core.raft.checkInvariants(&check)

@@ -50,9 +50,11 @@ public struct Node: Machine {
         let before = core.raft.status
         handle(event)
         afterEvent(since: before)
-        if case .tick = event, core.halted == nil { releaseDelayed() }
+        let isTick = if case .tick = event { true } else { false }
+        if isTick, core.halted == nil { releaseDelayed() }
         if core.halted == nil { agents.afterStep(&core) }
-        if case .tick = event, core.halted == nil { core.flushProposals() }
+        if isTick, core.halted == nil { core.flushProposals() }
+        if core.halted == nil { core.finishBlockWork(isTick: isTick) }
         core.end(&out)
         updateDeadline()
     }
@@ -71,7 +73,8 @@ public struct Node: Machine {
         case .peer(let peer, .raft(let message)):
             core.failureDetector.recordContact(from: peer, at: core.now)
             guard core.hasSpace(for: message) else { return }
-            if core.peering.accepts(peer) { core.stepRaft(.message(peer, message)) }
+            guard core.peering.accepts(peer), !core.holdsBack(message, from: peer) else { return }
+            core.stepRaft(.message(peer, message))
         case .peer(let peer, .assignID(let id)):
             // The node may have adopted the peer's cluster before the new ID arrived.
             let isBlank = core.peering.founders.isEmpty
@@ -81,9 +84,14 @@ public struct Node: Machine {
         case .peer(_, .removed): core.halt(.removed)
         case .peer(let peer, .diskBudget(let budget)):
             if core.peering.accepts(peer) { core.onDiskBudget(budget, of: peer) }
+        case .peer(let peer, .blockRequest(let names)):
+            if core.peering.accepts(peer) { core.onBlockRequest(names, from: peer) }
+        case .peer(let peer, .blocks(let blocks)):
+            if core.peering.accepts(peer) { core.onBlocks(blocks) }
         case .peer(let peer, _): if core.peering.accepts(peer) { agents.onEvent(event, &core) }
         case .persisted(let token): core.stepRaft(.persisted(token))
         case .snapshotSaved(let token): core.stepRaft(.snapshotSaved(token))
+        case .storage(.blocks(let result)): onBlocks(result)
         case .storage(let result): core.onStorage(result)
         case .diskUsage(let usage): core.onDiskUsage(usage)
         case .connected(let connection): onConnected(connection)
@@ -268,6 +276,7 @@ public struct Node: Machine {
             guard let (number, read) = core.requests.nextRead(at: core.state.applied.index) else {
                 return
             }
+            if core.awaitsBlocks(for: read, number: number) { continue }
             if let late = read.late {
                 core.workSinceTick.requests += Work.lateAnswer
                 core.deliver(late)

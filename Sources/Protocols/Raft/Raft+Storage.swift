@@ -57,7 +57,7 @@ extension Raft {
         switch result {
         case .entries(let entries): log.load(entries)
         case .snapshotWritten(.leader, let bytes): onChunkWritten(bytes: bytes)
-        case .snapshotWritten(.local, _): break
+        case .snapshotWritten(.local, _), .blocks, .compacted: break
         case .segmentClosed(let highest):
             // After an installed snapshot, the log continues above anything that was written.
             let index = max(highest, snapshot?.point.index ?? .zero)
@@ -69,6 +69,13 @@ extension Raft {
     package var purgeThrough: LogIndex { storage?.purgeThrough ?? .zero }
 
     // MARK: Receiving a snapshot
+
+    /// True for the next chunk of the snapshot that is arriving.
+    package func awaits(_ chunk: SnapshotChunk, in term: Term) -> Bool {
+        guard let incoming, !incoming.isSaving, incoming.term == term else { return false }
+        return incoming.point == chunk.point && incoming.count == chunk.count
+            && incoming.chunks.count == chunk.number
+    }
 
     /// Adds the next chunk to a snapshot, and to its file.
     mutating func accept(

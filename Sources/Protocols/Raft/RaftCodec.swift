@@ -11,6 +11,7 @@ package enum PeerMessageKind: UInt8 {
     case assignID, removed
     case signal
     case diskBudget = 32
+    case blockRequest, blocks
 }
 
 extension RaftMessage: Writable {
@@ -68,7 +69,8 @@ extension RaftMessage: Writable {
         of kind: PeerMessageKind, from reader: inout ByteReader
     ) throws(DecodeError) -> RaftMessage.Body {
         switch kind {
-        case .hello, .images, .assignID, .removed, .signal, .diskBudget: throw .malformed
+        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .blockRequest, .blocks:
+            throw .malformed
         case .preVoteRequest: return .preVoteRequest(try reader.read())
         case .preVoteResponse: return .preVoteResponse(granted: try reader.flag())
         case .voteRequest: return .voteRequest(try reader.read())

@@ -17,6 +17,8 @@ public enum StorageRequest: Equatable, Sendable {
     /// Delete the log through an index that a durable snapshot covers, and all snapshots except
     /// those that are listed and the newest one.
     case compact(through: LogIndex, keeping: [LogIndex])
+    /// Only for a node with `NodeLimits.blockCacheBytes`.
+    case blocks(BlockRequest)
 }
 
 /// The driver's answer to a `StorageRequest`.
@@ -27,6 +29,10 @@ public enum StorageResult: Equatable, Sendable {
     case snapshotWritten(SnapshotSource, bytes: Int)
     /// No closed segment has an entry above this index.
     case segmentClosed(highest: LogIndex)
+    case blocks(BlockResult)
+    /// When the node started, its directory had no entry up to this index, and no snapshot before
+    /// it. A driver may deliver this first, unasked, to spare the node a purge.
+    case compacted(through: LogIndex)
 }
 
 /// Where a snapshot comes from. A node writes at most one from each source at a time.
@@ -93,6 +99,7 @@ extension StorageRequest: Writable {
         case .discardSnapshot(let source): writer.write(kind: 4, source)
         case .closeSegment: writer.write(kind: 5)
         case .compact(let index, let kept): writer.write(kind: 6, index, kept)
+        case .blocks(let request): writer.write(kind: 7, request)
         }
     }
 }
@@ -106,6 +113,8 @@ extension StorageResult: Wire {
                 kind: 1, AppendRequest(previous: previous, commit: .zero, entries: entries))
         case .snapshotWritten(let source, let bytes): writer.write(kind: 2, source, bytes)
         case .segmentClosed(let highest): writer.write(kind: 3, highest)
+        case .blocks(let result): writer.write(kind: 4, result)
+        case .compacted(let index): writer.write(kind: 5, index)
         }
     }
 
@@ -118,6 +127,8 @@ extension StorageResult: Wire {
             self = .entries(request.entries)
         case 2: self = .snapshotWritten(try reader.read(), bytes: try reader.read())
         case 3: self = .segmentClosed(highest: try reader.read())
+        case 4: self = .blocks(try reader.read())
+        case 5: self = .compacted(through: try reader.read())
         default: throw .malformed
         }
     }

@@ -139,3 +139,9 @@ package struct StateChange: Equatable, Sendable {
     /// The caller of the command that made the change.
     package var caller: String?
 }
+
+extension StateChange {
+    package init(freeing bytes: Int, of service: UInt8, key: TextKey) {
+        self.init(service: service, keys: [key], bytes: -bytes)
+    }
+}

@@ -31,8 +31,8 @@ public protocol Service: ServiceBytes {
     mutating func configure(_ limits: StateLimits)
     /// The number of items, such as rooms or locks.
     var count: Int { get }
-    /// An estimate of the memory in use. It must depend only on the state, and be 0 before the
-    /// first command.
+    /// An estimate of the memory in use. It must depend only on the state and on which blocks are
+    /// evicted, and be 0 before the first command.
     var byteCount: Int { get }
     /// The size that goes into the digest that members compare. Its formula must never change,
     /// whereas `byteCount` follows the layout in memory. Defaults to `byteCount`.

@@ -4,6 +4,8 @@ public struct SnapshotWriter: Sendable {
     private var stream = ByteWriter(capacity: 4_096)
     private var chunks: [[UInt8]] = []
     private var shared: [[UInt8]] = []
+    /// The chunks of the `BlockManifest`.
+    private var manifest: [ByteWriter] = []
     /// How many chunks `takeChunks` has returned. It keeps the first, which `finish` must change.
     private var takenCount = 0
     /// An estimate of the work so far, in bytes of the stream.
@@ -39,6 +41,16 @@ public struct SnapshotWriter: Sendable {
         }
     }
 
+    /// Refers to a block that is in a pack.
+    package mutating func refer(to name: BlockName) {
+        let fullSize = BlockManifest.namesPerChunk * BlockName.encodedSize
+        if manifest.last?.bytes.count ?? fullSize == fullSize { manifest.append(ByteWriter()) }
+        name.write(to: &manifest[manifest.count - 1])
+        work += BlockName.encodedSize
+    }
+
+    package var manifestChunkCount: Int { manifest.count }
+
     /// Returns the chunks of the stream that have been filled since the last call.
     package mutating func takeChunks() -> [[UInt8]] {
         let taken = Array(chunks.dropFirst(min(takenCount, 1)))
@@ -47,8 +59,8 @@ public struct SnapshotWriter: Sendable {
         return taken
     }
 
-    /// Returns all chunks: first the stream, with its length in its header, then the shared blocks.
-    /// Of those that were taken, it returns only the first, in its final form.
+    /// Returns all chunks: first the stream, with its length in its header, then the shared blocks,
+    /// then the manifest. Of those that were taken, it returns only the first, in its final form.
     package consuming func finish() -> [[UInt8]] {
         var result = chunks
         if !stream.bytes.isEmpty { result.append(stream.bytes) }
@@ -56,7 +68,7 @@ public struct SnapshotWriter: Sendable {
         for offset in 0..<8 {
             result[0][1 + offset] = UInt8(truncatingIfNeeded: length >> (8 * offset))
         }
-        return result + shared
+        return result + shared + manifest.map(\.bytes)
     }
 }
 
@@ -68,6 +80,8 @@ public struct SnapshotReader: Sendable {
     /// The chunks of the stream after the window, and the shared blocks; both in reverse order.
     private var unread: [[UInt8]]
     private var shared: [[UInt8]]
+    /// The names in the `BlockManifest` that are not read yet.
+    private var names: ArraySlice<BlockName> = []
     /// The size of `unread`.
     package private(set) var unreadBytes: Int
     /// The work for the shared blocks and for the stream before the window.
@@ -98,6 +112,12 @@ public struct SnapshotReader: Sendable {
         guard UInt64(total) == length else { throw .malformed }
         stream = ByteReader([])
         unread = chunks[..<used].reversed()
+        var manifest: [[BlockName]] = []
+        while chunks.count > used, let names = chunks.last.flatMap(BlockManifest.names) {
+            manifest.append(names)
+            chunks.removeLast()
+        }
+        names = ArraySlice(manifest.reversed().joined())
         shared = chunks[used...].reversed()
         unreadBytes = total
         chunks = []
@@ -138,8 +158,15 @@ public struct SnapshotReader: Sendable {
         return block
     }
 
+    /// Reads the next reference to a block that is in a pack.
+    package mutating func blockName() throws(DecodeError) -> BlockName {
+        guard let name = names.popFirst() else { throw .truncated }
+        earlierWork += BlockName.encodedSize
+        return name
+    }
+
     package func finish() throws(DecodeError) {
         try stream.finish()
-        guard shared.isEmpty, unread.isEmpty else { throw .trailingBytes }
+        guard shared.isEmpty, unread.isEmpty, names.isEmpty else { throw .trailingBytes }
     }
 }

@@ -18,6 +18,8 @@ public enum Work {
     public static let lateAnswer = 4
     /// Reading a page of jobs or messages.
     public static let page = 100
+    /// Loading an evicted block. A node charges for it, but it is not part of an entry's count.
+    package static let blockRead = 200
     /// A request of up to this much is paid for by the rate limits.
     public static let ordinary = 8
 

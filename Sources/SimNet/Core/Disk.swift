@@ -75,6 +75,7 @@ package struct Disk: Sendable {
             files[file(name)].bytes.append(contentsOf: bytes)
         case .overwrite(let name, let bytes): overwrite(file(name), bytes)
         case .truncate(let name, let length): truncate(file(name), to: length)
+        case .punchHole(let name, let range): punchHole(file(name), range)
         case .sync(let name):
             let number = file(name)
             files[number].syncedLength = files[number].bytes.count
@@ -116,6 +117,12 @@ package struct Disk: Sendable {
         }
         let count = min(bytes.count, files[number].bytes.count)
         files[number].bytes.replaceSubrange(0..<count, with: bytes)
+    }
+
+    private mutating func punchHole(_ number: Int, _ range: Range<Int>) {
+        var bytes = files[number].bytes
+        for offset in range.clamped(to: bytes.indices) { bytes[offset] = 0 }
+        overwrite(number, bytes)
     }
 
     private mutating func truncate(_ number: Int, to length: Int) {

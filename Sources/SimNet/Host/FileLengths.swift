@@ -25,6 +25,9 @@ struct FileLengths {
             guard let length = lengths[name] else { return missing }
             guard (0...length).contains(shorter) else { return "the file has \(length) bytes" }
             lengths[name] = shorter
+        case .punchHole(let name, let range):
+            guard lengths[name] != nil else { return missing }
+            guard range.lowerBound >= 0 else { return "the range begins before the file" }
         case .sync(let name): guard lengths[name] != nil else { return missing }
         case .rename(let old, let new):
             guard let length = lengths.removeValue(forKey: old) else { return missing }

@@ -169,6 +169,7 @@ struct RunLog {
         case .append(let name, let bytes): "append \(bytes.count) bytes to \(name)"
         case .overwrite(let name, let bytes): "overwrite \(bytes.count) bytes of \(name)"
         case .truncate(let name, let length): "truncate \(name) to \(length)"
+        case .punchHole(let name, let range): "punch a hole in \(name) at \(range)"
         case .sync(let name): "sync \(name)"
         case .rename(let old, let new): "rename \(old) to \(new)"
         case .delete(let name): "delete \(name)"

@@ -8,6 +8,7 @@ public struct Checkers: Sendable {
     private var summaries = PerNode<ReplicaSummary?>(nil)
     /// What each node that evicts entries has recovered or written since it started.
     private var written = PerNode(RaftLog())
+    package var blocks = BlockLibrary()
 
     private var electionSafety = ElectionSafetyChecker()
     private var termAndVote = TermAndVoteChecker()
@@ -68,6 +69,7 @@ public struct Checkers: Sendable {
         Checkers().nonServiceCounts.map(\.name) + [
             "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
             "convergence", "liveness", "endless", "backup", World.leftovers, DiskSpaceFuzzer.name,
+            World.blocks,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
     func isMuted(_ name: String) -> Bool { muted.contains(name) }
@@ -145,6 +147,7 @@ public struct Checkers: Sendable {
         let before = summaries[id]
         if node.pointer.pointee.configuration.limits.logTailBytes > 0 {
             for case .persist(let write, _) in effects { record(write, of: id) }
+            for case .storage(.blocks(let request)) in effects { blocks.record(request, of: id) }
             try checkStep(of: StoredReplica(node, written: written[id]), id, effects)
         } else {
             try checkStep(of: node, id, effects)
@@ -228,7 +231,7 @@ public struct Checkers: Sendable {
         try muted.filter(clusterTime.applied(id, node.pointer.pointee.state.stamp, at: worldTime))
         if let entry = node.entry(at: applied) { try muted.filter(clusterTime.applied(id, entry)) }
         if restore.isDue(applied) || restore.isDueForWaiters(node.pointer, applied) {
-            try muted.filter(restore.check(id, node.pointer.pointee.state))
+            try muted.filter(restore.check(id, blocks.loaded(node.pointer.pointee.state)))
         }
     }
 
@@ -409,6 +412,7 @@ public struct Checkers: Sendable {
                 try muted.filter(logMatching.willWrite(id, write.entries, node))
             case .send(_, .hello), .send(_, .images), .send(_, .assignID), .send(_, .removed),
                 .saveSnapshot, .compactLog, .reply, .deliver, .send(_, .diskBudget),
+                .send(_, .blockRequest), .send(_, .blocks),
                 .send(_, .signal), .close, .note, .halt, .call, .abandonCall, .imageFile, .storage:
                 break
             }

@@ -134,6 +134,8 @@ extension Digest {
             combine(message.body)
         case .signal(_, let index): combine(index.rawValue << 8 | 96)
         case .diskBudget(let budget): budget.digest(into: &self)
+        case .blockRequest(let names): names.digest(into: &self)
+        case .blocks(let blocks): blocks.map(\.name).digest(into: &self)
         }
     }
 

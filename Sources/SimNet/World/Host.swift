@@ -166,10 +166,12 @@ package struct HostStorage: Sendable {
 enum BackgroundJob: Sendable {
     /// Save a snapshot, and report it with the token.
     case save(Snapshot, token: UInt64)
-    /// Write or delete an unfinished snapshot, and report the result if there is one.
+    /// Write blocks, or write or delete an unfinished snapshot, and report the result if there is one.
     case write([FileOperation], StorageResult?)
     /// Complete a snapshot that was written in parts, and report it with the token.
     case finish([FileOperation], LogIndex, token: UInt64)
     /// Remove files that a snapshot has replaced.
     case removal([FileOperation])
+
+    var writesBlocks: Bool { if case .write(_, .blocks(.written)?) = self { true } else { false } }
 }

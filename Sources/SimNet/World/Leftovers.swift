@@ -107,7 +107,7 @@ extension World {
                 snapshotBytes = max(
                     snapshotBytes, environment.hosts[host].disk.read(name)?.count ?? 0)
             case .log: logBytes += environment.hosts[host].disk.read(name)?.count ?? 0
-            case .identity, .syncMark, .other: break
+            case .identity, .syncMark, .blocks, .other: break
             }
         }
         var found: [(name: String, count: Int)] = []

@@ -202,9 +202,10 @@ extension World {
         // A muted checker sets no verdict, and without one the run would never end.
         defer { if verdict == nil, phase == .finished { verdict = .held } }
         var digests: [UInt64] = []
-        for host in core {
+        let loaded = core.map(loadedNode)
+        for node in loaded {
             var digest = Digest()
-            nodes[host].state.digest(into: &digest)
+            node.state.digest(into: &digest)
             digests.append(digest.value)
         }
         digests.forEach { digest.combine($0) }
@@ -215,7 +216,7 @@ extension World {
         do throws(Violation) {
             try checkImages(on: core)
             try checkers.checkAnswers(clients)
-            try checkers.finished(core.map { nodes[$0] })
+            try checkers.finished(loaded)
             // The `federation` checker verifies room members from other clusters.
             if remoteClusters == nil {
                 try checkers.checkMemberships(clients, core.map { nodes[$0] })

@@ -1,5 +1,6 @@
 extension Options {
     /// In two runs of three, nodes keep old entries and snapshots only on disk, as `parley-node` does.
+    /// In half of those, they keep cold blocks there too.
     mutating func drawStorage(from prng: inout Prng) {
         guard prng.chance(2, in: 3) else { return }
         limits.logTailBytes = prng.chance(1, in: 4) ? 1 : 1 << prng.int(in: 8..<16)
@@ -8,5 +9,10 @@ extension Options {
         if prng.chance(1, in: 2) {
             limits.erasureDelay = .milliseconds(Int64(prng.int(in: 500..<20_000))) * load.stretch
         }
+        // The step models do not know that a step may have to wait for a block.
+        guard mix != .calm, !usesStepModels, prng.chance(2, in: 3) else { return }
+        limits.blockCacheBytes = prng.chance(1, in: 4) ? 1 : 1 << prng.int(in: 8..<14)
+        limits.blockIdleTime = .milliseconds(prng.chance(1, in: 4) ? 0 : 1 << prng.int(in: 4..<13))
+        state.historyBlockBytes = min(state.historyBlockBytes, 1 << prng.int(in: 7..<14))
     }
 }

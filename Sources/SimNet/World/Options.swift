@@ -488,6 +488,7 @@ extension Options: CustomStringConvertible {
         if upgrades { parts.append("upgrades") }
         if imageDiskFactor > 1 { parts.append("imageDisk=\(imageDiskFactor)x") }
         if usesStepModels { parts.append("stepModels") }
+        if limits.blockCacheBytes > 0 { parts.append("blockCache=\(limits.blockCacheBytes)") }
         if leaves { parts.append("leaves") }
         if load.crowd > 0 { parts.append("crowd=\(load.crowd)") }
         if !load.focus.isEmpty { parts.append("focus=\(OptionField.text(of: load.focus))") }

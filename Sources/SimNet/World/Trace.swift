@@ -77,6 +77,8 @@ package enum Trace {
         case .removed: "removed"
         case .signal(let signal, _): "signal \(signal.name)"
         case .diskBudget: "disk budget"
+        case .blockRequest(let names): "wants \(names.count) blocks"
+        case .blocks(let blocks): "\(blocks.count) blocks"
         }
     }
 

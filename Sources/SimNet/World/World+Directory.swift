@@ -10,12 +10,13 @@ extension World {
             switch DataFile(name: name) {
             case .temporary: fail(World.leftovers, "\(id) starts and keeps \(name)")
             case .log(let number): segments.append(number)
-            case .identity, .snapshot, .syncMark, .other: break
+            case .identity, .snapshot, .syncMark, .blocks, .other: break
             }
         }
         if let first = segments.min(), segments.max() != first + UInt64(segments.count - 1) {
             fail(World.leftovers, "\(id) starts and keeps segments before a gap: \(segments)")
         }
+        checkPacks(host, of: recovered.writer, snapshot: recovered.durable.snapshot)
         let powerLosses = environment.hosts[host].powerLosses
         if recovered.durable.mayLackTail, hosts[host].powerLossesAtCleanStart == powerLosses,
             !hosts[host].isDamaged, !hosts[host].wasRestored

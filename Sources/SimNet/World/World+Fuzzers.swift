@@ -11,7 +11,7 @@ extension World {
             if options.load.hasChatUpdates, !checkers.isMuted(RejoinFuzzer.name),
                 let host = nodes.indices.first(where: { environment.hosts[$0].status == .up })
             {
-                try RejoinFuzzer.run(restoring: nodes[host].state, &prng)
+                try RejoinFuzzer.run(restoring: loadedNode(host).state, &prng)
             }
             if options.limits.logTailBytes > 0, !checkers.isMuted(DiskSpaceFuzzer.name),
                 prng.chance(1, in: 8)

@@ -212,6 +212,12 @@ extension World {
             fail("halt", "\(hosts[host].id) cannot read the snapshot at \(index.rawValue)")
         case .outdated(let version):
             fail("halt", "\(hosts[host].id) does not know version \(version) of its cluster")
+        case .blockLost(let index):
+            // A read that was damaged counts as a lost block if the node is paused past the deadline.
+            guard phase == .chaos else {
+                return fail("halt", "\(hosts[host].id) lacks a block for entry \(index.rawValue)")
+            }
+            crashAndRestart(host, .nothing)
         case .diverged(let index):
             fail(
                 "halt",
@@ -298,7 +304,7 @@ extension PeerMessage {
     var isSentOncePerLink: Bool {
         switch self {
         case .hello, .assignID, .removed: true
-        case .raft, .images, .signal, .diskBudget: false
+        case .raft, .images, .signal, .diskBudget, .blockRequest, .blocks: false
         }
     }
 }

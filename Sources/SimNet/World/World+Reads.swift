@@ -48,6 +48,7 @@ extension World {
         case .compact(let index, let kept):
             compact(index, keeping: kept, host)
             if stepFailures.prng.chance(1, in: 16) { checkBackup(host) }
+        case .blocks(let request): perform(request, host)
         }
     }
 
@@ -90,7 +91,7 @@ extension World {
         var files = DiskFiles(disk: environment.hosts[host].disk)
         do throws(RecoveryError) {
             let content = try read.perform(on: files)
-            hosts[host].storage.reads.append(completion(content))
+            finishRead(completion(content), host)
             if stepFailures.prng.chance(1, in: 8) {
                 files.flippedBit = stepFailures.prng.int(in: 0..<1 << 24)
                 if let damaged = try? read.perform(on: files), damaged != content {
@@ -98,8 +99,12 @@ extension World {
                 }
             }
         } catch {
-            hosts[host].storage.reads.append(.failure(error))
+            finishRead(.failure(error), host)
         }
+    }
+
+    mutating func finishRead(_ completion: StorageCompletion, _ host: Int) {
+        hosts[host].storage.reads.append(completion)
         guard hosts[host].storage.reads.count == 1 else { return }
         let time = now + environment.diskDelay(host)
         push(.filesRead, at: time, host: host, epoch: environment.hosts[host].processEpoch)
@@ -152,9 +157,12 @@ extension World {
             snapshot: try? Snapshot(
                 decoding: disk.read(name) ?? [], file: name, incarnation: hosts[host].incarnation),
             entries: (0..<count).compactMap { log.entry(at: point.index.next + $0) })
-        var found = Backup()
+        var (found, complete) = (Backup(), Backup(expected))
+        // A block that is being repaired is unreadable until its new copy is written.
+        guard !hosts[host].storage.backgroundJobs.contains(where: \.writesBlocks) else { return }
+        for name in complete.blockNames { try? checkers.blocks[name].map { try complete.add($0) } }
         guard
-            (try? found.add(sections: file)) == nil || found != Backup(expected)
+            (try? found.add(sections: file)) == nil || found != complete
                 || file.count != backup.length
         else { return }
         fail("backup", "\(hosts[host].id) reads a wrong backup from its disk")

@@ -127,7 +127,8 @@ extension World {
         else { return }
         hosts[host].storage.compactedThrough = max(hosts[host].storage.compactedThrough, index)
         checkCompaction(through: index, keeping: kept, operations, host)
-        if !operations.isEmpty { enqueue(.removal(operations), host) }
+        let removals = operations + (hosts[host].storage.writer?.freeBlocks() ?? [])
+        if !removals.isEmpty { enqueue(.removal(removals), host) }
     }
 
     private mutating func beginBackgroundJob(_ host: Int) {
@@ -162,6 +163,8 @@ extension World {
             arrive(.snapshotSaved, host, payload: UInt32(truncatingIfNeeded: token))
         } else if case .write(_, let result?)? = finished {
             complete(.result(result), host)
+        } else if case .removal? = finished {
+            checkPacksAfterCompaction(host)
         }
         guard environment.hosts[host].status == .up, !hosts[host].storage.isBackgroundBusy else {
             return
@@ -316,7 +319,7 @@ extension World {
             case .snapshot(let index):
                 if index >= newestSnapshot?.index ?? .zero { newestSnapshot = (name, index) }
             case .identity: if !logOnly { files.append((name, .max)) }
-            case .syncMark, .temporary, .other: break
+            case .syncMark, .blocks, .temporary, .other: break
             }
         }
         if !logOnly, let newestSnapshot {

@@ -178,7 +178,7 @@ public struct World: Sendable {
         let muted = options.ablation.checkers + (options.slicesEntries ? ["requests", "calm"] : [])
         checkers = Checkers(drift: options.clockDrift, muted: muted)
         checkers.calm = CalmChecker(options.calm)
-        checkers.usesStepModels = options.usesStepModels
+        checkers.usesStepModels = options.usesStepModels && options.limits.blockCacheBytes == 0
         checkers.chat.limits = options.state
         let clientCount = clients.count
         connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))

@@ -14,7 +14,7 @@ struct RecordingCost {
         switch item {
         case .event(let event, let time, _): events.append((event, time))
         case .check, .fullCheck, .end: break
-        case .configuration, .durable, .snapshotChunk, .entry, .started:
+        case .configuration, .durable, .snapshotChunk, .entry, .started, .dataBlock:
             try replay.apply(item)
             initialNode = replay.node
             startedAt = replay.startedAt

@@ -108,6 +108,8 @@ private struct Cluster {
         case .overwrite(let name, let bytes):
             files[name]!.replaceSubrange(..<bytes.count, with: bytes)
         case .truncate(let name, let length): files[name]!.removeSubrange(length...)
+        case .punchHole(let name, let range):
+            for offset in range.clamped(to: files[name]!.indices) { files[name]![offset] = 0 }
         case .rename(let old, let new): (files[new], files[old]) = (files[old], nil)
         case .delete(let name): files[name] = nil
         case .sync, .syncDirectory: break

@@ -12,6 +12,7 @@ private func decode(_ bytes: [UInt8]) -> Result<PeerMessage, DecodeError> {
 @Suite("Peer codec")
 struct PeerCodecTests {
     static let read = ReadID(boot: Boot(300), sequence: 70_000)
+    static let block = DataBlock(key: .max, bytes: [1, 2, 3])
     static let hello = PeerHello(
         incarnation: Incarnation(.max), oldestVersion: 1, newestVersion: .max,
         configured: [node(1), node(2), node(.max)],
@@ -55,7 +56,7 @@ struct PeerCodecTests {
         bodies.map {
             .raft(RaftMessage(group: GroupID(.max), term: Term(1 << 61), body: $0))
         } + [
-            .hello(hello),
+            .hello(hello), .blockRequest([block.name]), .blocks([block]),
             .hello(
                 PeerHello(
                     incarnation: Incarnation(1), oldestVersion: 1, newestVersion: 1,

@@ -292,6 +292,10 @@ struct RecordingTests {
             .timeZone("Europe/Berlin", tzif: [1, 2]),
             .storage(.snapshotWritten(.leader, bytes: 9)),
             .storage(.segmentClosed(highest: LogIndex(4))),
+            .storage(.compacted(through: LogIndex(4))), .storage(.blocks(.written)),
+            .storage(.blocks(.read([PeerCodecTests.block], damaged: [], for: node(2)))),
+            .storage(.blocks(.missing([PeerCodecTests.block.name], ticket: 7))),
+            .storage(.blocks(.scanned(damaged: [PeerCodecTests.block.name], isLast: true))),
             .storage(
                 .entries([
                     Entry(

@@ -53,6 +53,10 @@ struct LogTestDisk {
             file.stale = LogTestDisk.overlay(file.current, over: file.stale)
             file.current.removeLast(file.current.count - length)
             files[name] = file
+        case .punchHole(let name, let range):
+            for offset in range.clamped(to: files[name]!.current.indices) {
+                files[name]!.current[offset] = 0
+            }
         case .sync(let name):
             files[name]!.durable = files[name]!.current
             files[name]!.stale = LogTestDisk.overlay(files[name]!.current, over: files[name]!.stale)
@@ -82,7 +86,7 @@ struct LogTestDisk {
                 files[to] = unlinked[to]
             case .delete(let name):
                 if prng.chance(1, in: 2) { files[name] = unlinked[name] }
-            case .append, .overwrite, .truncate, .sync, .syncDirectory: break
+            case .append, .overwrite, .truncate, .punchHole, .sync, .syncDirectory: break
             }
         }
         for name in names { files[name] = LogTestDisk.crashed(files[name]!, &prng) }

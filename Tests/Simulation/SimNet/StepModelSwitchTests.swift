@@ -19,6 +19,8 @@ struct StepModelSwitchTests {
         expectSameRun { isOn in
             var options = Options.draw(mix: .swarm, seed: seed, duration: .seconds(15))
             options.usesStepModels = isOn
+            // The models never run on nodes that evict blocks.
+            options.limits.blockCacheBytes = 0
             var world = World(seed: seed, options: options)
             return world.run()
         }

@@ -44,11 +44,12 @@ extension NodeSettings {
         limits.memberLimit =
             try source.number("MEMBER_LIMIT", of: "members", in: 0...10_000_000) ?? 10_000
         var history = StateLimits().history
-        history.count =
-            try source.number("HISTORY_COUNT", of: "messages", in: 1...10_000_000) ?? history.count
-        history.bytes =
-            try source.size("HISTORY_BYTES", from: 1 << 16, "a size of at least 64K, as 64M or 1G")
-            ?? history.bytes
+        let count = try source.number("HISTORY_COUNT", of: "messages", in: 0...1_000_000_000_000)
+        let bytes = try source.size(
+            "HISTORY_BYTES", from: 1 << 16, orZero: true,
+            "0, or a size of at least 64K, as 64M or 1G")
+        history.count = count == 0 ? HistoryLimits.unlimited : count ?? history.count
+        history.bytes = bytes == 0 ? HistoryLimits.unlimited : bytes ?? history.bytes
         history.age = try source.seconds("HISTORY_AGE", in: 0...3_153_600_000) ?? .zero
         limits.history = history
         edge.pingInterval = try source.seconds("PING_INTERVAL", in: 1...3_600) ?? .seconds(25)
@@ -61,6 +62,7 @@ extension NodeSettings {
         let share = memoryLimit.map { max(($0 >> 20 - 128) / 3, 16) << 20 } ?? .max
         limits.stateBytes = explicit ?? min(share, NodeLimits().stateBytes)
         limits.restoreBytes = max(limits.stateBytes / 4, 64 << 20)
+        limits.blockCacheBytes = min(limits.stateBytes / 2, 64 << 20)
         (memoryWarning, stateLimitNote) = (nil, nil)
         if explicit == nil, let memoryLimit, share < NodeLimits().stateBytes {
             stateLimitNote =

@@ -93,7 +93,7 @@ struct SettingSource {
 
     /// A size: `512M`, `2 GB`, `65536K` or a plain number of bytes.
     func size(
-        _ variable: String, from minimum: Int, _ expected: String
+        _ variable: String, from minimum: Int, orZero: Bool = false, _ expected: String
     ) throws(SettingError) -> Int? {
         try value(variable, expected) { text in
             let units: [Character: Int] = ["K": 10, "M": 20, "G": 30]
@@ -105,7 +105,7 @@ struct SettingSource {
                 shift == nil || (0..<1 << 20).contains(count)
             else { return nil }
             let bytes = count << (shift ?? 0)
-            return bytes >= minimum ? bytes : nil
+            return bytes >= minimum || orZero && bytes == 0 ? bytes : nil
         }
     }
 }

@@ -124,8 +124,9 @@ extension Setting {
         .init(
             "caller_connections", "number",
             "maximum connections per authenticated caller; 0: unlimited (0)"),
-        .init("history_count", "number", "maximum messages in a room's history (10000)"),
-        .init("history_bytes", "64M", "maximum size of a room's history (64M)"),
+        .init(
+            "history_count", "number", "maximum messages in a room's history; 0: unlimited (10000)"),
+        .init("history_bytes", "64M", "maximum size of a room's history; 0: unlimited (64M)"),
         .init("history_age", "seconds", "how long a room keeps a message; 0: forever (0)"),
         .init("room_limit", "number", "maximum number of rooms; 0: unlimited (10000)"),
         .init("member_limit", "number", "maximum members per room; 0: unlimited (10000)"),

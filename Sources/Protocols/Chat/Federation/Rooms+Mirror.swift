@@ -60,6 +60,13 @@ extension Rooms {
         let isGap = message.sequence > last + 1
         guard canSkip || !isGap else { return false }
         guard History.fits(message) else { return true }
+        var limits = limits
+        if entry.version >= BlockManifest.since {
+            // A mirror stays in memory, so it keeps the default limits instead of none.
+            let (none, defaults) = (HistoryLimits.unlimited, StateLimits())
+            if limits.historyCount == none { limits.historyCount = defaults.historyCount }
+            if limits.historyBytes == none { limits.historyBytes = defaults.historyBytes }
+        }
         change(id) { room in
             if isGap { room.history = History(after: message.sequence - 1) }
             _ = room.history.append(message, stamp: entry.stamp, limits: limits)

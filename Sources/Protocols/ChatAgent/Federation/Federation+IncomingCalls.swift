@@ -2,6 +2,7 @@
 extension Federation {
     /// The approximate maximum size of a room list or a room's history, as XML.
     private static let maximumHostedBytes = 12 << 20
+    private static let xmlPerMessage = 700
     /// The answer to a join with `since` ends after this many bytes of content.
     private static let maximumCatchUpBytes = 256 << 10
 
@@ -174,14 +175,16 @@ extension Federation {
         guard let pending = pendingCommands.removeValue(forKey: number), pending.caller != nil
         else { return }
         let result = outcome.ofChat
-        guard let (cluster, item) = outboxItem(before: pending, result, node),
-            let number = node.state.clusters.table[cluster]?.outbox.lastNumber(of: item)
-        else { return reply(to: pending, result, &node) }
         let deadline = node.now + node.configuration.federation.callTimeout
-        heldAnswers.append(
-            HeldAnswer(
-                pending: pending, result: result, cluster: cluster, number: number,
-                deadline: deadline))
+        var held = HeldAnswer(pending: pending, result: result, deadline: deadline)
+        if let (cluster, item) = outboxItem(before: pending, result, node),
+            let number = node.state.clusters.table[cluster]?.outbox.lastNumber(of: item)
+        {
+            (held.cluster, held.number) = (cluster, number)
+        } else if !awaitsHistory(for: held, &node) {
+            return reply(to: pending, result, &node)
+        }
+        heldAnswers.append(held)
         wake(deadline)
     }
 
@@ -242,7 +245,7 @@ extension Federation {
         }
     }
 
-    /// Answers legacy systems once the event for their call was delivered, or cannot be.
+    /// Answers the held calls that need not wait any longer, or cannot.
     mutating func answerHeldCalls(_ node: inout NodeCore) {
         for held in heldAnswers {
             let waits = node.state.clusters.table.read(held.cluster) {
@@ -252,12 +255,19 @@ extension Federation {
             // failures.
             let status = peerStatuses[held.cluster]
             let isFinished = max(status?.cursor ?? 0, status?.failed ?? 0) >= held.number
-            guard waits != true || isFinished || held.deadline <= node.now else {
+            let isDelivered = waits != true || isFinished || held.deadline <= node.now
+            let isLoading = isDelivered && awaitsHistory(for: held, &node)
+            guard isDelivered && !isLoading || held.deadline <= node.now else {
                 wake(held.deadline)
                 continue
             }
             heldAnswers.removeAll { $0.pending.caller == held.pending.caller }
-            reply(to: held.pending, held.result, &node)
+            if isLoading, let caller = held.pending.caller {
+                node.reply(
+                    caller, .answer(.refused(.unknown, "The history cannot be read just now")))
+            } else {
+                reply(to: held.pending, held.result, &node)
+            }
         }
     }
 
@@ -302,37 +312,54 @@ extension Federation {
 
     // MARK: Rooms and histories
 
+    /// True if the answer to a join needs messages that are evicted.
+    private func awaitsHistory(for held: HeldAnswer, _ node: inout NodeCore) -> Bool {
+        guard case (.join(_, let room, _, _)?, .success) = (held.pending.operation, held.result),
+            let caller = held.pending.caller, let history = node.state.room(room)?.history
+        else { return false }
+        let since = held.pending.since
+        let needed = node.state.rooms.blocks(
+            of: room, in: sequences(after: since, in: history, node), isForward: since != nil,
+            maxBytes: since == nil ? Self.maximumHostedBytes : Self.maximumCatchUpBytes)
+        return node.awaits(needed, for: .call(caller))
+    }
+
+    /// The messages that the answer to a join has at most. A legacy system sends no `since`.
+    private func sequences(after since: UInt64?, in history: History, _ node: NodeCore)
+        -> Range<UInt64>
+    {
+        let all = history.firstSequence..<history.lastSequence + 1
+        guard let since else { return all.suffix(Self.maximumHostedBytes / Self.xmlPerMessage) }
+        let missed = (min(since, history.lastSequence) + 1..<all.upperBound).clamped(to: all)
+        return missed.prefix(max(1, node.configuration.limits.joinHistory))
+    }
+
     private func joined(_ id: UniqueID, since: UInt64?, _ node: NodeCore) -> FederationAnswer {
         guard let room = node.state.room(id) else { return .refused(.roomNotFound) }
         var hosted = hosted(room, node)
         if since != nil { hosted.lastSequence = room.history.lastSequence }
-        let messages = since.map { page(of: id, after: $0, node) } ?? fullHistory(of: id, node)
+        let wanted = sequences(after: since, in: room.history, node)
+        let messages =
+            since == nil ? newest(of: wanted, in: room.history) : page(of: wanted, in: room.history)
         return .joined(hosted, members: node.state.members(of: id), messages: messages.map(\.plain))
     }
 
-    /// The messages after `since`, as many as fit in one answer. The cluster requests the rest with
-    /// another join.
-    private func page(
-        of room: UniqueID, after since: UInt64, _ node: NodeCore
-    ) -> [ChatMessage] {
-        let limit = max(1, node.configuration.limits.joinHistory)
+    /// The first messages, as many as fit in one answer. The cluster requests the rest with another
+    /// join.
+    private func page(of sequences: Range<UInt64>, in history: History) -> [ChatMessage] {
         var bytes = 0
-        return Array(
-            node.state.messages(in: room, after: since, limit: limit).prefix { message in
-                defer { bytes += message.content.utf8.count }
-                return bytes < Federation.maximumCatchUpBytes
-            })
+        return history.lazyMessages(sequences).prefix { message in
+            defer { bytes += message.content.utf8.count }
+            return bytes < Federation.maximumCatchUpBytes
+        }
     }
 
     /// The newest messages that fit in one answer, for a legacy system. It asks only once, and its
     /// clients display a message only after all earlier ones.
-    private func fullHistory(of room: UniqueID, _ node: NodeCore) -> [ChatMessage] {
-        let perMessage = 700
+    private func newest(of sequences: Range<UInt64>, in history: History) -> [ChatMessage] {
         var bytes = 0
-        let newest = node.state.lastMessages(
-            in: room, limit: Federation.maximumHostedBytes / perMessage)
-        let fitting = newest.reversed().prefix { message in
-            bytes += perMessage + 2 * message.content.utf8.count
+        let fitting: [ChatMessage] = history.lazyMessages(sequences.reversed()).prefix { message in
+            bytes += Self.xmlPerMessage + 2 * message.content.utf8.count
             return bytes <= Federation.maximumHostedBytes
         }
         return fitting.reversed().map(\.withoutEpoch)

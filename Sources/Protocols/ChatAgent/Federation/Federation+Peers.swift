@@ -218,6 +218,12 @@ extension Federation {
             for (number, item) in items.elements(from: cursor + 1) {
                 // A join waits until all items before it are confirmed.
                 if case .join = item, items.first?.key != number { break }
+                if case .message(let room, let sequence) = item,
+                    node.awaits(
+                        node.state.rooms.blocks(of: room, holding: [sequence]), for: .outbox(peer))
+                {
+                    break
+                }
                 cursor = number
                 guard let call = call(for: item, node) else { continue }
                 peerStatuses.update(peer) { status in

@@ -83,14 +83,14 @@ struct Federation: Equatable, Sendable {
         var mayHaveHappened = false
     }
 
-    /// An answer to a legacy system. It is held until the broadcast of the same message or join has
-    /// been delivered to that system, or has failed.
+    /// An answer to a join that waits for evicted messages, or one to a legacy system. That is held
+    /// until the broadcast of the same message or join has been delivered there, or has failed.
     struct HeldAnswer: Equatable, Sendable {
         var pending: PendingCommand
         var result: Result<ChatAnswer, Refusal>
-        var cluster: ClusterName
-        /// The number of that broadcast in the cluster's outbox.
-        var number: UInt64
+        var cluster = ClusterName("")
+        /// The number of that broadcast in the cluster's outbox; 0 if there is none.
+        var number: UInt64 = 0
         var deadline: Instant
     }
 

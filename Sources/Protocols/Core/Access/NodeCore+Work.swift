@@ -11,13 +11,15 @@ extension NodeCore {
         configuration.access == .closed && configuration.limits.callerWork > 0
     }
 
+    /// Catching up on old entries uses up nobody's budget.
+    @inline(__always) var isApplyingRecentEntries: Bool {
+        session != nil && latestClusterTime(at: now) - state.stamp < WorkBudgets.burst
+    }
+
     /// Charges for an entry, and proposes this node's commands again that it had no time for.
     package mutating func finishWork(_ report: ApplyReport) {
         workSinceTick.entries += report.work
-        // Catching up on old entries uses up nobody's budget.
-        if !report.charges.isEmpty, session != nil,
-            latestClusterTime(at: now) - state.stamp < WorkBudgets.burst
-        {
+        if !report.charges.isEmpty, isApplyingRecentEntries {
             for item in report.charges { charge(item.work, to: TextKey(item.caller)) }
         }
         for ticket in report.unfinished {
@@ -39,7 +41,7 @@ extension NodeCore {
         if let caller = clients.access(of: connection)?.callerKey { charge(work, to: caller) }
     }
 
-    private mutating func charge(_ work: Int, to caller: TextKey) {
+    mutating func charge(_ work: Int, to caller: TextKey) {
         guard chargesCallers else { return }
         for _ in 0..<2 { _ = budgets.fullAt.popFirst(through: now) }
         let refill = Interval.microseconds(Int64(work * 100 / configuration.limits.callerWork))

@@ -1,9 +1,9 @@
 /// How much a member's disk can hold. Members tell each other, because all store what any admits.
 ///
 /// ```
-/// | other programs | margin | images | snapshot | log | next snapshot |
-///                  |<------------------- bytes ---------------------->|
-///                                    |<------------ room ------------>|
+/// | other programs | margin | images | blocks | snapshot | log | next snapshot |
+///                  |<------------------------ bytes -------------------------->|
+///                                             |<------------ room ------------>|
 /// ```
 public struct DiskBudget: Equatable, Sendable {
     /// The size of the file system.
@@ -29,6 +29,13 @@ public struct DiskBudget: Equatable, Sendable {
     }
 
     var margin: Int { Self.margin(capacity: capacity) }
+
+    /// What is left for everything else if the packs hold this much.
+    func without(blockBytes: Int) -> DiskBudget {
+        var budget = self
+        budget.bytes -= blockBytes
+        return budget
+    }
 
     /// May be negative.
     func room(imageBytes: Int) -> Int { bytes - margin - (holdsImages ? imageBytes : 0) }

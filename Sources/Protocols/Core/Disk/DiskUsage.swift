@@ -5,7 +5,7 @@ public struct DiskUsage: Equatable, Sendable {
     public var free: Int
     /// The space that the driver has preallocated, and gives to writes when nothing else is free.
     public var ballast = 0
-    /// The log and all snapshots.
+    /// The log, all snapshots and the packs.
     public var files = 0
     /// The part of `files` that is in unfinished snapshots.
     public var unfinished = 0

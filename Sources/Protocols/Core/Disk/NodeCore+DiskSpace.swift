@@ -22,6 +22,8 @@ package struct DiskSpace: Equatable, Sendable {
     /// The size of the entries and of the leader's snapshots that were written since the last
     /// compaction for space; at first, unknown.
     var writtenBytes = DiskUsage.maxBytes
+    /// The size of the state's blocks in packs, at the last measurement.
+    fileprivate var blockBytes = 0
     /// The files of the last compaction may still take space until then.
     var deletingUntil = Instant.zero
     /// The local snapshot in progress is no purge, so it may free nothing: followers may still need
@@ -61,7 +63,10 @@ extension NodeCore {
             holdsImages: usage.holdsImages)
         if disk.isSnapshotOptional, logRoom(usage) == 0 { abandonSnapshot() }
         budget.logRoom = logRoom(usage)
-        let room = budget.room(imageBytes: imageBytes)
+        let blockBytes = blockBytes
+        let room = budget.without(blockBytes: blockBytes).room(imageBytes: imageBytes)
+        // Blocks that the state has dropped are garbage, like old entries.
+        disk.writtenBytes += max(exchange(&disk.blockBytes, with: blockBytes) - blockBytes, 0)
         budget.isOverrun =
             usage.isBlocked || room <= 0 || footprint > room + max(room, 0) / 4 + budget.margin / 4
         disk.usage = usage
@@ -126,7 +131,7 @@ extension NodeCore {
         }
         var limits = DiskLimits(hasHealthyMajority: healthy > voters.count / 2)
         for (member, report) in disk.reports where voters.contains(member) {
-            let budget = report.budget
+            let budget = report.budget.without(blockBytes: blockBytes)
             // Like any other failure of a minority, this must not stop the cluster.
             if budget.isOverrun, limits.hasHealthyMajority { continue }
             let limit = budget.stateLimit(imageBytes: imageBytes) - state.services.snapshotExcess
@@ -146,6 +151,7 @@ extension NodeCore {
     private var stateBytes: Int { state.byteCount + state.services.snapshotExcess }
     package var nextSnapshotBytes: Int { DiskUsage.snapshotBytes(stateBytes: stateBytes) }
     private var footprint: Int { DiskBudget.footprint(stateBytes: stateBytes) }
+    private var blockBytes: Int { state.rooms.blockSizes.stored }
     /// An upload counts with its declared length, so that it can always be finished.
     private var imageBytes: Int { min(Int(clamping: state.images.totalLength), DiskUsage.maxBytes) }
 
@@ -154,7 +160,8 @@ extension NodeCore {
         guard let budget = disk.reports[configuration.id]?.budget else { return nil }
         let images = budget.holdsImages ? imageBytes : 0
         return PoolUsage(
-            "disk", used: budget.margin + images + footprint, limit: max(budget.bytes, 1),
+            "disk", used: budget.margin + images + blockBytes + footprint,
+            limit: max(budget.bytes, 1),
             caller: images > footprint ? state.images.lengthByOwner.largest : ledger.largestHolder)
     }
 
@@ -191,6 +198,12 @@ extension NodeCore {
         return pending + info.precedingSize + info.size > allowance ? .overloaded : nil
     }
 
+    /// How much may be added to the packs now, without taking the space that the log needs.
+    var roomForBlocks: Int {
+        disk.reports[configuration.id].map { ($0.budget.logRoom - $0.budget.margin / 2) / 2 }
+            ?? .max
+    }
+
     // MARK: Compaction
 
     /// False if a snapshot would only take the space that the log needs for deletions.
@@ -222,7 +235,7 @@ extension NodeCore {
     /// Replaces the whole log with a snapshot once the files take half of their room, unless that
     /// would free too little.
     private mutating func compactIfShort(_ usage: DiskUsage, room: Int, logRoom: Int) {
-        let files = usage.files - usage.unfinished
+        let files = usage.files - usage.unfinished - blockBytes
         // Closing another segment would keep a purge that is being saved from freeing its files.
         guard files >= room / 2, configuration.limits.logTailBytes > 0, hasSpaceForSnapshot,
             !storage.purge.needsSnapshot, raft.canTakeSnapshot

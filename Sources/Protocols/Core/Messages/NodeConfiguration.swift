@@ -28,7 +28,7 @@ public struct NodeConfiguration: Equatable, Sendable {
     public static let oldestVersion: UInt32 = 2
     /// The newest cluster version. A release that adds a service or changes the result of an entry
     /// raises it; `AppliedEntry.version` distinguishes old entries from new ones.
-    public static let newestVersion: UInt32 = 14
+    public static let newestVersion: UInt32 = 15
 
     /// Uses the default timeouts and limits.
     public init(
@@ -108,6 +108,12 @@ public struct NodeLimits: Equatable, Sendable {
     /// With `logTailBytes`: how long an erased chat message may stay in the log and in snapshots. 0
     /// means until they are compacted anyway.
     public var erasureDelay = Interval.zero
+    /// With `logTailBytes`: if not 0, the node keeps only about this many bytes of chat history in
+    /// memory, and the rest in packs. Its driver must then perform `BlockRequest`s. If one member
+    /// does so, all must.
+    public var blockCacheBytes = 0
+    /// With `blockCacheBytes`: how long after its last message a block is evicted in any case.
+    public var blockIdleTime = Interval.seconds(60)
     /// The maximum size of the replicated state. Beyond it, requests that would grow it are
     /// refused.
     public var stateBytes = 512 << 20

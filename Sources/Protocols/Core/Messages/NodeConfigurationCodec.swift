@@ -91,7 +91,7 @@ extension NodeLimits: FieldGroup {
             \.imageQuota, \.callerRate, \.callerConnections, \.historyBatch, \.historyPerTick,
             \.imageStallTimeout, \.uploadsPerCaller, \.imageCopies, \.imageBatch,
             \.logTailBytes, \.restoreBytes, \.erasureDelay,
-            \.commandsPerEntry, \.callerWork,
+            \.commandsPerEntry, \.callerWork, \.blockCacheBytes, \.blockIdleTime,
         ]
     }
 }

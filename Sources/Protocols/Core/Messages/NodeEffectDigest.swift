@@ -119,6 +119,8 @@ extension Note: Writable {
             writer.write(kind: 23, connection, caller, needs, isRefused)
         case .administered(let connection, let caller, let what):
             writer.write(kind: 24, connection, caller, what)
+        case .blockDamaged(let name): writer.write(kind: 25, name)
+        case .blockRepaired(let name): writer.write(kind: 26, name)
         }
     }
 }
@@ -148,6 +150,7 @@ extension HaltReason: Writable {
         case .removed: writer.write(kind: 7)
         case .hasImages: writer.write(kind: 8)
         case .reloading: writer.write(kind: 9)
+        case .blockLost(let index): writer.write(kind: 10, index)
         }
     }
 }

@@ -121,6 +121,8 @@ public enum HaltReason: Equatable, Sendable {
     /// The leader's snapshot is durable, but does not fit into memory beside the current state
     /// (`NodeLimits.restoreBytes`). Start the node again from its directory.
     case reloading
+    /// This entry needs a block that is damaged, and that no peer has sent in time.
+    case blockLost(at: LogIndex)
     /// The drain is complete.
     case drained
 }
@@ -155,6 +157,9 @@ public enum Note: Equatable, Sendable {
     case diskStalled
     /// The log, whose tail was damaged, again has everything that this node acknowledged.
     case repaired
+    /// A block is unreadable or fails its checksum. The node asks its peers for it.
+    case blockDamaged(BlockName)
+    case blockRepaired(BlockName)
     /// The disk completes writes again.
     case diskRecovered
     /// A federated cluster missed two heartbeats. Its users were removed from the rooms.
@@ -229,4 +234,8 @@ public enum PeerMessage: Equatable, Sendable {
     indirect case signal(Signal, after: LogIndex)
     /// How much the sender's disk can hold. Sent from cluster version 14 on.
     indirect case diskBudget(DiskBudget)
+    /// Asks for blocks. The receiver sends the first ones that its packs have, if any. Sent from
+    /// cluster version 15 on.
+    case blockRequest([BlockName])
+    case blocks([DataBlock])
 }

@@ -20,6 +20,8 @@ extension PeerMessage {
         case .removed: writer.write(byte: Kind.removed.rawValue)
         case .signal(let signal, let index): writer.write(kind: Kind.signal.rawValue, signal, index)
         case .diskBudget(let budget): writer.write(kind: Kind.diskBudget.rawValue, budget)
+        case .blockRequest(let names): writer.write(kind: Kind.blockRequest.rawValue, names)
+        case .blocks(let blocks): writer.write(kind: Kind.blocks.rawValue, blocks)
         }
         return writer.bytes
     }
@@ -36,6 +38,8 @@ extension PeerMessage {
         case .removed: self = .removed
         case .signal: self = .signal(try reader.read(), after: try reader.read())
         case .diskBudget: self = .diskBudget(try reader.read())
+        case .blockRequest: self = .blockRequest(try reader.read())
+        case .blocks: self = .blocks(try reader.read())
         default: self = .raft(try RaftMessage(kind, from: &reader))
         }
         try reader.finish()

@@ -40,7 +40,7 @@ public struct ServiceTable: Sendable {
     public var byteCount: Int { chat.byteCount + otherByteCount }
 
     /// See `Service.nominalByteCount`.
-    var nominalByteCount: Int { chat.byteCount + otherNominalByteCount }
+    var nominalByteCount: Int { chat.nominalByteCount + otherNominalByteCount }
 
     /// See `Service.snapshotExcess`.
     var snapshotExcess: Int { others.reduce(0) { $0 + $1.snapshotExcess } }

@@ -38,6 +38,9 @@ package struct StateEncoder: Sendable {
     /// See `SnapshotWriter.takeChunks`.
     mutating func takeChunks() -> [[UInt8]] { writer.takeChunks() }
 
+    /// How many of the last chunks are the `BlockManifest`.
+    var manifestChunkCount: Int { writer.manifestChunkCount }
+
     /// The chunks, once everything is written.
     consuming func finish() -> [[UInt8]] { writer.finish() }
 }
@@ -163,7 +166,8 @@ extension ReplicatedState {
     /// The whole state in chunks of at most `Snapshot.maximumChunk` bytes.
     ///
     /// Equal states give equal bytes. Large blocks of histories and services are separate chunks
-    /// that share memory with the state. Everything else is copied, and comes first.
+    /// that share memory with the state. Everything else is copied, and comes first. Blocks that a
+    /// node has written to its packs are only named.
     public func snapshotChunks() -> [[UInt8]] {
         var encoder = StateEncoder(self)
         _ = encoder.encode(for: .max)

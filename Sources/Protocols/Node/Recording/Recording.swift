@@ -7,9 +7,10 @@
 ///     block   payload length · CRC-32C of block number and payload · block number · payload
 ///     record  a kind, then fields in `ByteWriter` encoding
 ///
-/// The configuration, the durable state and the start time come first, then every event with the
-/// time of its step. Each event carries 16 bits of the rolling digest of all earlier effects, so
-/// that a replay can tell at which step it diverges. Check records hold full digests.
+/// The configuration, the durable state and the start time come first, then the contents of the
+/// packs, then every event with the time of its step. Each event carries 16 bits of the rolling
+/// digest of all earlier effects, so that a replay can tell at which step it diverges. Check
+/// records hold full digests.
 ///
 /// ## Function
 /// Blocks are numbered across all parts, which reveals a missing or foreign part. A part that ends
@@ -27,7 +28,7 @@ public enum Recording {
 
     enum Kind: UInt8, WireCase {
         case configuration = 1
-        case durable, snapshotChunk, entry, started
+        case durable, snapshotChunk, entry, started, dataBlock
         case event = 16
         case check, fullCheck, end
     }
@@ -160,6 +161,11 @@ public struct RecordingWriter: Sendable {
     public mutating func writeStarted(_ node: Node) {
         block.write(byte: Recording.Kind.started.rawValue)
         block.write(fixed64: node.fullDigest)
+    }
+
+    /// Records a block that the packs have at the start. Only a branch of the run needs them.
+    public mutating func write(_ stored: DataBlock) {
+        block.write(fields: Recording.Kind.dataBlock, stored)
     }
 
     // MARK: Steps

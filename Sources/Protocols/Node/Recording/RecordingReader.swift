@@ -11,6 +11,8 @@ public enum RecordedItem: Equatable, Sendable {
     case entry(Entry)
     /// The node was created and had this digest.
     case started(digest: UInt64)
+    /// A block that the packs had at the start.
+    case dataBlock(DataBlock)
     /// An event, the time of its step, and 16 bits of the digest of all earlier effects.
     case event(NodeEvent, at: Instant, effects: UInt16)
     /// The control digest and the digest of all effects after `steps` events.
@@ -136,6 +138,7 @@ public struct RecordingReader: Sendable {
                     index: try records.read(), term: try records.read(), stamp: try records.read(),
                     kind: try records.read(), payload: try records.read()))
         case .started: return .started(digest: try records.fixed64())
+        case .dataBlock: return .dataBlock(try records.read())
         case .event:
             let delta = try records.signed()
             let (time, overflow) = last.nanoseconds.addingReportingOverflow(delta)

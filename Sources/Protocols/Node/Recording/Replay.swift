@@ -74,6 +74,7 @@ public struct Replay: Sendable {
         case (.running, .fullCheck(let count, let digest)):
             try expect(count)
             try compare(digest, node?.fullDigest ?? 0, .state)
+        case (.running, .dataBlock): try expect(0)
         case (.running, .end(let reason)): phase = .ended(reason)
         default: try start(item)
         }

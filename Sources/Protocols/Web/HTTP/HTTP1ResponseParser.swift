@@ -29,6 +29,15 @@ public struct HTTP1ResponseParser: Equatable, Sendable {
         }
     }
 
+    /// Removes and returns the part of the current body that has arrived, so that a long one need
+    /// not fit into memory. Returns nothing unless the response's head satisfies `isTaken`.
+    package mutating func takeBody(if isTaken: (HTTPStatus, HTTPFields) -> Bool) -> [UInt8] {
+        guard let head = parser.response, !parser.draft.body.isEmpty,
+            isTaken(head.status, parser.draft.fields)
+        else { return [] }
+        return exchange(&parser.draft.body, with: [])
+    }
+
     /// Call when the server has closed the connection. Returns the response if its body is
     /// delimited by the close, and nil between responses. Throws if a response is truncated.
     public mutating func end() throws(HTTP1Error) -> HTTPResponse? {

@@ -80,7 +80,9 @@ extension RoomModel {
     }
 
     private func changeDifference(from history: History, _ number: Int) -> String? {
-        let last = records[number].revisions.last
+        let last = records[number].revisions.last.flatMap {
+            history.isEvicted($0.sequence) ? nil : $0
+        }
         return Self.differs("the revision", history.revision, self[number].revision)
             ?? last.flatMap {
                 Self.differs(

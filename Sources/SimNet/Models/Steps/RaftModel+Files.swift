@@ -22,7 +22,7 @@ extension RaftModel {
 
     mutating func onStorage(_ result: StorageResult) {
         switch result {
-        case .entries: break
+        case .entries, .blocks, .compacted: break
         case .segmentClosed(let highest):
             let index = max(highest, snapshot?.point.index ?? .zero)
             files?.purgeThrough = index

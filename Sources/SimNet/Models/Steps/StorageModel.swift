@@ -112,7 +112,7 @@ struct StorageModel: StepModel {
         case .closeSegment:
             try require(mustCloseSegment, "closes a segment too early")
             mustCloseSegment = false
-        case .writeSnapshot, .discardSnapshot, .replaceFirstChunk, .compact: break
+        case .writeSnapshot, .discardSnapshot, .replaceFirstChunk, .compact, .blocks: break
         }
     }
 

@@ -190,7 +190,7 @@ public struct Clusters: Sendable {
         do throws(Violation) {
             for host in output.steppedHosts
             where !checkers.hasApplied(worlds[index].nodes[host].state.applied.index, of: index) {
-                try checkers.applied(index, worlds[index].nodes[host].state)
+                try checkers.applied(index, worlds[index].loadedNode(host).state)
             }
             for room in output.deletedRooms { try checkers.checkDeleted(index, room) }
             for (client, what) in output.observations {

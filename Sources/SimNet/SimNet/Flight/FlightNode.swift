@@ -23,6 +23,9 @@ public struct FlightNode: Sendable {
     private(set) var requests: [StorageRequest] = []
     /// The answers that the node still expects for parts of `drafts`, or of earlier snapshots.
     private(set) var partResults: [StorageResult] = []
+    /// All blocks that the packs have had or are to get, and the requests that have no answer yet.
+    private(set) var blocks: [DataBlock] = []
+    private(set) var blockRequests: [BlockRequest] = []
     /// The open connections of clients.
     private(set) var connections: [ConnectionID] = []
     /// The highest generation of its connections. Later ones have higher generations.
@@ -56,6 +59,7 @@ public struct FlightNode: Sendable {
             log.start = point ?? .zero
             snapshot = point.map { Snapshot(point: $0, chunks: []) }
         case .snapshotChunk(let chunk): snapshot?.chunks.append(chunk)
+        case .dataBlock(let block): blocks.append(block)
         case .entry(let entry): log.entries.append(entry)
         case .event(let event, _, _):
             handle(event)
@@ -85,6 +89,8 @@ public struct FlightNode: Sendable {
             snapshot = snapshots.remove(at: index).snapshot
         case .storage(.entries): requests.removeAll { $0 != .closeSegment }
         case .storage(.segmentClosed): requests.removeAll { $0 == .closeSegment }
+        case .storage(.blocks(let result)):
+            _ = blockRequests.firstIndex(where: result.answers).map { blockRequests.remove(at: $0) }
         case .storage(let result):
             if let index = partResults.firstIndex(of: result) { partResults.remove(at: index) }
         case .tick, .peer, .request, .backlog, .drain, .transfer, .called, .imageFile, .found,
@@ -122,6 +128,9 @@ public struct FlightNode: Sendable {
             drafts.append(draft)
         case .discardSnapshot(let source): _ = takeDraft(source)
         case .compact(_, let kept): olderSnapshots.removeAll { !kept.contains($0.point.index) }
+        case .blocks(let request):
+            blockRequests.append(request)
+            if case .write(let written, _, _) = request { blocks += written }
         }
     }
 
@@ -174,8 +183,16 @@ extension FlightNode {
                 ).saveOperations())
             writer = open()
         }
+        // Their last uses are not known, so they stay until the log has grown past all snapshots.
+        let indexes = drafts.map(\.point.index) + snapshots.map(\.snapshot.point.index)
+        let lastUse = indexes.reduce(writtenLog.lastIndex, max)
+        if case .write(let operations, _) = writer.perform(
+            .write(blocks, usedAt: lastUse, damaged: false))
+        {
+            perform(operations)
+        }
         for snapshot in olderSnapshots + [snapshot].compactMap({ $0 }) {
-            perform(Array(writer.save(snapshot)))
+            perform(writer.willSave(snapshot) + Array(writer.save(snapshot)))
             writer.saved(snapshot)
         }
         for draft in drafts { perform(writer.write(draft)) }
@@ -190,5 +207,15 @@ extension FlightNode {
         perform(writer.syncOperations)
         writer.synced(through: writer.end)
         return (disk, writer)
+    }
+}
+
+extension BlockResult {
+    /// Requests of the same kind are answered in order.
+    fileprivate func answers(_ request: BlockRequest) -> Bool {
+        switch (self, request) {
+        case (.written, .write), (.missing, .use), (.read, .read), (.scanned, .scan): true
+        default: false
+        }
     }
 }

@@ -68,6 +68,8 @@ extension World {
         for (snapshot, token) in recorded.snapshots { save(snapshot, token, host) }
         checkers.setWrittenLog(recorded.writtenLog, of: configuration.id)
         for request in recorded.requests { perform(request, host) }
+        for block in recorded.blocks { checkers.blocks.add(block) }
+        for request in recorded.blockRequests { perform(.blocks(request), host) }
         for result in recorded.partResults { stepWithoutSending(host, .storage(result)) }
         // All connections break. Whatever the nodes send in response is lost.
         for connection in recorded.connections {

@@ -103,6 +103,7 @@ struct SmallDiskHost {
         case .closeSegment: inbox.append(.storage(.segmentClosed(highest: writer.closeSegment())))
         case .compact(let index, let kept):
             backgroundJobs.append(Job(operations: writer.compact(through: index, keeping: kept)))
+        case .blocks: preconditionFailure("these nodes keep their history in memory")
         }
     }
 

@@ -110,6 +110,8 @@ public struct OptionField: Sendable {
         OptionField("log-tail", \.limits.logTailBytes),
         OptionField("restore-bytes", \.limits.restoreBytes),
         OptionField("erasure-delay", \.limits.erasureDelay),
+        OptionField("block-cache", \.limits.blockCacheBytes),
+        OptionField("block-idle", \.limits.blockIdleTime),
         OptionField("trailing", \.raft.trailingBytes),
         OptionField("inflight", \.raft.inflightCount),
         OptionField("inflight-bytes", \.raft.inflightBytes),

@@ -74,16 +74,6 @@ enum BackupCommand {
         guard !isStream || isatty(STDOUT_FILENO) == 0 else {
             return fail("refusing to write a backup to a terminal: name a file or use a pipe")
         }
-        let response = try leaderLast(nodes).request("GET", "/backup", maxWait: .seconds(60))
-        guard response.status == .ok else { return fail(response.detail) }
-        var backup = Backup()
-        let state: ReplicatedState
-        do {
-            try backup.add(sections: response.body)
-            state = try backup.validatedState()
-        } catch {
-            return fail("the received backup is unusable: \(error)")
-        }
         let temporary = path + ".part"
         // The backup contains all user data.
         umask(0o077)
@@ -91,11 +81,11 @@ enum BackupCommand {
             return fail(path, errno)
         }
         defer { if !isStream { unlink(temporary) } }
-        guard write(response.body, file) else { return fail(path, errno) }
-        let saved: Int
-        do { saved = try saveImages(of: state, to: file, path, nodes) } catch let failure
-            as BackupError
-        {
+        let (state, saved): (ReplicatedState, Int)
+        do {
+            state = try download(from: nodes, to: file, path)
+            saved = try saveImages(of: state, to: file, path, nodes)
+        } catch let failure as BackupError {
             return fail(failure.description)
         }
         guard write(Backup.section(.end, []), file), fflush(file) == 0 else {
@@ -116,6 +106,21 @@ enum BackupCommand {
         }
         Output.line(summary)
         return 0
+    }
+
+    private static func download(
+        from nodes: NodeClient, to file: UnsafeMutablePointer<FILE>, _ path: String
+    ) throws -> ReplicatedState {
+        var download = BackupDownload(to: file, path: path)
+        var sources = try leaderLast(nodes)
+        for index in sources.nodes.indices {
+            sources.nodes[index].onBinaryBody = { try download.add($0, isFirst: $1) }
+        }
+        let response = try sources.request("GET", "/backup", maxWait: .seconds(60))
+        guard response.status == .ok else { throw BackupError(response.detail) }
+        // A proxy may have changed the content type.
+        if !response.body.isEmpty { try download.add(response.body, isFirst: true) }
+        return try download.finish()
     }
 
     /// Parses the command's single file argument. Returns false for an option.
@@ -260,14 +265,16 @@ enum BackupCommand {
                 }
                 // An entry that is fatal to the nodes is fatal to this program too.
                 CrashReporter.install(log: Log())
-                state = try Backup(durable).validatedState()
+                var backup = Backup(durable).streamed
+                try copyBlocks(of: &backup, from: source, to: directory)
+                state = try backup.validatedState()
                 found = try copyImages(
                     from: options.oldImages ?? source + "/images", to: target, state,
                     options.forgetsImages)
             } else if options.firstDiscarded != nil {
                 throw BackupError("--before-entry needs a data directory, and \(source) is not one")
             } else {
-                (state, found) = try read(source, images: target)
+                (state, found) = try read(source, into: directory, images: target)
             }
             try Restorer.bootstrap(
                 node, of: members, in: directory, with: state, images: found,
@@ -309,9 +316,26 @@ enum BackupCommand {
         init(_ text: String) { description = text }
     }
 
-    /// Reads a backup file and extracts its images into the directory `images`.
+    /// Copies the chat history that the snapshot of a member's data directory refers to.
+    private static func copyBlocks(of backup: inout Backup, from old: String, to new: String) throws
+    {
+        let names = backup.blockNames
+        guard !names.isEmpty else { return }
+        let source = try OfflinePacks(path: old, isReadOnly: true)
+        let target = try OfflinePacks(path: new)
+        for name in names {
+            guard let block = source.read(name) else {
+                throw BackupError("\(old): chat history is damaged; use another member's directory")
+            }
+            try backup.add(block)
+            try target.add(block)
+        }
+        try target.close()
+    }
+
+    /// Reads a backup file. Extracts its blocks into `directory`, and its images into `images`.
     private static func read(
-        _ path: String, images: String
+        _ path: String, into directory: String, images: String
     ) throws -> (ReplicatedState, Set<String>) {
         let name = path == "-" ? "the standard input" : path
         guard let file = path == "-" ? fdopen(dup(STDIN_FILENO), "r") : fopen(path, "r") else {
@@ -325,15 +349,23 @@ enum BackupCommand {
             }
             return bytes
         }
-        var backup = Backup()
+        var backup = Backup().streamed
         var found: Set<String> = []
+        var packs: OfflinePacks?
         while true {
             guard let header = Backup.Header(try readExactly(Backup.Header.length)) else {
-                throw BackupError("\(name) is " + (backup == Backup() ? "not a backup" : "damaged"))
+                let isFirst = backup == Backup().streamed
+                throw BackupError("\(name) is " + (isFirst ? "not a backup" : "damaged"))
             }
             let body = try readExactly(header.length)
             do { try backup.add(header, body) } catch { throw BackupError("\(name) is damaged") }
-            if header.kind == .end { return (try backup.validatedState(), found) }
+            if header.kind == .block {
+                packs = try packs ?? OfflinePacks(path: directory)
+                try packs?.add(DataBlock(decoding: body))
+            } else if header.kind == .end {
+                try packs?.close()
+                return (try backup.validatedState(), found)
+            }
             guard header.kind == .image else { continue }
             var reader = ByteReader(body)
             let id = try reader.string()
@@ -441,14 +473,16 @@ enum BackupCommand {
 }
 
 /// Why a state cannot be restored.
-private enum BackupStateError: Error, CustomStringConvertible {
+enum BackupStateError: Error, CustomStringConvertible {
     case unreadable
+    case incomplete
     case unsupportedVersion(UInt32)
 
     var description: String {
         switch self {
         case .unreadable:
             "the state has a format that this program cannot read: use the same parley as its cluster"
+        case .incomplete: "a part of the chat history is missing"
         case .unsupportedVersion(let version):
             "the state has cluster version \(version), but this program supports \(NodeConfiguration.oldestVersion) "
                 + "to \(NodeConfiguration.newestVersion): use the same parley as its cluster"
@@ -458,7 +492,8 @@ private enum BackupStateError: Error, CustomStringConvertible {
 
 extension Backup {
     /// Decodes the state. Rejects an unsupported cluster version, which could silently lose data.
-    fileprivate func validatedState() throws(BackupStateError) -> ReplicatedState {
+    func validatedState() throws(BackupStateError) -> ReplicatedState {
+        guard !lacksBlocks else { throw .incomplete }
         guard let state = try? state() else { throw .unreadable }
         let supported = NodeConfiguration.oldestVersion...NodeConfiguration.newestVersion
         guard supported.contains(state.clusterVersion) else {

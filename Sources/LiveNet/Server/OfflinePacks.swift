@@ -1,0 +1,47 @@
+/// The packs of a data directory that no node is using, for a restore.
+public final class OfflinePacks {
+    private let executor: FileExecutor
+    private var index = PackIndex()
+    private var unwritten: [DataBlock] = []
+    private var unwrittenBytes = 0
+
+    /// Creates the directory if necessary, and locks it until `close`.
+    public init(path: String, isReadOnly: Bool = false) throws(StorageError) {
+        let executor = try FileExecutor(path: path, isReadOnly: isReadOnly)
+        self.executor = executor
+        let names = try executor.names()
+        guard isReadOnly || names.allSatisfy({ DataFile(name: $0) == .other }) else {
+            throw .notEmpty(path: path)
+        }
+        do {
+            _ = try index.recover(names: names, snapshot: .zero) { executor.content(of: $0) }
+        } catch {
+            throw .refused(path: path, error)
+        }
+    }
+
+    /// Nil if the block is missing or damaged.
+    public func read(_ name: BlockName) -> DataBlock? {
+        index.read([name]).perform(on: DirectoryReader(path: executor.path)).blocks.first
+    }
+
+    /// The next start frees the block, unless a snapshot has used it by then.
+    public func add(_ block: DataBlock) throws(StorageError) {
+        unwritten.append(block)
+        unwrittenBytes += block.bytes.count
+        if unwrittenBytes >= 8 << 20 { try flush() }
+    }
+
+    /// Makes the blocks that were added durable, and releases the lock.
+    public func close() throws(StorageError) {
+        defer { executor.close() }
+        try flush()
+        do { try executor.perform(index.willSave(snapshot: .zero)) } catch { throw .failed(error) }
+    }
+
+    private func flush() throws(StorageError) {
+        let operations = index.write(exchange(&unwritten, with: []), usedAt: .zero)
+        unwrittenBytes = 0
+        do { try executor.perform(operations) } catch { throw .failed(error) }
+    }
+}

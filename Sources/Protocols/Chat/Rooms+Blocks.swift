@@ -1,0 +1,211 @@
+// Moves the blocks of histories between memory and packs. None of this changes the replicated
+// content. Mirrors stay in memory: their host chooses the numbers, so those cannot name a block.
+
+/// A block of a history that has a copy in a pack.
+package struct BlockReference: Equatable, Sendable {
+    let room: UniqueID
+    /// The number of its first message.
+    let sequence: UInt64
+    package let name: BlockName
+}
+
+/// A walk over all blocks, in slices, that finds those to evict.
+package struct BlockSweep: Equatable, Sendable {
+    /// What a slice has found.
+    package struct Found {
+        /// Blocks without a copy. They can be evicted once it is durable.
+        package var written: [(reference: BlockReference, block: DataBlock)] = []
+        package var evictable: [BlockReference] = []
+        /// Blocks that have grown since they were evicted, and must be loaded to be written again.
+        package var split: [BlockReference] = []
+        /// The next slice begins with the first room.
+        package var isLast = true
+    }
+
+    fileprivate var room = UniqueID.minimum
+    fileprivate var sequence: UInt64 = 0
+
+    package init() {}
+}
+
+extension Rooms {
+    // MARK: Finding
+
+    /// The stored blocks of a room that hold these messages.
+    package func blocks(of room: UniqueID, holding sequences: some Sequence<UInt64>)
+        -> [BlockReference]
+    {
+        guard blockSizes.stored > 0, let history = table.read(room, { $0.history }) else {
+            return []
+        }
+        var found: [BlockReference] = []
+        for sequence in sequences where history.contains(sequence) {
+            let reference = history.blocks[history.blockIndex(of: sequence)].reference(in: room)
+            if let reference, !found.contains(reference) { found.append(reference) }
+        }
+        return found
+    }
+
+    /// The stored blocks that hold at least `maxBytes` of these messages, from the given end.
+    package func blocks(
+        of room: UniqueID, in range: Range<UInt64>, isForward: Bool = true, maxBytes: Int
+    ) -> [BlockReference] {
+        guard blockSizes.stored > 0, let history = table.read(room, { $0.history }) else {
+            return []
+        }
+        let range = range.clamped(to: history.firstSequence..<history.lastSequence + 1)
+        guard let last = range.last else { return [] }
+        let (low, high) = (history.blockIndex(of: range.lowerBound), history.blockIndex(of: last))
+        var (found, bytes) = ([BlockReference](), 0)
+        for step in 0...high - low {
+            let block = history.blocks[isForward ? low + step : high - step]
+            if let reference = block.reference(in: room) { found.append(reference) }
+            // The range may begin at the far end of the first block.
+            if step > 0 { bytes += block.length }
+            if bytes >= maxBytes { break }
+        }
+        return found
+    }
+
+    /// The stored blocks that a page may need.
+    package func blocks(of room: UniqueID, for page: HistoryRange) -> [BlockReference] {
+        guard page.isValid, let range = table.read(room, { $0.history.sequences(of: page) }) else {
+            return []
+        }
+        return blocks(
+            of: room, in: range, isForward: page.after != nil, maxBytes: HistoryPage.maximumBytes)
+    }
+
+    /// The stored blocks that applying a command may read: that of a message which it changes, or
+    /// of which it is a retry.
+    package func blocks(readBy command: ChatCommand, of key: String) -> [BlockReference] {
+        func original(of id: String?, by user: String, in room: UniqueID) -> [BlockReference] {
+            guard let id else { return [] }
+            let sent = table.read(room) {
+                $0.keys.find(user: TextKey(user), clientMessageID: TextKey(id)).message?.sequence
+            }
+            return (sent ?? nil).map { blocks(of: room, holding: [$0]) } ?? []
+        }
+        switch command {
+        case .send(let new), .federation(.send(_, let new)):
+            return original(of: new.clientMessageID, by: new.user, in: new.room)
+        case .room(let command):
+            guard let room = UniqueID(key) else { return [] }
+            switch command.action {
+            case .publish(_, _, let id):
+                return original(of: id, by: command.requester.user ?? "", in: room)
+            case .edit(let number, _), .deleteMessage(let number):
+                let sequence = table.read(room) { $0.history.resolving(number) }
+                return sequence.map { blocks(of: room, holding: [$0]) } ?? []
+            case .create, .deleteRoom, .markRead, .addUser, .removeUser: return []
+            }
+        case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,
+            .setHistoryLimits, .federation, .joinAsModerator:
+            return []
+        }
+    }
+
+    /// All stored blocks. Takes time linear in the state.
+    package var storedBlocks: [BlockReference] {
+        table.flatMap { id, room in room.history.blocks.compactMap { $0.reference(in: id) } }
+    }
+
+    /// False also for a block that has changed or is gone.
+    package func isEvicted(_ reference: BlockReference) -> Bool {
+        let isEvicted = table.read(reference.room) { room -> Bool in
+            guard room.history.contains(reference.sequence) else { return false }
+            let block = room.history.blocks[room.history.blockIndex(of: reference.sequence)]
+            return block.stored == reference.name && block.evictedCount > 0
+        }
+        return isEvicted == true
+    }
+
+    // MARK: Moving
+
+    package mutating func load(_ block: DataBlock, into reference: BlockReference) {
+        update(reference.room, reference.sequence) { $0.load(block) }
+    }
+
+    /// The copy must be durable.
+    package mutating func evict(_ reference: BlockReference) {
+        update(reference.room, reference.sequence) { $0.evict(reference.name) }
+    }
+
+    /// Makes the rooms independent of packs. Returns false if `read` lacks a block.
+    package mutating func loadAll(_ read: (BlockName) -> DataBlock?) -> Bool {
+        for reference in storedBlocks {
+            if isEvicted(reference), let block = read(reference.name) {
+                load(block, into: reference)
+            }
+            update(reference.room, reference.sequence) { $0.forgetCopy() }
+        }
+        return blockSizes.stored == 0
+    }
+
+    private mutating func update(
+        _ room: UniqueID, _ sequence: UInt64, _ body: (inout HistoryBlock) -> Void
+    ) {
+        change(room) { room in
+            guard room.history.contains(sequence) else { return }
+            room.history.update(room.history.blockIndex(of: sequence), body)
+        }
+    }
+
+    /// Visits the next rooms, and gives a copy to about `maxBytes` of the blocks that are cold.
+    ///
+    /// - Parameter isCold: Gets the time of a block's last message, and whether it is closed.
+    package mutating func sweep(
+        _ sweep: inout BlockSweep, maxBytes: Int, isCold: (ClusterTime, Bool) -> Bool
+    ) -> BlockSweep.Found {
+        var found = BlockSweep.Found()
+        var unstored: [(room: UniqueID, sequence: UInt64)] = []
+        // In units of about 10 ns.
+        var (work, bytes) = (0, 0)
+        let start = exchange(&sweep, with: BlockSweep())
+        walk: for (id, room) in table.elements(from: start.room) {
+            let blocks = room.blockSizes.resident > 0 ? room.history.blocks : []
+            let first = id == start.room ? room.history.blockIndex(of: start.sequence) : 0
+            for block in blocks.dropFirst(first) {
+                guard work < 50_000, bytes < max(maxBytes, 1) else {
+                    (sweep.room, sweep.sequence, found.isLast) = (id, block.firstSequence, false)
+                    break walk
+                }
+                work += 2
+                guard !block.bytes.isEmpty,
+                    isCold(block.lastStamp, block.endSequence <= room.history.lastSequence)
+                else { continue }
+                work += 100
+                let reference = block.reference(in: id)
+                if let reference, block.evictedCount == 0 {
+                    found.evictable.append(reference)
+                } else if maxBytes > 0 {
+                    bytes += block.length
+                    if let reference {
+                        found.split.append(reference)
+                    } else {
+                        unstored.append((id, block.firstSequence))
+                    }
+                }
+            }
+            work += 20
+            if work > 100_000 {
+                (sweep.room, sweep.sequence, found.isLast) = (id, .max, false)
+                break
+            }
+        }
+        for (room, sequence) in unstored {
+            update(room, sequence) { block in
+                let copy = block.store(in: room)
+                let reference = BlockReference(room: room, sequence: sequence, name: copy.name)
+                found.written.append((reference, copy))
+            }
+        }
+        return found
+    }
+}
+
+extension HistoryBlock {
+    fileprivate func reference(in room: UniqueID) -> BlockReference? {
+        stored.map { BlockReference(room: room, sequence: firstSequence, name: $0) }
+    }
+}

@@ -1,0 +1,131 @@
+/// The progress of a node that keeps cold blocks of its state only in packs (decision 0040).
+struct NodeBlocks: Equatable, Sendable {
+    /// A write that is not durable yet.
+    struct Write: Equatable, Sendable {
+        let names: [BlockName]
+        /// What is evicted afterward.
+        var references: [BlockReference] = []
+    }
+
+    var loads = BlockLoads()
+    var exchange = BlockExchange()
+    /// Oldest first.
+    var writes: [Write] = []
+    fileprivate var sweep = BlockSweep()
+    /// When the sweep continues, unless memory is short.
+    fileprivate var sweepAt = Instant.zero
+    /// How often the sweep has reached the last room since memory became short; nil while it is not.
+    fileprivate var laps: Int?
+    /// The sweep can free nothing before this time.
+    fileprivate var pausedUntil = Instant.zero
+
+    /// About how many bytes one slice of the sweep writes.
+    fileprivate static let sliceBytes = 2 << 20
+}
+
+// Blocks leave memory when they are idle. While more than `blockCacheBytes` are resident, closed
+// blocks leave too, and if a whole lap shows that this is not enough, so do open ones. The operating
+// system's page cache is the cache for everything else.
+extension NodeCore {
+    /// Starts the work on blocks that the step has made due.
+    @inline(__always)
+    package mutating func finishBlockWork(isTick: Bool) {
+        guard configuration.limits.blockCacheBytes > 0 else { return }
+        if isTick { resumeBlockExchange() }
+        evictBlocks(isTick: isTick)
+        loadBlocks()
+    }
+
+    /// Returns the waiters that must be woken, each with whether its blocks were loaded in time.
+    package mutating func onBlocks(_ result: BlockResult) -> [(waiter: BlockWaiter, isLoaded: Bool)]
+    {
+        switch result {
+        case .written:
+            guard !blocks.writes.isEmpty else { break }
+            evict(blocks.writes.removeFirst().references)
+            blocks.loads.retryStalled()
+            continueFetch()
+        case .missing(let names, let ticket): onMissing(names, ticket: ticket)
+        case .read(let found, let damaged, nil): return onLoaded(found, damaged: damaged)
+        case .read(let found, let damaged, let peer?): onRead(found, damaged: damaged, for: peer)
+        case .scanned(let damaged, let isLast): onScanned(damaged: damaged, isLast: isLast)
+        }
+        return []
+    }
+
+    /// Blocks that are still being written are left out, because they would seem damaged.
+    mutating func readBlocks(_ names: [BlockName], for peer: NodeID?) {
+        let unwritten = Set(blocks.writes.lazy.flatMap(\.names))
+        emit(.storage(.blocks(.read(names.filter { !unwritten.contains($0) }, for: peer))))
+    }
+
+    /// True if applying must wait for the disk, or the resident blocks would grow without bound.
+    @inline(__always)
+    var isEvictionBehind: Bool {
+        !blocks.writes.isEmpty
+            && state.rooms.blockSizes.resident
+                > configuration.limits.blockCacheBytes + 8 * NodeBlocks.sliceBytes
+    }
+
+    /// The limit for resident blocks. It shrinks as the rest of the state grows, so that readers
+    /// cannot cause writes to be refused.
+    @inline(__always)
+    private var residentLimit: Int {
+        let (limits, resident) = (configuration.limits, state.rooms.blockSizes.resident)
+        let room = StateLedger.start(limit: limits.stateBytes) - (state.byteCount - resident)
+        return max(min(limits.blockCacheBytes, room), limits.blockCacheBytes / 8)
+    }
+
+    private mutating func evictBlocks(isTick: Bool) {
+        let (resident, limit) = (state.rooms.blockSizes.resident, residentLimit)
+        if resident <= limit - limit / 4 { blocks.laps = nil }
+        if resident > limit, blocks.laps == nil { blocks.laps = 0 }
+        guard resident > 0, blocks.writes.isEmpty, now >= blocks.pausedUntil, restoration.isEmpty,
+            state.effectiveVersion >= BlockManifest.since
+        else { return }
+        if isTick, blocks.laps != nil || now >= blocks.sweepAt { sweepBlocks() }
+        if blocks.laps != nil, blocks.writes.isEmpty, now >= blocks.pausedUntil {
+            maintenance.scheduleResume(now + .milliseconds(1))
+        }
+    }
+
+    private mutating func sweepBlocks() {
+        blocks.sweepAt = now + Maintenance.period
+        // On a full disk, the blocks that have a copy can still be evicted.
+        let maxBytes = min(NodeBlocks.sliceBytes, roomForBlocks)
+        let (stamp, idleTime) = (state.stamp, configuration.limits.blockIdleTime)
+        let laps = blocks.laps
+        let found = state.rooms.sweep(&blocks.sweep, maxBytes: maxBytes) { last, isClosed in
+            stamp - last >= idleTime || laps.map { isClosed || $0 >= 2 } == true
+        }
+        evict(found.evictable)
+        _ = awaits(found.split, for: .sweep)
+        if found.isLast, let laps {
+            // The first lap began in the middle, so the second one has seen all closed blocks.
+            let written = found.written.map(\.block.name).totalLength
+            let isEnough = laps == 1 && state.rooms.blockSizes.resident - written <= residentLimit
+            blocks.laps = isEnough ? nil : min(laps + 1, 4)
+            // What is left is in use.
+            if laps >= 4, found.written.isEmpty { blocks.pausedUntil = blocks.sweepAt }
+        }
+        guard !found.written.isEmpty else { return }
+        let (references, copies) = (found.written.map(\.reference), found.written.map(\.block))
+        blocks.writes.append(NodeBlocks.Write(names: copies.map(\.name), references: references))
+        emit(.storage(.blocks(.write(copies, usedAt: state.applied.index, damaged: false))))
+    }
+
+    private mutating func evict(_ references: [BlockReference]) {
+        guard !references.isEmpty else { return }
+        let (pinned, before) = (blocks.loads.pinned, state.byteCount)
+        for reference in references where !pinned.contains(reference.name) {
+            state.rooms.evict(reference)
+            mark(.blockEvicted)
+        }
+        // While the disk is the tighter limit, callers stay charged for what has moved there.
+        guard !ledger.isEmpty, stateLimit == configuration.limits.stateBytes,
+            state.byteCount < before
+        else { return }
+        let freed = before - state.byteCount
+        ledger.record(StateChange(freeing: freed, of: Chat.number, key: TextKey("")), by: nil)
+    }
+}

@@ -1,0 +1,173 @@
+/// Something that cannot continue until evicted blocks are in memory again.
+package enum BlockWaiter: Comparable, Sendable {
+    /// The next entry to apply.
+    case entry(LogIndex)
+    /// A confirmed read, by its request number.
+    case read(UInt64)
+    /// A client that is being sent a room's history.
+    case delivery(UniqueID, ConnectionID)
+    /// The next message for another cluster.
+    case outbox(ClusterName)
+    /// The answer to another cluster's join.
+    case call(ConnectionID)
+    /// The sweep, which writes a block again that has grown since it was evicted.
+    case sweep
+}
+
+/// The waiters for evicted blocks. They are served in order, one read of the disk at a time.
+///
+/// A waiter is not promised its blocks: it looks again when it is woken, because the state may have
+/// changed. But nothing that it asked for is evicted before the end of that step.
+struct BlockLoads: Equatable, Sendable {
+    struct Wait: Equatable, Sendable {
+        let waiter: BlockWaiter
+        let blocks: [BlockReference]
+        let deadline: Instant
+    }
+
+    fileprivate var waiters = OrderedMap<BlockWaiter, Nothing>()
+    fileprivate var queue = OrderedMap<UInt64, Wait>()
+    /// Those that the read in progress serves.
+    fileprivate var reading: [Wait] = []
+    /// Those whose read has failed. They are queued again when a block is repaired, and periodically.
+    fileprivate var stalled: [Wait] = []
+
+    /// A read serves no further waiter beyond this size or count.
+    fileprivate static let batchBytes = 1 << 20
+    fileprivate static let batchCount = 64
+
+    /// The blocks that must not be evicted.
+    var pinned: Set<BlockName> { Set(reading.lazy.flatMap(\.blocks).map(\.name)) }
+
+    fileprivate mutating func enqueue(_ wait: Wait) {
+        // All later entries wait for the next one, so it goes first.
+        if case .entry = wait.waiter, !queue.contains(0) { return queue[0] = wait }
+        queue[(queue.lastKey ?? 0) + 1] = wait
+    }
+
+    mutating func retryStalled() { for wait in exchange(&stalled, with: []) { enqueue(wait) } }
+}
+
+extension NodeCore {
+    /// Returns false if none of the blocks is evicted. Otherwise loads them, at the caller's expense.
+    package mutating func awaits(
+        _ needed: [BlockReference], for waiter: BlockWaiter, caller: TextKey? = nil
+    ) -> Bool {
+        let evictedCount = needed.count { state.rooms.isEvicted($0) }
+        guard evictedCount > 0 else { return false }
+        guard !blocks.loads.waiters.contains(waiter) else { return true }
+        if let caller { charge(evictedCount * Work.blockRead, to: caller) }
+        blocks.loads.waiters[waiter] = Nothing()
+        let deadline = now + configuration.limits.requestTimeout
+        blocks.loads.enqueue(BlockLoads.Wait(waiter: waiter, blocks: needed, deadline: deadline))
+        return true
+    }
+
+    /// True if the entry reads messages that are evicted.
+    mutating func awaitsBlocks(for entry: Entry) -> Bool {
+        guard !blocks.loads.waiters.contains(.entry(entry.index)) else { return true }
+        let reads = state.blocks(readBy: entry)
+        guard awaits(reads.flatMap(\.blocks), for: .entry(entry.index)) else { return false }
+        for case (let caller?, let needed) in reads where isApplyingRecentEntries {
+            charge(needed.count * Work.blockRead, to: TextKey(caller))
+        }
+        return true
+    }
+
+    /// True if the read is put back, because its query needs messages that are evicted.
+    package mutating func awaitsBlocks(for read: PendingRead, number: UInt64) -> Bool {
+        guard state.rooms.blockSizes.evicted > 0, let query = read.query,
+            awaits(state.blocks(readBy: query), for: .read(number), caller: read.caller)
+        else { return false }
+        requests.suspend(read, number: number)
+        return true
+    }
+
+    /// Starts the next read of the disk, unless one is in progress.
+    mutating func loadBlocks() {
+        guard blocks.loads.reading.isEmpty, !blocks.loads.queue.isEmpty else { return }
+        var (names, known, bytes) = ([BlockName](), Set<BlockName>(), 0)
+        while bytes < BlockLoads.batchBytes, blocks.loads.reading.count < BlockLoads.batchCount,
+            let wait = blocks.loads.queue.popFirst()?.value
+        {
+            blocks.loads.reading.append(wait)
+            for block in wait.blocks
+            where state.rooms.isEvicted(block) && known.insert(block.name).inserted {
+                names.append(block.name)
+                bytes += block.name.length
+            }
+        }
+        readBlocks(names, for: nil)
+    }
+
+    /// Returns the waiters that must be woken, each with whether its blocks were loaded in time.
+    mutating func onLoaded(_ loaded: [DataBlock], damaged: [BlockName])
+        -> [(waiter: BlockWaiter, isLoaded: Bool)]
+    {
+        let byName = Dictionary(loaded.map { ($0.name, $0) }) { first, _ in first }
+        var woken: [(waiter: BlockWaiter, isLoaded: Bool)] = []
+        var absent: [BlockName] = []
+        for wait in exchange(&blocks.loads.reading, with: []) {
+            var isLoaded = true
+            for reference in wait.blocks where state.rooms.isEvicted(reference) {
+                if let block = byName[reference.name] {
+                    state.rooms.load(block, into: reference)
+                    mark(.blockLoaded)
+                    if state.rooms.isEvicted(reference) { isLoaded = false }
+                } else {
+                    absent.append(reference.name)
+                    isLoaded = false
+                }
+            }
+            guard isLoaded || wait.deadline <= now else {
+                blocks.loads.stalled.append(wait)
+                continue
+            }
+            blocks.loads.waiters[wait.waiter] = nil
+            woken.append((wait.waiter, isLoaded))
+            if case .read(let number) = wait.waiter, isLoaded { requests.resume(read: number) }
+            if wait.waiter == .entry(state.applied.index.next), !isLoaded, restoration.isEmpty {
+                halt(.blockLost(at: state.applied.index.next))
+                return []
+            }
+        }
+        repair(damaged, usedAt: .zero)
+        repair(absent.filter { !damaged.contains($0) }, usedAt: state.applied.index)
+        return woken
+    }
+}
+
+extension ReplicatedState {
+    /// The stored blocks that a command or query may read.
+    package func blocks(readBy message: ServiceMessage) -> [BlockReference] {
+        switch message.service {
+        case Bulk.service: return message.bulk?.items.flatMap(blocks(readBy:)) ?? []
+        case 0:
+            let commands = message.batch?.commands.filter { $0.service == Chat.number }
+            return commands?.flatMap { blocks(readBy: $0) } ?? []
+        case Chat.number:
+            if let command = message.command(to: Chat.self) {
+                return rooms.blocks(readBy: command, of: message.key)
+            }
+            guard case .history(let range)? = message.chatQuery?.subject else { return [] }
+            return UniqueID(message.key).map { rooms.blocks(of: $0, for: range) } ?? []
+        default: return []
+        }
+    }
+
+    private func blocks(readBy item: Bulk.Item) -> [BlockReference] {
+        item.message.map { $0.service == Bulk.service ? [] : blocks(readBy: $0) } ?? []
+    }
+
+    /// The stored blocks that the commands of the next entry may read.
+    package func blocks(readBy entry: Entry) -> [(caller: String?, blocks: [BlockReference])] {
+        guard entry.kind == .command else { return [] }
+        return Command.all(in: entry.payload).compactMap { command in
+            guard case .service(let message) = command.operation, !message.isQuery else {
+                return nil
+            }
+            let needed = blocks(readBy: message)
+            return needed.isEmpty ? nil : (command.caller, needed)
+        }
+    }
+}

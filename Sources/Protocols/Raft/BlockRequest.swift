@@ -1,0 +1,65 @@
+/// Work on the pack files of a node with `NodeLimits.blockCacheBytes`. `LogWriter.perform` plans it.
+///
+/// A block stays on disk for as long as a snapshot at or before its last use is kept.
+public enum BlockRequest: Equatable, Sendable {
+    /// Make these blocks durable, then deliver `written`. Those that the packs have are skipped,
+    /// unless they are `damaged`.
+    case write([DataBlock], usedAt: LogIndex, damaged: Bool)
+    /// The snapshot at this index refers to these blocks. Deliver `missing` with the same ticket.
+    case use([BlockName], at: LogIndex, ticket: UInt64)
+    /// Read these blocks, then deliver `read`. For a peer, read only `maxPeerBytes` of them.
+    case read([BlockName], for: NodeID?)
+    /// Verify about this many bytes after those of the last scan, then deliver `scanned`.
+    case scan(bytes: Int)
+
+    /// The size of the blocks in one message. Heartbeats may have to wait behind it.
+    package static let maxPeerBytes = 512 << 10
+    /// The maximum number of blocks in one scan.
+    package static let maxScanCount = 64
+}
+
+/// The driver's answer to a `BlockRequest`.
+public enum BlockResult: Equatable, Sendable {
+    /// The oldest unanswered write is durable.
+    case written
+    /// The packs lack these of the blocks that a snapshot uses.
+    case missing([BlockName], ticket: UInt64)
+    /// A block that is in neither list is not in the packs.
+    case read([DataBlock], damaged: [BlockName], for: NodeID?)
+    /// `isLast` is true if the next scan begins with the first block again.
+    case scanned(damaged: [BlockName], isLast: Bool)
+}
+
+extension BlockRequest: Writable {
+    /// Blocks count only by their names.
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .write(let blocks, let index, let damaged):
+            writer.write(kind: 1, blocks.map(\.name), index, damaged)
+        case .use(let names, let index, let ticket): writer.write(kind: 2, names, index, ticket)
+        case .read(let names, let peer): writer.write(kind: 3, names, peer)
+        case .scan(let bytes): writer.write(kind: 4, bytes)
+        }
+    }
+}
+
+extension BlockResult: Wire {
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .written: writer.write(kind: 1)
+        case .missing(let names, let ticket): writer.write(kind: 2, names, ticket)
+        case .read(let blocks, let damaged, let peer): writer.write(kind: 3, blocks, damaged, peer)
+        case .scanned(let damaged, let isLast): writer.write(kind: 4, damaged, isLast)
+        }
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 1: self = .written
+        case 2: self = try reader.read(Self.missing)
+        case 3: self = try reader.read(Self.read)
+        case 4: self = try reader.read(Self.scanned)
+        default: throw .malformed
+        }
+    }
+}
