@@ -150,8 +150,12 @@ extension World {
                 && nodes[$0].state.applied == nodes[core[0]].state.applied
                 && nodes[$0].raft.commitIndex == nodes[core[0]].raft.commitIndex
         }
-        // Without a quorum, restarted nodes stay at their snapshots, which may happen to be equal.
-        return phase == .settling && isServed && isConverged && !hasLostQuorum
+        // Until a leader has committed an entry, restarted nodes stay at their snapshots, which may
+        // happen to be equal.
+        let isCurrent = core.contains {
+            nodes[$0].raft.leader != nil && nodes[$0].state.applied.term == nodes[$0].raft.term
+        }
+        return phase == .settling && isServed && isConverged && isCurrent && !hasLostQuorum
             && missingImages(core).isEmpty && overdueRemovals(core).isEmpty ? core : nil
     }
 

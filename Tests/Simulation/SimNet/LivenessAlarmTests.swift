@@ -33,4 +33,16 @@ struct LivenessAlarmTests {
         let isFinal = world.convergedCore != nil
         #expect(isFinal == (coreSize == 2))
     }
+
+    @Test("the state of a node that has not replayed its log is not final")
+    func restartedNode() throws {
+        var world = try Scenario.parse("nodes 1").world()
+        while world.now < 4_000_000_000, world.advance() {}
+        world.beginSettling()
+        let wasFinal = world.convergedCore != nil
+        world.crash(0, .nothing)
+        world.start(0)
+        let results = [wasFinal, world.convergedCore != nil]
+        #expect(results == [true, false])
+    }
 }
