@@ -31,7 +31,8 @@ package struct CalmChecker: Checker {
     private var isDisturbedIndefinitely = true
     /// The end of the window in which a new leader may take over.
     private var transferDeadline = Instant.zero
-    /// When the requests that a snapshot has delayed must be answered, unless another part follows.
+    /// When the requests that a snapshot or a read of blocks has delayed must be answered, unless
+    /// another part or read follows.
     private var throttledUntil = Instant.zero
     /// The term in which each leadership transfer request was acted on.
     private var transferTerms: [UInt64: Term] = [:]
@@ -48,14 +49,19 @@ package struct CalmChecker: Checker {
         self.isDisturbedIndefinitely = isDisturbedIndefinitely
     }
 
-    /// True if the cluster has been calm from this time on, without a leadership transfer or a
-    /// snapshot that delayed entries.
+    /// True if the cluster has been calm from this time on, without a leadership transfer, and
+    /// without a snapshot or a read of blocks that delayed entries.
     package func isCalm(since time: Instant) -> Bool {
         !isDisturbedIndefinitely && time >= max(calmSince, transferDeadline, throttledUntil)
     }
 
     /// All disturbances are over. Their effects may last until `time`.
     package mutating func disturbancesEnded(by time: Instant) { calmSince = time }
+
+    /// A node loads evicted blocks, which its requests and entries may wait for.
+    package mutating func awaitsBlocks(until time: Instant) {
+        throttledUntil = max(throttledUntil, time + bounds.maxWait)
+    }
 
     /// A node was asked to transfer its leadership, if it is the leader.
     package mutating func transferRequested(at now: Instant) {
@@ -101,7 +107,7 @@ package struct CalmChecker: Checker {
             node.pointer.withNode({ $0.state.applied.index < $0.raft.commitIndex }),
             now <= throttledUntil || node.pointer.withNode({ $0.core.isTakingSnapshot })
         else { return }
-        throttledUntil = now + partTime + bounds.maxWait
+        throttledUntil = max(throttledUntil, now + partTime + bounds.maxWait)
     }
 
     private mutating func check(

@@ -14,12 +14,18 @@ extension World {
             // The damage does not last, because no peer may have the block.
             if phase == .chaos, stepFailures.prng.chance(1, in: 24) {
                 files.flippedBit = stepFailures.prng.int(in: 0..<1 << 24)
+                disturb()
             }
             guard let result = hosts[host].storage.writer?.result(of: read.perform(on: files))
             else {
                 return
             }
             finishRead(.result(.blocks(result)), host)
+            guard case .read(_, for: nil) = request else { return }
+            // The disk serves one read at a time.
+            let delay =
+                (options.diskLatency + options.diskJitter) * Int64(hosts[host].storage.reads.count)
+            checkers.calm.awaitsBlocks(until: Instant(nanoseconds: now) + delay)
         case nil: break
         }
     }
