@@ -23,7 +23,8 @@ from parley import AsyncParley, Parley
 TIMEOUT = 60
 PYTHONPATH = f"{ROOT}/clients/python:{ROOT}/clients/tests/servers"
 GUNICORN = "gunicorn shop_site --bind fd://{socket} --workers 2"
-UWSGI = "uwsgi --module shop_site --http-socket fd://{socket} --master --processes 2 --need-app"
+UWSGI = "uwsgi --module shop_site --http-socket fd://{socket} --master --need-app --die-on-term"
+FORK_HOOKS = "--py-call-uwsgi-fork-hooks"
 
 
 @contextlib.contextmanager
@@ -86,7 +87,7 @@ def run(cluster: Cluster, code: str) -> str:
         pytest.param(f"{GUNICORN} --preload", True, id="preload"),
         pytest.param(f"{GUNICORN} -k gevent", False, id="gevent"),
         pytest.param(f"{GUNICORN} -k gevent --preload -c patch.py", True, id="gevent-preload"),
-        pytest.param(f"{UWSGI} --die-on-term", True, id="uwsgi"),
+        pytest.param(f"{UWSGI} --processes 2 {FORK_HOOKS}", True, id="uwsgi"),
     ],
 )
 def test_a_django_site_counts_under_a_lock(
@@ -97,6 +98,25 @@ def test_a_django_site_counts_under_a_lock(
         pages = list(browsers.map(buy, [port] * 12, [tmp_path.name] * 12))
     assert sorted(page["count"] for page in pages) == list(range(1, 13))
     assert {page["is_fork"] for page in pages} == {is_fork}
+
+
+@pytest.mark.parametrize(("option", "is_unsafe"), [("", True), (FORK_HOOKS, False)])
+def test_a_call_before_uwsgi_forks_without_hooks_logs_a_warning(
+    cluster: Cluster, option: str, is_unsafe: bool
+) -> None:
+    # The module has no application, so uWSGI exits instead of forking.
+    code = "import parley; parley.Parley().registers.get('py-uwsgi'); print('called', flush=True)"
+    command = f"--http-socket 127.0.0.1:0 --master --need-app {option} --eval".split()
+    done = subprocess.run(
+        [Path(sys.executable).with_name("uwsgi"), *command, code],
+        env=cluster.environment | {"PYTHONPATH": PYTHONPATH},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=TIMEOUT,
+    )
+    assert "called" in done.stdout, done.stderr
+    assert (f"Start uWSGI with {FORK_HOOKS}" in done.stderr) == is_unsafe
 
 
 def test_under_gevent_a_wait_blocks_one_greenlet_and_a_blocked_hub_keeps_its_lock(

@@ -10,11 +10,13 @@ import os
 import select
 import selectors
 import socket
+import sys
 import weakref
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
+from ._arguments import log
 from ._threads import run_detached, start_thread, unpatched
 
 P = ParamSpec("P")
@@ -89,10 +91,26 @@ def background_loop() -> asyncio.AbstractEventLoop:
         _disown_inherited()
         new = _Background()
         if _running.setdefault(process, new) is new:
+            _warn_of_unsafe_fork()
             start_thread(new.loop.run_forever, "parley")
         else:
             new.loop.close()
     return _running[process].loop
+
+
+def _warn_of_unsafe_fork() -> None:
+    """By default uWSGI forks without Python's hooks. If another thread holds or awaits the GIL at
+    that moment, the new worker waits for that thread forever (unbit/uwsgi#2387).
+    """
+    uwsgi = sys.modules.get("uwsgi")
+    options = getattr(uwsgi, "opt", None)
+    if uwsgi is None or options is None or "py-call-uwsgi-fork-hooks" in options:
+        return
+    if uwsgi.worker_id() == 0 and uwsgi.mule_id() == 0:
+        log.warning(
+            "Parley is used before uWSGI forks its workers, so one of them may hang. "
+            "Start uWSGI with --py-call-uwsgi-fork-hooks or --lazy-apps."
+        )
 
 
 def new_socket(family: int) -> socket.socket:
