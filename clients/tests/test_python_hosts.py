@@ -104,7 +104,7 @@ def test_a_django_site_counts_under_a_lock(
 def test_a_call_before_uwsgi_forks_without_hooks_logs_a_warning(
     cluster: Cluster, option: str, is_unsafe: bool
 ) -> None:
-    # The module has no application, so uWSGI exits instead of forking.
+    # The module has no application, so uWSGI exits instead of forking. It prints to its log.
     code = "import parley; parley.Parley().registers.get('py-uwsgi'); print('called', flush=True)"
     command = f"--http-socket 127.0.0.1:0 --master --need-app {option} --eval".split()
     done = subprocess.run(
@@ -115,7 +115,7 @@ def test_a_call_before_uwsgi_forks_without_hooks_logs_a_warning(
         text=True,
         timeout=TIMEOUT,
     )
-    assert "called" in done.stdout, done.stderr
+    assert "\ncalled\n" in done.stderr, done.stderr
     assert (f"Start uWSGI with {FORK_HOOKS}" in done.stderr) == is_unsafe
 
 
