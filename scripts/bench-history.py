@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures three nodes whose chat history is much larger than their memory.
+"""Measures three nodes whose chat history or job backlog is much larger than their memory.
 
 `make bench-node PART=history` runs this. Its arguments are the directory of the programs, a
 directory for the data, and the first of 40 ports. These variables set the sizes:
@@ -8,6 +8,7 @@ directory for the data, and the first of 40 ports. These variables set the sizes
     LOAD_SECONDS=0   ends that load early; 0: never
     BACKUP=1         0 skips the backup and the restore
     ROOMS=300000     idle rooms of 20 short messages; 0 skips them
+    JOBS=3000000     waiting jobs of 1 KB; 0 skips them
 """
 
 import contextlib
@@ -34,6 +35,7 @@ GIGABYTES = float(os.environ.get("GIGABYTES") or 10)
 LOAD_SECONDS = float(os.environ.get("LOAD_SECONDS") or 0) or float("inf")
 BACKUP = os.environ.get("BACKUP") != "0"
 ROOMS = int(os.environ.get("ROOMS") or 300_000)
+JOBS = int(os.environ.get("JOBS") or 3_000_000)
 MESSAGE_BYTES = 1_000
 BULK_SIZE = 250
 SENDERS = 3
@@ -376,10 +378,62 @@ def measure_rooms(nodes: list[Node]) -> None:
     report_size(nodes[2])
 
 
+def send_jobs(node: Node, count: int) -> None:
+    body = f'{{"data":"{secrets.token_hex(MESSAGE_BYTES // 2)}"}}'
+    send = f'{{"method":"POST","path":"/queue/a?limit=100000000","body":{body}}}'.encode()
+
+    def fill(sender: int) -> None:
+        connection = Connection(node)
+        for _ in range(sender, count // BULK_SIZE, SENDERS):
+            connection.bulk([send] * BULK_SIZE)
+
+    with ThreadPoolExecutor(SENDERS) as pool:
+        list(pool.map(fill, range(SENDERS)))
+
+
+def drain(connection: Connection) -> tuple[int, float]:
+    """Receives and acknowledges all jobs, 100 at a time. Returns their number and the seconds."""
+    count, start = 0, time.perf_counter()
+    while receipts := re.findall(
+        rb'"receipt":"([^"]+)"', connection.call("GET", "/queue/a?max=100")
+    ):
+        ack = b'{"method":"POST","path":"/queue/a/ack","body":{"receipt":"%b"}}'
+        connection.bulk([ack % receipt for receipt in receipts])
+        count += len(receipts)
+    return count, time.perf_counter() - start
+
+
+def measure_jobs(nodes: list[Node]) -> None:
+    worker, short = Connection(nodes[0]), []
+    for _ in range(100):
+        # So few jobs stay out of blocks.
+        send_jobs(nodes[0], BULK_SIZE)
+        short.append(drain(worker))
+    usual = sum(count for count, _ in short) / sum(seconds for _, seconds in short)
+    follower = nodes[2]
+    before = proc(f"{follower.process.pid}/status", "VmRSS")
+    with phase("load", nodes):
+        send_jobs(nodes[0], JOBS)
+    report_size(follower)
+    grown = (proc(f"{follower.process.pid}/status", "VmRSS") - before) * 1024
+    row("  growth of resident memory per job, bytes", f"{grown / JOBS:.0f}")
+    follower.kill()
+    start = time.monotonic()
+    follower.start()
+    until(follower.is_ready, "the restart")
+    row("restart until ready, s", f"{time.monotonic() - start:.2f}")
+    with phase("drain", nodes):
+        count, seconds = drain(worker)
+    if count != JOBS - JOBS % BULK_SIZE:
+        sys.exit(f"{count:,} jobs were delivered")
+    row("  jobs per second: backlog, short queue", f"{count / seconds:,.0f}, {usual:,.0f}")
+    report_size(follower)
+
+
 def main() -> None:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     # Each copy has some overhead, and each node also has its log, snapshots and ballast.
-    needed = max(GIGABYTES * 1.2e9 * (3 + BACKUP), ROOMS * 15e3) + 3e9
+    needed = max(GIGABYTES * 1.2e9 * (3 + BACKUP), ROOMS * 15e3, JOBS * 6e3) + 3e9
     if (free := shutil.disk_usage(WORK).free) < needed:
         sys.exit(f"{WORK} has {free / 1e9:.0f} GB free, not {needed / 1e9:.0f}: lower GIGABYTES")
     if GIGABYTES:
@@ -390,6 +444,10 @@ def main() -> None:
         print(f"{ROOMS:,} idle rooms of 20 short messages, ROOM_LIMIT=0", flush=True)
         with cluster(ROOM_LIMIT="0") as nodes:
             measure_rooms(nodes)
+    if JOBS:
+        print(f"{JOBS:,} waiting jobs of 1 KB", flush=True)
+        with cluster() as nodes:
+            measure_jobs(nodes)
 
 
 if __name__ == "__main__":

@@ -78,7 +78,8 @@ function totals(now) {
     ["Log entries", number(now?.entries), "per second"],
     ["Chat deliveries", number(now?.deliveries), "per second"],
     ["Connections", number(all("connections").reduce((a, b) => a + b, 0)), "open"],
-    ["Replicated state", bytes(all("state_bytes")[0]), limit > 0 && `of ${bytes(limit)}`],
+    ["State in memory", bytes(all("state_bytes")[0]), limit > 0 && `of ${bytes(limit)}`],
+    ["State on disk", bytes(all("state_disk_bytes")[0]), "chat history and jobs"],
   ]);
 }
 

@@ -224,6 +224,8 @@ export interface JobOptions {
 
 export interface SendOptions extends CallOptions, JobOptions {
   delay?: number;
+  /** The job is refused if the queue holds this many. Default: a million. */
+  limit?: number;
   /** Messages with the same key are deduplicated for five minutes. Must not be empty. */
   dedup?: string;
 }

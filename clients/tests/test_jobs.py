@@ -27,6 +27,11 @@ def ended(client: Driver, queue: str, id: str) -> dict[str, Any]:
     return dict(client.call("job", queue=queue, id=id, wait=TIMEOUT))
 
 
+def test_a_job_is_refused_at_its_limit(client: Driver, name: str) -> None:
+    client.call("send", queue=name, data={}, limit=2_000_000)
+    assert client.failure("send", queue=name, data={}, limit=1)["status"] == 429
+
+
 # Handlers
 
 

@@ -232,11 +232,14 @@ final class ClientConnection: BaseConnection, StreamHandler {
         case .sendRequest(let request): sendRequest(request)
         case .queryNode(let query, let access):
             let id = id
-            server.queryNode(
-                for: id, { $0.resolve(query, by: access, from: id) }, size: \.bodyBytes
-            ) {
-                self.isBackingUp = $0 == .backup
-                self.step(.resolved($0))
+            server.onNode { node in
+                node.resolve(query, by: access, from: id) { action in
+                    node.clients.onLoop(of: id, bytes: action.bodyBytes) {
+                        guard $0[id] != nil else { return }
+                        self.isBackingUp = action == .backup
+                        self.step(.resolved(action))
+                    }
+                }
             }
         case .piece(let bytes):
             checksum?.add(bytes)

@@ -143,15 +143,14 @@ final class ClientLoop {
     func onNode(_ work: @escaping (LiveNode) -> Void) { outgoing.append(.run(work)) }
 
     /// Runs `query` on the node's thread and passes the result to `completion`, if the connection
-    /// still exists. `size` gives the bytes that the result counts for in the mailbox.
+    /// still exists.
     func queryNode<Answer>(
         for id: ConnectionID, _ query: @escaping (LiveNode) -> Answer,
-        size: @escaping (Answer) -> Int = { _ in 0 },
         then completion: @escaping (Answer) -> Void
     ) {
         onNode { node in
             let answer = query(node)
-            node.clients.onLoop(of: id, bytes: size(answer)) {
+            node.clients.onLoop(of: id) {
                 if $0[id] != nil { completion(answer) }
             }
         }

@@ -6,14 +6,17 @@ extension LiveNode {
     }
 
     /// Resolves a request that only the node can answer.
-    func resolve(_ query: HTTPLocalQuery, by access: Access?, from id: ConnectionID) -> HTTPAction {
+    func resolve(
+        _ query: HTTPLocalQuery, by access: Access?, from id: ConnectionID,
+        then completion: @escaping (HTTPAction) -> Void
+    ) {
         let address = clients.address(of: id)
         switch query {
         case .staleRead(let request):
             if let problem = refusal(of: request.message, by: access, from: address) {
-                return .refuse(problem)
+                return completion(.refuse(problem))
             }
-            return .respond(answerFromReplica(request))
+            answerFromReplica(request) { completion(.respond($0)) }
         case .status(let request, let path):
             let found = Self.routes.first {
                 $0.matches(to: path) && $0.method.serves(request.method)
@@ -22,21 +25,24 @@ extension LiveNode {
             if !request.isPublic,
                 let problem = refusal(of: requiredPermission(of: route), by: access, from: address)
             {
-                return .refuse(problem)
+                return completion(.refuse(problem))
             }
-            return .respond(route.answer(self)(request))
+            completion(.respond(route.answer(self)(request)))
         case .backup:
             let everything = Permission(Permission.everything, nil, isWrite: false)
             if let problem = refusal(of: everything, by: access, from: address) {
-                return .refuse(problem)
+                return completion(.refuse(problem))
             }
-            if let reason = node.notReady, reason != .diskFull { return .respond(notReady(reason)) }
+            if let reason = node.notReady, reason != .diskFull {
+                return completion(.respond(notReady(reason)))
+            }
             guard storage.admitsBackup else {
                 let detail = "Two earlier backups are still being downloaded from this node."
-                return .respond(problem(.serviceUnavailable, "Too many backups", detail))
+                return completion(
+                    .respond(problem(.serviceUnavailable, "Too many backups", detail)))
             }
             logBackup(by: access?.caller, to: address)
-            return .backup
+            completion(.backup)
         }
     }
 
@@ -140,24 +146,6 @@ extension LiveNode {
                                 responses: $0.answers)
                         }
                 ).utf8))
-    }
-
-    /// Answers a query from the local replica. The `Age` field bounds how stale the answer is.
-    private func answerFromReplica(_ request: ServiceRequest) -> HTTPResponse {
-        counters.requests += 1
-        let now = loop.now
-        guard let age = withNode({ $0.copyAge(at: now) }),
-            let answer = withNode({ $0.answer(request.message, at: now) })
-        else { return HTTPProblem(.unavailable).response }
-        let context = withNode {
-            ResponseContext(
-                request: request.message, isLocalRead: false, leader: $0.raft.leader,
-                live: $0.liveMembers,
-                index: answer.indexedQuery.map($0.state.fingerprint) ?? 0)
-        }
-        var response = request.response(answer, in: context)
-        response.fields.append("Age", "\((age.milliseconds + 999) / 1_000)")
-        return response
     }
 
     private func file(_ request: HTTPRequest) -> HTTPResponse {

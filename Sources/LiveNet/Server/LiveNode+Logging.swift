@@ -161,7 +161,7 @@ extension LiveNode {
         case .blockDamaged(let name):
             logRateLimited(
                 .error,
-                "a block of chat history is damaged: asking the other members; check the disk",
+                "a block of chat history or jobs is damaged: asking the other members; check the disk",
                 ["block": "\(name)", "data_dir": .text(settings.dataDirectory)], count: "blocks")
         case .blockRepaired(let name):
             logRateLimited(.info, "block repaired", ["block": "\(name)"], count: "blocks")

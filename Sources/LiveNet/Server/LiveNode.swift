@@ -23,6 +23,8 @@ public final class LiveNode: PeerLinkOwner {
     /// The step count when the cluster view was last published to the client loops.
     private var publishedSteps: UInt64 = 0
     var counters = Counters()
+    /// The stale reads that wait for the disk.
+    var deferredReadCount = 0
     private var listeners: [Listener] = []
     private let admission: Admission
     var logLimiter = LogRateLimiter()

@@ -49,7 +49,8 @@ extension LiveNode {
             Metric("disk_free_bytes", diskFreeBytes, "Free space for the data directory."),
             Metric("state_bytes", node.state.byteCount, "An estimate of the state in memory."),
             Metric(
-                "state_disk_bytes", node.state.rooms.blockSizes.stored, "Chat history in packs."),
+                "state_disk_bytes", node.state.services.blockSizes.stored,
+                "Chat history and jobs in packs."),
             Metric("block_loads_total", counters[.blockLoaded], "Steps that loaded chat history."),
             Metric(
                 "block_repairs_total", counters[.blockRepaired],

@@ -18,6 +18,9 @@ final class RedisLink: StreamHandler {
     private var stream: Stream?
     private var codec = RedisCodec()
     private var outbox = Outbox<QueueCopy.Effect>()
+    /// The evicted blocks that were read for the next tick.
+    private var blocks: [DataBlock] = []
+    private var isReading = false
     private var lastError: String?
     /// The state that was logged last: whether the queues are copied, and since when.
     private var loggedState: (isCopied: Bool, since: Instant)?
@@ -44,7 +47,19 @@ final class RedisLink: StreamHandler {
     private func arm() {
         let wait = (copy.deadline ?? .distantFuture) - server.loop.now
         timer.start(milliseconds: max(1, wait.milliseconds)) { [unowned self] in
-            step(.tick(QueueCopyInput(server.node, live: server.node.liveMembers)))
+            var input = QueueCopyInput(server.node, live: server.node.liveMembers)
+            input.load(exchange(&blocks, with: []))
+            step(.tick(input))
+            readMissingBlocks()
+        }
+    }
+
+    private func readMissingBlocks() {
+        guard !isReading, !copy.missingBlocks.isEmpty else { return }
+        isReading = true
+        server.readBlocks(copy.missingBlocks) { [weak self] found in
+            self?.blocks = found
+            self?.isReading = false
         }
     }
 

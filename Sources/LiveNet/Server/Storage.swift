@@ -43,6 +43,8 @@ public final class Storage {
     private var completions: [() -> Void] = []
     /// One completion for each unfinished read, oldest first.
     private var readCompletions: [(StoredRead.Content) -> Void] = []
+    /// The same for reads of blocks; nil for those of a `StorageRequest`.
+    private var blockCompletions: [(([DataBlock], [BlockName]) -> Void)?] = []
     private var backups = BackupPins()
     private var failure: StorageFailure?
     private var isClosed = false
@@ -273,9 +275,18 @@ public final class Storage {
         case .blocks(let request):
             switch writer.perform(request) {
             case .write(let operations, let result): enqueue(operations, result: .blocks(result))
-            case .read(let read): blockReader.perform(read)
+            case .read(let read):
+                blockCompletions.append(nil)
+                blockReader.perform(read)
             }
         }
+    }
+
+    /// Passes the blocks that were found, and the names of the damaged ones, to `completion`.
+    func read(_ names: [BlockName], completion: @escaping ([DataBlock], [BlockName]) -> Void) {
+        guard !isClosed else { return }
+        blockCompletions.append(completion)
+        blockReader.perform(writer.files.packs.read(names))
     }
 
     /// Reads the undamaged blocks of the packs on this thread, until `consume` returns false.
@@ -403,7 +414,16 @@ public final class Storage {
         // Jobs that completed before a failure still count.
         for _ in 0..<report.backgroundJobs { completions.removeFirst()() }
         for content in report.reads where !isClosed { readCompletions.removeFirst()(content) }
-        for content in blockReader.takeResults() { onResult?(.blocks(writer.result(of: content))) }
+        for content in blockReader.takeResults() where !isClosed {
+            let result = writer.result(of: content)
+            if let completion = blockCompletions.removeFirst(),
+                case .read(let found, let damaged, _) = result
+            {
+                completion(found, damaged)
+            } else {
+                onResult?(.blocks(result))
+            }
+        }
         if report.logJobs > 0 {
             precondition(report.logJobs == 1, "only one batch may be in flight")
             lastBatch = report.lastLogJobDuration

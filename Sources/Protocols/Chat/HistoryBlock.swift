@@ -196,20 +196,3 @@ struct HistoryBlock: Equatable, Sendable {
         guard firstStamp <= lastStamp, length <= maximumSnapshotChunk else { throw .malformed }
     }
 }
-
-/// Where the messages of histories are, in bytes.
-package struct BlockSizes: Equatable, Sendable {
-    /// In memory.
-    package var resident = 0
-    /// The memory that eviction saves.
-    package var evicted = 0
-    /// In packs, whether evicted or not.
-    package var stored = 0
-
-    @inline(__always)
-    mutating func replace(_ old: BlockSizes = BlockSizes(), with new: BlockSizes = BlockSizes()) {
-        resident += new.resident - old.resident
-        evicted += new.evicted - old.evicted
-        stored += new.stored - old.stored
-    }
-}

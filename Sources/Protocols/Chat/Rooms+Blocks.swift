@@ -1,33 +1,6 @@
 // Moves the blocks of histories between memory and packs. None of this changes the replicated
 // content. Mirrors stay in memory: their host chooses the numbers, so those cannot name a block.
 
-/// A block of a history that has a copy in a pack.
-package struct BlockReference: Equatable, Sendable {
-    let room: UniqueID
-    /// The number of its first message.
-    let sequence: UInt64
-    package let name: BlockName
-}
-
-/// A walk over all blocks, in slices, that finds those to evict.
-package struct BlockSweep: Equatable, Sendable {
-    /// What a slice has found.
-    package struct Found {
-        /// Blocks without a copy. They can be evicted once it is durable.
-        package var written: [(reference: BlockReference, block: DataBlock)] = []
-        package var evictable: [BlockReference] = []
-        /// Blocks that have grown since they were evicted, and must be loaded to be written again.
-        package var split: [BlockReference] = []
-        /// The next slice begins with the first room.
-        package var isLast = true
-    }
-
-    fileprivate var room = UniqueID.minimum
-    fileprivate var sequence: UInt64 = 0
-
-    package init() {}
-}
-
 extension Rooms {
     // MARK: Finding
 
@@ -112,9 +85,10 @@ extension Rooms {
 
     /// False also for a block that has changed or is gone.
     package func isEvicted(_ reference: BlockReference) -> Bool {
-        let isEvicted = table.read(reference.room) { room -> Bool in
-            guard room.history.contains(reference.sequence) else { return false }
-            let block = room.history.blocks[room.history.blockIndex(of: reference.sequence)]
+        guard let id = reference.room else { return false }
+        let isEvicted = table.read(id) { room -> Bool in
+            guard room.history.contains(reference.number) else { return false }
+            let block = room.history.blocks[room.history.blockIndex(of: reference.number)]
             return block.stored == reference.name && block.evictedCount > 0
         }
         return isEvicted == true
@@ -123,12 +97,12 @@ extension Rooms {
     // MARK: Moving
 
     package mutating func load(_ block: DataBlock, into reference: BlockReference) {
-        update(reference.room, reference.sequence) { $0.load(block) }
+        update(reference.room, reference.number) { $0.load(block) }
     }
 
     /// The copy must be durable.
     package mutating func evict(_ reference: BlockReference) {
-        update(reference.room, reference.sequence) { $0.evict(reference.name) }
+        update(reference.room, reference.number) { $0.evict(reference.name) }
     }
 
     /// Makes the rooms independent of packs. Returns false if `read` lacks a block.
@@ -137,14 +111,15 @@ extension Rooms {
             if isEvicted(reference), let block = read(reference.name) {
                 load(block, into: reference)
             }
-            update(reference.room, reference.sequence) { $0.forgetCopy() }
+            update(reference.room, reference.number) { $0.forgetCopy() }
         }
         return blockSizes.stored == 0
     }
 
     private mutating func update(
-        _ room: UniqueID, _ sequence: UInt64, _ body: (inout HistoryBlock) -> Void
+        _ room: UniqueID?, _ sequence: UInt64, _ body: (inout HistoryBlock) -> Void
     ) {
+        guard let room else { return }
         change(room) { room in
             guard room.history.contains(sequence) else { return }
             room.history.update(room.history.blockIndex(of: sequence), body)
@@ -196,7 +171,7 @@ extension Rooms {
         for (room, sequence) in unstored {
             update(room, sequence) { block in
                 let copy = block.store(in: room)
-                let reference = BlockReference(room: room, sequence: sequence, name: copy.name)
+                let reference = BlockReference(room: room, number: sequence, name: copy.name)
                 found.written.append((reference, copy))
             }
         }
@@ -206,6 +181,6 @@ extension Rooms {
 
 extension HistoryBlock {
     fileprivate func reference(in room: UniqueID) -> BlockReference? {
-        stored.map { BlockReference(room: room, sequence: firstSequence, name: $0) }
+        stored.map { BlockReference(room: room, number: firstSequence, name: $0) }
     }
 }

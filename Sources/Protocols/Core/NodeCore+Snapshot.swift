@@ -52,8 +52,8 @@ extension NodeCore {
     @inline(__always)
     private var logBytesPerSnapshot: Int {
         let (least, last) = (configuration.limits.snapshotLogBytes, maintenance.snapshotBytes)
-        let stored = state.rooms.blockSizes.stored
-        return max(least, last, stored == 0 ? 0 : min(stored, 4 * min(least, last)))
+        let stored = state.services.blockSizes.stored
+        return max(least, last, stored == 0 ? 0 : min(stored, 8 * min(least, last)))
     }
 
     private mutating func resumeEncoding() {

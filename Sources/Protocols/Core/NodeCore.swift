@@ -180,7 +180,9 @@ public struct NodeCore: Equatable, Sendable {
 
     package mutating func onHello(_ hello: PeerHello, from peer: NodeID) {
         switch peering.handleHello(hello, from: peer, state, latestMembers: raft.latestMembers) {
-        case .accepted: stepRaft(.peerUp(peer))
+        case .accepted:
+            sendDiskBudget(to: peer)
+            stepRaft(.peerUp(peer))
         case .waiting: emit(.note(.waitingForMembers(peering.missing)))
         case .refused(let refusal):
             mark(.foreignPeerRefused)

@@ -85,6 +85,6 @@ extension NodeCore {
 extension ReplicatedState {
     /// False if the state has blocks in packs, and the node's driver cannot read those.
     func isUsable(with limits: NodeLimits) -> Bool {
-        limits.blockCacheBytes > 0 || rooms.blockSizes.stored == 0
+        limits.blockCacheBytes > 0 || services.blockSizes.stored == 0
     }
 }

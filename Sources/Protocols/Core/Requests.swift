@@ -204,6 +204,7 @@ package struct Requests: Equatable, Sendable {
     mutating func suspend(_ read: PendingRead, number: UInt64) {
         reads[number] = read
         loads.change(read.caller, pending: 1, pendingWork: read.work)
+        if read.late != nil { endingWaits += 1 }
     }
 
     /// Lets `nextRead` return a suspended read again, unless it has timed out.

@@ -42,7 +42,7 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case accessRefused, accessEnded, accessJudgedAgain, waitEndedWithToken, waitWithdrawn
     case reserveRefused
     // Blocks
-    case blockEvicted, blockLoaded, blockFetched, blockRepaired
+    case blockEvicted, blockLoaded, blockFetched, blockRepaired, payloadsSealed, answerAwaitedBlocks
 }
 
 /// A set of marks that iterates in declaration order.

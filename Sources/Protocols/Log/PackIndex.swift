@@ -68,7 +68,7 @@ public struct PackIndex: Equatable, Sendable {
                     continue
                 }
                 // The file still points at the damaged copy, so it is freed with a later snapshot.
-                let key = block.name.key ^ (UInt64(old.pack) << 32 | UInt64(old.offset))
+                let key = ~(UInt64(old.pack) << 32 | UInt64(old.offset))
                 old.isReplaced = true
                 locations[BlockName(key: key, like: block.name)] = old
             }

@@ -42,7 +42,7 @@ public struct Backup: Equatable, Sendable {
         case image = 3
         /// Marks the file as complete.
         case end = 4
-        /// Chat history that is not in the snapshot. These sections follow the entries.
+        /// A block that is not in the snapshot. These sections follow the entries.
         case block = 5
     }
 
@@ -262,11 +262,11 @@ public struct Backup: Equatable, Sendable {
     public func state() throws(DecodeError) -> ReplicatedState {
         var state = try snapshotState()
         guard !lacksBlocks else { throw .truncated }
-        for reference in state.rooms.storedBlocks {
+        for reference in state.services.storedBlocks {
             guard let block = blocks[reference.name] ?? nil else { continue }
-            state.services.chat.rooms.load(block, into: reference)
+            state.services.load(block, into: reference)
         }
-        guard isStreamed || state.services.chat.rooms.loadAll({ _ in nil }) else {
+        guard isStreamed || state.services.loadAll({ _ in nil }) else {
             throw .malformed
         }
         var effects: [StateEffect] = []

@@ -3,6 +3,23 @@ extension Node {
     /// How many stored blocks one bulk may read. All nodes wait for them, and hold them in memory.
     private static let maxBulkBlocks = 2 * Bulk.maximumCount
 
+    private static let maxBulkBytes = 48 << 20
+
+    func evictedPayloads(readBy query: ServiceMessage) -> [BlockReference] {
+        guard core.state.services.payloadSizes.evicted > 0 else { return [] }
+        let blocks = core.state.blocks(readBy: query)
+        return blocks.filter { $0.room == nil && core.state.services.isEvicted($0) }
+    }
+
+    /// Nil unless a stale read of this query needs jobs that are evicted.
+    package func deferredAnswer(to query: ServiceMessage, at now: Instant) -> DeferredAnswer? {
+        let missing = evictedPayloads(readBy: query)
+        guard !missing.isEmpty else { return nil }
+        return DeferredAnswer(
+            missing: missing, query: query, services: core.state.services,
+            time: core.clusterTime(at: now))
+    }
+
     mutating func onBlocks(_ result: BlockResult) {
         for case (.delivery(let room, let connection), let isLoaded) in core.onBlocks(result) {
             agents.first.resumeDelivery(of: room, to: connection, isLoaded: isLoaded, &core)
@@ -12,13 +29,34 @@ extension Node {
     /// The stored blocks that the operations of a bulk read.
     struct BulkBlocks {
         private var names = Set<BlockName>()
+        private var bytes = 0
 
         /// Adds an operation, and returns false if the bulk has become too large.
         mutating func add(_ operation: ServiceMessage, _ core: inout NodeCore) -> Bool {
-            guard core.state.rooms.blockSizes.stored > 0 else { return true }
+            guard core.state.services.blockSizes.stored > 0 else { return true }
             let needed = core.state.blocks(readBy: operation)
-            names.formUnion(needed.map(\.name))
-            return needed.isEmpty || names.count <= Node.maxBulkBlocks
+            for block in needed where names.insert(block.name).inserted {
+                bytes += block.name.length
+            }
+            return needed.isEmpty || names.count <= Node.maxBulkBlocks && bytes <= Node.maxBulkBytes
         }
+    }
+}
+
+/// A stale read that the driver completes. It has a copy of the state, so the node is not involved.
+package struct DeferredAnswer: Sendable {
+    package let missing: [BlockReference]
+    fileprivate let query: ServiceMessage
+    fileprivate let services: ServiceTable
+    fileprivate let time: ClusterTime
+
+    /// Nil unless all missing blocks were read.
+    package func answer(with blocks: [DataBlock]) -> ServiceMessage? {
+        var services = services
+        for reference in missing {
+            guard let block = blocks.first(where: { $0.name == reference.name }) else { return nil }
+            services.load(block, into: reference)
+        }
+        return services.answer(query, at: time).map(query.answered)
     }
 }

@@ -60,9 +60,10 @@ extension Node {
         core.clients.table[connection]?.backlog
     }
 
-    /// Answers a query from the local state, which may be stale; nil if no service can decode it.
+    /// Answers a query from the local state, which may be stale; nil if no service can decode it,
+    /// or if it needs jobs that are evicted.
     public func answer(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
-        core.localAnswer(query, at: now)
+        evictedPayloads(readBy: query).isEmpty ? core.localAnswer(query, at: now) : nil
     }
 
     /// How stale the local state may be. Nil until the node first catches up.

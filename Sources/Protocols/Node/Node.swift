@@ -263,7 +263,9 @@ public struct Node: Machine {
             return agents.onOutcome(outcome, of: number, &core)
         }
         if core.mayAnswer(pending, client) {
-            core.answer(pending, outcome, to: client)
+            let isDeferred = core.awaitsBlocks(
+                for: LateAnswer(ticket: ticket, command: pending, outcome: outcome))
+            if !isDeferred { core.answer(pending, outcome, to: client) }
         } else {
             core.fail(pending, .unauthenticated)
             core.revokeGrants(ticket, pending)

@@ -26,6 +26,11 @@ extension QueueCommand {
         }
     }
 
+    /// True if the command needs `PayloadStore.since`.
+    var hasLargeLimit: Bool {
+        if case .send(let new) = self { new.limit > Queues.maxLength } else { false }
+    }
+
     /// The command without those added fields that a client can do without, for a cluster below
     /// `Queues.provisionalSince`.
     public var withoutOptionalFields: QueueCommand {

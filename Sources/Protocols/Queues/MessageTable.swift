@@ -67,7 +67,7 @@ struct MessageTable: Sendable {
         }
         packed.update(default: PackedMap()) {
             if let length { $0.shrinkBlocks(to: length) }
-            _ = $0.set(number, expiry: nil, capacity: message.body.count + 64) {
+            _ = $0.set(number, expiry: nil, capacity: (message.body.bytes?.count ?? 0) + 64) {
                 message.pack(into: &$0)
             } old: { _ in
                 preconditionFailure("two messages have the same number")

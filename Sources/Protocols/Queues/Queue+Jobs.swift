@@ -91,6 +91,11 @@ extension Queue {
             (rest.index.expiries, rest.index.groups) = (kept.expiries, kept.groups)
             (rest.index.byTicket, rest.remainder) = (kept.byTicket, remainder)
         }
+        if let count = blocks.read({ $0.uses.count }) {
+            rest.blocks = blocks
+            rest.blocks.update(default: QueueBlocks()) { $0.removeAll() }
+            entry.work += count * Work.item
+        }
         // Most messages are freed a block at a time.
         entry.work += (messages.count + finished.count) / 32
         for (_, watcher) in watchers {

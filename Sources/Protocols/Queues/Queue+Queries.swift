@@ -19,43 +19,39 @@ extension Queue {
     }
 
     /// The dead letters starting at `first`, as many as fit in one answer.
-    func deadLetters(from first: UInt64) -> QueueAnswer {
+    func deadLetters(from first: UInt64, _ reader: inout PayloadReader) -> QueueAnswer {
         var found: [Delivery] = []
         var bytes = 0
         for (number, _) in index.dead.elements(from: first) {
-            guard found.count < Queues.maxPageCount, bytes < Queues.maxAnswerBytes else {
+            guard found.count < Queues.maxPageCount,
+                reader.cost(ofContent: bytes) < Queues.maxAnswerBytes
+            else {
                 return .dead(found, next: number)
             }
             guard let message = messages[number] else { continue }
             found.append(
                 Delivery(
                     receipt: QueueReceipt(message: number, delivery: 0),
-                    count: Int(message.deliveries), body: message.body))
+                    count: Int(message.deliveries), body: reader.read(message.body)))
             bytes += message.body.count
         }
         return .dead(found, next: nil)
     }
 
-    /// A job with its body.
-    func job(_ number: UInt64) -> JobView? {
-        guard let message = message(number) else { return nil }
-        var job = message.view(number)
-        job.body = message.body
-        return job
-    }
-
     /// One page of the jobs in a state.
-    func jobs(_ state: JobState, after: UInt64, limit: Int, at stamp: ClusterTime) -> QueueAnswer {
+    func jobs(
+        _ state: JobState, after: UInt64, limit: Int, at stamp: ClusterTime,
+        _ reader: inout PayloadReader
+    ) -> QueueAnswer {
         let limit = min(max(limit, 1), Queues.maxPageCount)
         var page: [JobView] = []
         var bytes = 0
         for number in after == .max ? [] : numbers(state, from: after + 1, count: limit + 1) {
-            guard page.count < limit, bytes < Queues.maxAnswerBytes else {
+            guard page.count < limit, reader.cost(ofContent: bytes) < Queues.maxAnswerBytes else {
                 return .jobs(page, next: page.last?.id, at: stamp)
             }
             guard let message = message(number) else { continue }
-            page.append(message.view(number))
-            page[page.count - 1].body = message.body
+            page.append(message.view(number, &reader))
             bytes += message.size.nominal
         }
         return .jobs(page, next: nil, at: stamp)
@@ -73,15 +69,24 @@ extension Queue {
     }
 }
 
+extension QueuedMessage {
+    /// The job with its body and its result.
+    func view(_ number: UInt64, _ reader: inout PayloadReader) -> JobView {
+        var job = view(number)
+        (job.body, job.result) = (reader.read(body), result.flatMap { reader.read($0) })
+        return job
+    }
+}
+
 extension MessageTable {
     /// Fills in a stored delivery; nil if the client no longer holds the message.
-    func finalize(_ delivery: Delivery) -> Delivery? {
+    func finalize(_ delivery: Delivery, _ reader: inout PayloadReader) -> Delivery? {
         read(delivery.receipt.message) { message -> Delivery? in
             guard case .inFlight(delivery.receipt.delivery, _, _) = message.state else {
                 return nil
             }
             var delivery = delivery
-            (delivery.body, delivery.details) = (message.body, message.deliveryDetails)
+            (delivery.body, delivery.details) = (reader.read(message.body), message.deliveryDetails)
             return delivery
         } ?? nil
     }

@@ -16,6 +16,7 @@ extension Queue {
             messages.insert(message, number, inFlight: index.active.count)
         }
         tableSize += message.size
+        countPayloads(of: message, number, 1)
         index.set(message, number, isPresent: true)
         remainder.set(message, number, isPresent: true)
     }
@@ -24,6 +25,7 @@ extension Queue {
     mutating func remove(_ number: UInt64) -> QueuedMessage? {
         guard let message = messages.remove(number) else { return nil }
         tableSize -= message.size
+        countPayloads(of: message, number, -1)
         index.set(message, number, isPresent: false)
         remainder.set(message, number, isPresent: false)
         return message
@@ -33,11 +35,25 @@ extension Queue {
     mutating func removeFinished(_ number: UInt64) -> QueuedMessage? {
         guard let message = finished.remove(number) else { return nil }
         tableSize -= message.size
+        countPayloads(of: message, number, -1)
         index.set(message, number, isPresent: false)
         return message
     }
 
-    /// Changes a message that is not acknowledged.
+    /// Changes the payloads of a message, on which no index depends.
+    mutating func replace(_ old: QueuedMessage, with new: QueuedMessage, _ number: UInt64) {
+        if case .done = old.state {
+            finished.update(number, inFlight: 0) { $0 = new }
+        } else {
+            messages.update(number, inFlight: index.active.count) { $0 = new }
+        }
+        tableSize -= old.size
+        tableSize += new.size
+        countPayloads(of: old, number, -1)
+        countPayloads(of: new, number, 1)
+    }
+
+    /// Changes a message that is not acknowledged, but not its body.
     mutating func updateMessage(_ number: UInt64, _ change: (inout QueuedMessage) -> Void) {
         messages.update(number, inFlight: index.active.count) { message in
             tableSize -= message.size
@@ -123,6 +139,7 @@ extension Queue {
         consumers.shrinkBlocks(to: length)
         watchers.shrinkBlocks(to: length)
         holds.shrinkBlocks(to: length)
+        unsealed.shrinkBlocks(to: length)
         index.shrinkBlocks(to: length)
     }
 }

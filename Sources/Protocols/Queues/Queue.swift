@@ -20,6 +20,10 @@ struct Queue: Equatable, Sendable {
 
     var index = QueueIndex()
     var remainder = Boxed<PurgeRemainder>()
+    /// The messages that have payloads to seal, and the size of those.
+    var unsealed = OrderedMap<UInt64, Nothing>()
+    var unsealedBytes = 0
+    var blocks = Boxed<QueueBlocks>()
     /// The size of the items in the tables.
     var tableSize = QueueSize()
 
@@ -84,10 +88,11 @@ struct Queue: Equatable, Sendable {
         case .complete(let receipt, let result):
             guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
             updateMessage(receipt.message) { message in
-                message.details.result = result
+                message.details.result = result.map(Payload.inline)
                 message.details.isResultDropped = result == nil
             }
             complete(receipt.message, &entry, &work)
+            work.hasNewPayload = result != nil
             answer = .acknowledged
         case .giveBack(let receipt, let delay):
             let failure = JobFailure(delay: delay > .zero ? delay : nil)
@@ -148,6 +153,7 @@ struct Queue: Equatable, Sendable {
         var message = QueuedMessage(new, origin: origin, at: entry.stamp)
         if let group = message.group { join(group, &message, as: number) }
         add(message, number)
+        work.hasNewPayload = true
         if let key {
             let end = entry.stamp + entry.limits.deduplicationWindow
             addKey(key, DeduplicationRecord(message: number, expiresAt: end))
@@ -184,8 +190,10 @@ struct Queue: Equatable, Sendable {
         let leaseEnd =
             stamp + (options.isProvisional ? Queues.confirmationTimeout : options.visibility)
         var found: [Delivery] = []
-        var bytes = 0
-        while found.count < count, bytes < Queues.maxAnswerBytes, let number = index.next {
+        var (bytes, reader) = (0, PayloadReader())
+        while found.count < count, reader.cost(ofContent: bytes) < Queues.maxAnswerBytes,
+            let number = index.next
+        {
             let receipt = QueueReceipt(message: number, delivery: entry.increment(&work.lastNumber))
             updateMessage(number) { message in
                 message.deliveries += 1
@@ -194,12 +202,18 @@ struct Queue: Equatable, Sendable {
                 message.isProvisional = options.isProvisional
                 var delivery = Delivery(receipt: receipt, count: Int(message.deliveries), body: nil)
                 delivery.isProvisional = options.isProvisional
-                if options.isFinal { delivery.body = message.body }
+                let body = reader.read(message.body)
+                if options.isFinal { (delivery.body, delivery.span) = (body, message.body.span) }
                 if options.isFinal, hasJobs { delivery.details = message.deliveryDetails }
                 found.append(delivery)
                 bytes += message.body.count
             }
             if options.isFinal { complete(number, &entry, &work) }
+        }
+        if options.isFinal, !reader.blocks.isEmpty {
+            // The messages are gone, but a retry must get the same answer.
+            let end = stamp + max(entry.limits.idempotencyKeyLife, entry.limits.clientSessionLife)
+            blocks.update(default: QueueBlocks()) { $0.kept += reader.blocks.map { ($0, end) } }
         }
         entry.work += 2 * found.count * Work.item
         control.throttle.recordDeliveries(found.count, at: stamp)

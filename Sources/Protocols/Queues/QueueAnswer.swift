@@ -129,6 +129,8 @@ public struct Delivery {
     public var details: DeliveryDetails?
     /// The worker must confirm it before it starts; see `ReceiveOptions.isProvisional`.
     public var isProvisional = false
+    /// Where `Queues.finalize` finds the sealed body of a message that its delivery has removed.
+    var span: PayloadSpan?
 
     public init(receipt: QueueReceipt, count: Int, body: [UInt8]?) {
         self.receipt = receipt
@@ -138,23 +140,25 @@ public struct Delivery {
 }
 
 extension Delivery: Wire {
-    /// One byte has the flags of both optional fields, so that a delivery without details is
+    /// One byte has the flags of the optional fields, so that a delivery without details is
     /// encoded as in older cluster versions.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: receipt, count)
-        let flags: UInt8 = (body == nil ? 0 : 1) | (details == nil ? 0 : 2)
+        let flags: UInt8 = (body == nil ? 0 : 1) | (details == nil ? 0 : 2) | (span == nil ? 0 : 8)
         writer.write(byte: isProvisional ? flags | 4 : flags)
         if let body { writer.write(body) }
         details?.write(to: &writer)
+        span?.write(to: &writer)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(receipt: try reader.read(), count: try reader.read(), body: nil)
         let flags = try reader.byte()
-        guard flags < 8 else { throw .malformed }
+        guard flags < 16 else { throw .malformed }
         isProvisional = flags & 4 != 0
         if flags & 1 != 0 { body = try reader.byteString() }
         if flags & 2 != 0 { details = try DeliveryDetails(from: &reader) }
+        if flags & 8 != 0 { span = try PayloadSpan(from: &reader) }
     }
 }
 

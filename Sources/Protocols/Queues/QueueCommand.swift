@@ -142,7 +142,7 @@ public struct NewMessage: Wire {
 
     var isValid: Bool {
         Queues.priorities.contains(priority) && Queues.attempts.contains(attempts)
-            && (1...Queues.maxLength).contains(limit) && body.count <= Queues.maxAnswerBytes
+            && (1...Queues.maxLimit).contains(limit) && body.count <= Queues.maxAnswerBytes
             && (.zero...Queues.maxDelay).contains(delay)
             && key.utf8.count <= TextRules.maximumName && options.isValid
     }

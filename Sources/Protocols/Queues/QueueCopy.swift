@@ -70,6 +70,9 @@ public struct QueueCopy: Machine {
     public private(set) var lastError: String?
     /// When the copy was last complete; nil if it never was.
     public private(set) var completeAt: Instant?
+    /// The evicted blocks that the last tick lacked. The driver should read them, and pass them to
+    /// `QueueCopyInput.load` for a later tick.
+    public private(set) var missingBlocks: [BlockName] = []
 
     /// How often changes are copied.
     static let syncInterval = Interval.milliseconds(100)
@@ -149,6 +152,7 @@ public struct QueueCopy: Machine {
     private mutating func onTick(
         _ input: QueueCopyInput, _ now: Instant, _ out: inout Outbox<Effect>
     ) {
+        missingBlocks = []
         switch link {
         case .disconnected:
             out.emit(.connect)
@@ -238,7 +242,9 @@ public struct QueueCopy: Machine {
                 allComparedAt = nil
                 break
             }
-            if !queue.messages.isEmpty { update(name, queue.messages, &budget, &out) }
+            if !queue.messages.isEmpty {
+                update(name, queue.messages, input.queues.payloads, &budget, &out)
+            }
         }
         for name in orphanedLists + lists.map(\.key)
         where isHome(of: name) && input.queues.table[name]?.messages.isEmpty ?? true {
@@ -270,7 +276,13 @@ public struct QueueCopy: Machine {
                 name == last?.first ? list.firstIndex { $0 > last?.second ?? 0 } ?? list.count : 0
             var bodies: [RedisValue] = []
             for number in list[begin...] where budget > 0 {
-                let body = queues.table[name]?.messages[number]?.body ?? []
+                let payload = queues.table[name]?.messages[number]?.body ?? .inline([])
+                guard let body = read(payload, queues.payloads, &budget) else {
+                    // The next tick continues here, unless this one has compared something.
+                    if compared == nil { (compared, checkAt) = (last, .zero) }
+                    budget = 0
+                    break
+                }
                 bodies.append(.text(body))
                 budget -= body.count + 32
                 compared = Pair(name, number)
@@ -285,13 +297,27 @@ public struct QueueCopy: Machine {
         if budget > 0 { compared = nil }
     }
 
+    /// Nil if the body is evicted. Its blocks are then requested, at the expense of the budget.
+    private mutating func read(_ body: Payload, _ store: PayloadStore, _ budget: inout Int)
+        -> [UInt8]?
+    {
+        guard let span = body.span else { return body.bytes }
+        if let bytes = store[span] { return bytes }
+        for block in span.blocks.compactMap(store.reference)
+        where !missingBlocks.contains(block.name) {
+            missingBlocks.append(block.name)
+            budget -= block.name.length
+        }
+        return nil
+    }
+
     private func isHome(of name: TextKey) -> Bool {
         NodeID.home(of: name.text, among: live) == node && Array(name.text.utf8) != Self.names
     }
 
     /// Brings a list up to date with the queue's messages, within the budget.
     private mutating func update(
-        _ name: TextKey, _ messages: MessageTable, _ budget: inout Int,
+        _ name: TextKey, _ messages: MessageTable, _ store: PayloadStore, _ budget: inout Int,
         _ out: inout Outbox<Effect>
     ) {
         // Message numbers only grow, so equal counts and last numbers imply equal contents.
@@ -307,14 +333,19 @@ public struct QueueCopy: Machine {
         }
         var list = lists[name] ?? []
         remove(&list, messages, text, &out)
-        var push = [text]
+        var (push, hasGap) = ([text], false)
         for (number, message) in messages.elements(from: (list.last ?? 0) + 1) {
             guard budget > 0 else {
                 allComparedAt = nil
                 break
             }
-            push.append(message.body)
-            budget -= message.body.count + 32
+            budget -= 32
+            guard let body = read(message.body, store, &budget), !hasGap else {
+                (allComparedAt, hasGap) = (nil, true)
+                continue
+            }
+            push.append(body)
+            budget -= body.count
             list.append(number)
         }
         if push.count > 1 { send("LPUSH", push, .nothing, &out) }
@@ -367,7 +398,7 @@ public struct QueueCopy: Machine {
 
 /// The part of a node's state that `QueueCopy` reads.
 public struct QueueCopyInput: Sendable {
-    let queues: Queues
+    private(set) var queues: Queues
     let live: [NodeID]
     let hasLeader: Bool
 
@@ -375,6 +406,11 @@ public struct QueueCopyInput: Sendable {
         self.queues = queues
         self.live = live
         self.hasLeader = hasLeader
+    }
+
+    /// Adds blocks that `QueueCopy.missingBlocks` has named. The node's state does not change.
+    public mutating func load(_ blocks: [DataBlock]) {
+        for block in blocks { queues.payloads.load(block) }
     }
 }
 

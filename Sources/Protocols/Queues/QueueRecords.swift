@@ -111,6 +111,8 @@ struct QueueWork {
     /// How many more messages may go to waiting consumers. Resuming a queue could otherwise deliver
     /// millions at once.
     var deliveries: Int
+    /// The queue has stored a body or a result, so it may have to seal some.
+    var hasNewPayload = false
 
     @inline(__always)
     init(lastNumber: UInt64, _ entry: borrowing AppliedEntry) {

@@ -3,7 +3,7 @@
 /// The counts are narrow, and rarely used fields are stored out of line. `MessageTable` packs most
 /// messages of a long queue into blocks.
 struct QueuedMessage: Equatable, Sendable {
-    let body: [UInt8]
+    var body: Payload
     let sentAt: ClusterTime
     /// At most one element; empty for a plain message that has never failed.
     private var boxedDetails: [JobDetails] = []
@@ -70,7 +70,7 @@ struct QueuedMessage: Equatable, Sendable {
 
     /// The message must be valid.
     init(_ new: NewMessage, origin: JobOrigin?, at stamp: ClusterTime) {
-        body = new.body
+        body = .inline(new.body)
         priority = Int16(new.priority)
         attempts = Int16(new.attempts)
         sentAt = stamp
@@ -99,13 +99,19 @@ struct QueuedMessage: Equatable, Sendable {
     /// The size of the body, and of the names and data in the details.
     private var contentBytes: Int { body.count + (hasDetails ? boxedDetails[0].contentBytes : 0) }
 
+    @inline(__always) var result: Payload? { hasDetails ? boxedDetails[0].result : nil }
+
+    /// The part of `contentBytes` that takes no memory here, because it is sealed.
+    @inline(__always) private var savedBytes: Int { body.savedBytes + (result?.savedBytes ?? 0) }
+
     /// A large message is never packed.
-    var isLarge: Bool { contentBytes > PackedValue.maxContentBytes }
+    var isLarge: Bool { contentBytes - savedBytes > PackedValue.maxContentBytes }
 
     @inline(__always) var size: QueueSize {
         let content = contentBytes
-        var size = Self.overhead + QueueSize(content)
-        if content > PackedValue.maxContentBytes { size.estimated += Self.looseBytes }
+        let inline = content - savedBytes
+        var size = Self.overhead + QueueSize(estimated: inline, nominal: content)
+        if inline > PackedValue.maxContentBytes { size.estimated += Self.looseBytes }
         if hasDetails { size += boxedDetails[0].overhead }
         return size
     }
@@ -139,7 +145,7 @@ struct QueuedMessage: Equatable, Sendable {
         }
     }
 
-    /// The job without its body.
+    /// The job without its body. A sealed result is empty, which no JSON value is.
     func view(_ number: UInt64) -> JobView {
         var view = JobView(id: number, state: jobState, sentAt: sentAt)
         view.deliveries = Int(deliveries)
@@ -155,7 +161,7 @@ struct QueuedMessage: Equatable, Sendable {
         view.origin = details.origin
         view.finishedAt = details.finishedAt
         view.progress = details.progress
-        view.result = details.result
+        view.result = details.result.map { $0.bytes ?? [] }
         view.isResultDropped = details.isResultDropped
         view.history = details.history
         return view
@@ -198,7 +204,7 @@ extension QueuedMessage: Unpackable {
         writer.write(fields: startedAt, hasDetails)
         if case .inFlight = state { writer.write(isProvisional) }
         if hasDetails { boxedDetails[0].write(to: &writer) }
-        writer.bytes.append(contentsOf: body)
+        body.write(to: &writer)
     }
 
     init(_ packed: PackedValue) { self = packed.decode { try QueuedMessage(unpacking: &$0) } }
@@ -213,7 +219,7 @@ extension QueuedMessage: Unpackable {
         let hasDetails = try reader.flag()
         if case .inFlight = state { isProvisional = try reader.flag() }
         if hasDetails { boxedDetails = [try reader.read()] }
-        body = try reader.take(reader.remaining)
+        body = try reader.read()
     }
 
     static func state(of packed: PackedValue) -> State { packed.decode { try State(from: &$0) } }
@@ -229,7 +235,7 @@ struct JobDetails {
     var turn: UInt64?
     var finishedAt: ClusterTime?
     var progress: [UInt8]?
-    var result: [UInt8]?
+    var result: Payload?
     var isResultDropped = false
     var history: [FailedDelivery] = []
 

@@ -3,7 +3,9 @@
 extension Queues {
     package func checkInvariants(_ check: inout Invariants) {
         var (size, dead, timers, scheduled) = (QueueSize(), 0, 0, 0)
+        var usedBlocks = 0
         for (name, queue) in table {
+            usedBlocks += queue.checkPayloads(&check, in: payloads)
             let expiry = queue.nextExpiry
             check("an empty queue is removed", !queue.isEmpty)
             check("a queue's timer is set to its next expiry", expiries.time(of: name) == expiry)
@@ -15,6 +17,9 @@ extension Queues {
             if expiry != nil { timers += 1 }
         }
         check("a removed queue leaves no timer", expiries.count == timers)
+        check(
+            "a block without payloads is released",
+            usedBlocks + payloads.releasedCount == payloads.blocks.count)
         check("each schedule keeps its queue", schedules.all.count == scheduled)
         check("the sizes of the queues add up", tableSize == size && deadCount == dead)
     }
@@ -37,6 +42,22 @@ extension Queue {
             index.expiries.count == timed + waiters + finished.count + holds.count)
         check("no ticket outlasts its item", index.byTicket.count == index.active.count + waiters)
         check("a removed watcher is not indexed", index.watchers.count == watchers.count)
+    }
+
+    /// Returns the number of blocks that the queue uses.
+    fileprivate func checkPayloads(_ check: inout Invariants, in store: PayloadStore) -> Int {
+        var (used, count, bytes) = (QueueBlocks(), 0, 0)
+        for (_, message) in [messages, finished].joined() {
+            if let span = message.body.span { used.count(span, 1) }
+            if let span = message.result?.span { used.count(span, 1) }
+            count += min(message.unsealedBytes, 1)
+            bytes += message.unsealedBytes
+        }
+        check("inline payloads can be sealed", unsealed.count == count && unsealedBytes == bytes)
+        check(
+            "a block's payloads are counted", blocks.read { $0.uses } ?? OrderedMap() == used.uses)
+        check("a payload keeps its block", used.uses.allSatisfy { store.blocks.contains($0.key) })
+        return used.uses.count
     }
 
     private func checkMessages(_ check: inout Invariants) {

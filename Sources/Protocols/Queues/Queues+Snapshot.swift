@@ -3,11 +3,16 @@ extension Queues {
     private enum PartKind: UInt8 {
         case lastNumber = 1
         case message, consumer, key, extendedMessage, watcher, hold, control, schedule
+        /// These need `PayloadStore.since`.
+        case nextBlock, block
     }
 
-    /// Writes one item at a time: those of the queues in order of their names, then the schedules.
+    /// Writes one item at a time: the blocks, the items of the queues in order of their names, then
+    /// the schedules.
     public struct Parts: SnapshotParts {
         fileprivate var lastNumber: UInt64?
+        fileprivate var nextBlock: UInt64?
+        fileprivate var blocks: OrderedMap<UInt64, PayloadStore.Block>.Iterator
         fileprivate var queues: OrderedMap<TextKey, Queue>.Iterator
         fileprivate var schedules: OrderedMap<ScheduleKey, JobSchedule>.Iterator
         fileprivate var name = ""
@@ -16,6 +21,15 @@ extension Queues {
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             if let number = lastNumber.take() {
                 writer.item { $0.write(kind: PartKind.lastNumber.rawValue, number) }
+                return true
+            }
+            if let number = nextBlock.take() {
+                writer.item { $0.write(kind: PartKind.nextBlock.rawValue, number) }
+                return true
+            }
+            if let (number, block) = blocks.next() {
+                writer.item { $0.write(byte: PartKind.block.rawValue) }
+                PayloadStore.encode(block, as: number, into: &writer)
                 return true
             }
             while !writeNextOfQueue(to: &writer) {
@@ -66,7 +80,9 @@ extension Queues {
     /// Produces no parts if no queue was ever used.
     public func makeParts() -> Parts {
         Parts(
-            lastNumber: lastNumber > 0 ? lastNumber : nil, queues: table.makeIterator(),
+            lastNumber: lastNumber > 0 ? lastNumber : nil,
+            nextBlock: payloads.nextBlock > 0 ? payloads.nextBlock : nil,
+            blocks: payloads.blocks.makeIterator(), queues: table.makeIterator(),
             schedules: schedules.all.makeIterator())
     }
 
@@ -75,9 +91,14 @@ extension Queues {
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {
         guard let kind = PartKind(rawValue: kind) else { throw .malformed }
-        if kind == .lastNumber {
-            lastNumber = try reader.stream.read()
+        switch kind {
+        case .lastNumber: return lastNumber = try reader.stream.read()
+        case .nextBlock:
+            payloads.nextBlock = try reader.stream.read()
+            guard (1..<1 << 61).contains(payloads.nextBlock) else { throw .malformed }
             return
+        case .block: return try payloads.restoreBlock(from: &reader)
+        default: break
         }
         let name = TextKey(try reader.stream.read())
         guard kind == .schedule || (table.lastKey ?? name) <= name else { throw .malformed }
@@ -85,6 +106,10 @@ extension Queues {
         case .message, .extendedMessage:
             let number: UInt64 = try reader.stream.read()
             let message = try QueuedMessage(from: &reader.stream, isExtended: kind != .message)
+            for case let span? in [message.body.span, message.result?.span]
+            where !span.blocks.allSatisfy(payloads.blocks.contains) {
+                throw .malformed
+            }
             let isDone = message.jobState == .done
             try append(number, to: name, after: { (isDone ? $0.finished : $0.messages).lastNumber })
             {
@@ -119,7 +144,7 @@ extension Queues {
             if let last = schedules.all.last, last.key >= key { throw .malformed }
             schedules.set(key, schedule)
             update(name) { $0.scheduleCount += 1 }
-        case .lastNumber: break
+        case .lastNumber, .nextBlock, .block: break
         }
     }
 

@@ -102,6 +102,7 @@ extension Queues {
     public static func traits(of command: QueueCommand) -> CommandTraits {
         var traits = traits(ofKind: command)
         if command.hasAddedFields { traits.since = provisionalSince }
+        if command.hasLargeLimit { traits.since = PayloadStore.since }
         return traits
     }
 

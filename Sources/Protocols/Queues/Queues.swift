@@ -14,6 +14,8 @@ public struct Queues: Service {
     /// The queues that are not empty.
     var table = OrderedMap<TextKey, Queue>()
     public internal(set) var schedules = ScheduleTable()
+    /// The sealed bodies and results of all queues.
+    public var payloads = PayloadStore()
     /// The next expiry of each queue.
     var expiries = TimerHeap<ClusterTime, TextKey>()
     /// The last number assigned to a message, a delivery, a waiting client, a place in a group or
@@ -29,7 +31,7 @@ public struct Queues: Service {
     /// How many queues are not empty.
     public var count: Int { table.count }
     /// Estimated memory use.
-    public var byteCount: Int { tableSize.estimated + schedules.byteCount }
+    public var byteCount: Int { tableSize.estimated + schedules.byteCount + payloads.byteCount }
     public var nominalByteCount: Int { tableSize.nominal + schedules.byteCount }
 
     public static let number: UInt8 = 4
@@ -52,8 +54,10 @@ public struct Queues: Service {
     public static let minVisibility = Interval.milliseconds(100)
     /// How long a worker has to confirm a provisional delivery.
     public static let confirmationTimeout = Interval.seconds(1)
-    /// The maximum number of messages in a queue, not counting those that are done.
+    /// The default of `NewMessage.limit`, and its maximum before cluster version 16.
     public static let maxLength = 1_000_000
+    /// The maximum number of messages in a queue, not counting those that are done.
+    public static let maxLimit = 100_000_000
     /// The upper bound of delays, visibility timeouts, time limits and backoffs.
     public static let maxDelay = Interval.seconds(7 * 24 * 3_600)
     public static let maxWait = Interval.seconds(3_600)
@@ -92,6 +96,7 @@ public struct Queues: Service {
     ) throws(Refusal) -> Reply<QueueAnswer> {
         guard Queues.isValid(command, for: name),
             entry.version >= Queues.provisionalSince || !command.hasAddedFields,
+            entry.version >= PayloadStore.since || !command.hasLargeLimit,
             entry.hasJobs || Queues.traits(of: command).since < Queues.jobsSince
         else { throw .malformed }
         let name = TextKey(name)
@@ -126,7 +131,7 @@ public struct Queues: Service {
 
     /// When the next delay, delivery, wait, key or kept job expires, or a rate limit allows the
     /// next delivery.
-    public var nextExpiry: ClusterTime? { expiries.next }
+    public var nextExpiry: ClusterTime? { earliest(expiries.next, payloads.nextExpiry) }
 
     /// Handles what is due, up to `StateLimits.queueWorkPerEntry`.
     public mutating func expire(_ entry: inout AppliedEntry) {
@@ -138,6 +143,7 @@ public struct Queues: Service {
             entry.changed.append(ServiceKey(Queues.number, name))
         }
         lastNumber = work.lastNumber
+        payloads.expire(at: entry.stamp, limit: entry.limits.queueWorkPerEntry)
     }
 
     /// Changes a queue in place, and creates or removes it as needed.
@@ -145,11 +151,13 @@ public struct Queues: Service {
         _ name: TextKey, _ entry: inout AppliedEntry, _ work: inout QueueWork,
         _ change: (inout Queue, inout AppliedEntry, inout QueueWork) -> Result
     ) -> Result {
-        update(name) { queue in
+        let (result, needsSealing) = update(name) { queue in
             let result = change(&queue, &entry, &work)
             queue.updateTimers(entry)
-            return result
+            return (result, work.hasNewPayload && queue.needsSealing(entry))
         }
+        if needsSealing { seal(name, &entry) }
+        return result
     }
 
     mutating func update<Result>(_ name: TextKey, _ change: (inout Queue) -> Result) -> Result {
@@ -160,6 +168,10 @@ public struct Queues: Service {
             let (before, dead) = (size(&queue), queue.index.dead.count)
             let items = queue.itemCount
             let result = change(&queue)
+            if queue.blocks.read({ !$0.unused.isEmpty || !$0.kept.isEmpty }) == true {
+                queue.blocks.update(default: QueueBlocks()) { payloads.settle(&$0) }
+                if queue.blocks.read({ $0.uses.isEmpty }) == true { queue.blocks.removeValue() }
+            }
             snapshotExcess += (queue.itemCount - items) * (name.text.utf8.count + 96)
             let after = size(&queue)
             tableSize += after
@@ -176,71 +188,5 @@ public struct Queues: Service {
         table.shrinkBlocks(to: length)
         expiries.shrinkBlocks(to: length)
         table.updateAll { $0.shrinkBlocks(to: length) }
-    }
-
-    // MARK: - Queries
-
-    /// The maximum number of queues in a list.
-    private static let listLimit = 500
-
-    public static func isList(_ query: QueueQuery) -> Bool { query == .list }
-
-    /// Bodies, results and errors are only shown to those who could also receive the messages.
-    public static func requiresWriteAccess(_ query: QueueQuery) -> Bool {
-        switch query {
-        case .job, .jobs, .schedule, .schedules: true
-        case .state, .list, .dead, .settings: false
-        }
-    }
-
-    public func answer(
-        _ query: QueueQuery, of name: String, at stamp: ClusterTime
-    ) -> QueueAnswer {
-        let name = TextKey(name)
-        switch query {
-        case .state: return .state(table.read(name) { $0.view(at: stamp) } ?? QueueView())
-        case .dead(let first):
-            return table.read(name) { $0.deadLetters(from: first) } ?? .dead([], next: nil)
-        case .list:
-            var list: [NamedQueue] = []
-            for (name, queue) in table.elements(from: name) {
-                guard list.count < Queues.listLimit else { return .list(list, next: name.text) }
-                list.append(NamedQueue(name: name.text, view: queue.view(at: stamp)))
-            }
-            return .list(list, next: nil)
-        case .job(let number):
-            guard case let job?? = table.read(name, { $0.job(number) }) else { return .notFound }
-            return .job(job, at: stamp)
-        case .jobs(let state, let after, let limit):
-            return table.read(name) { $0.jobs(state, after: after, limit: limit, at: stamp) }
-                ?? .jobs([], next: nil, at: stamp)
-        case .settings:
-            return .settings(table.read(name) { $0.control.throttle.settings } ?? QueueSettings())
-        case .schedule(let id):
-            return schedules.all[Pair(name, TextKey(id))].map { .schedule($0) } ?? .notFound
-        case .schedules(let after): return schedules.page(of: name, after: TextKey(after))
-        }
-    }
-
-    /// True if the message is in the queue and not acknowledged.
-    public func contains(_ message: UInt64, in name: String) -> Bool {
-        table.read(TextKey(name)) { $0.messages.contains(message) } ?? false
-    }
-
-    /// Fills in the message bodies, which sessions do not store. Omits messages that the client no
-    /// longer holds.
-    public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
-        switch answer.answer(of: Queues.self) {
-        case .received(let found)?:
-            let held = table.read(TextKey(answer.key)) { $0.messages }
-            let messages = found.compactMap { $0.body != nil ? $0 : held?.finalize($0) }
-            return answer.answered(
-                (messages.isEmpty ? QueueAnswer.empty : .received(messages)).encoded())
-        case .job(var job, let time)?:
-            let number = job.id
-            job.body = table.read(TextKey(answer.key)) { $0.message(number)?.body } ?? nil
-            return answer.answered(QueueAnswer.job(job, at: time).encoded())
-        default: return answer
-        }
     }
 }

@@ -141,7 +141,7 @@ package struct StateChange: Equatable, Sendable {
 }
 
 extension StateChange {
-    package init(freeing bytes: Int, of service: UInt8, key: TextKey) {
-        self.init(service: service, keys: [key], bytes: -bytes)
+    package init(freeing bytes: Int, of service: UInt8, key: TextKey?) {
+        self.init(service: service, keys: key.map { [$0] } ?? [], bytes: -bytes)
     }
 }

@@ -56,6 +56,12 @@ public protocol Service: ServiceBytes {
     /// Fills in data that the answer only refers to, so that sessions need not duplicate the state,
     /// and removes what has expired since.
     func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage
+    /// The data that a node may move to packs. Only one service can have any.
+    var payloads: PayloadStore { get set }
+    /// The blocks of `payloads` that must be in memory for `answer`.
+    func payloadBlocks(readByQuery query: ServiceMessage) -> [UInt64]
+    /// The blocks of `payloads` that must be in memory for `finalize`.
+    func payloadBlocks(readByAnswer answer: ServiceMessage) -> [UInt64]
 
     /// Called when a client stops waiting. Removes the ticket from the wait queue, and revokes what
     /// it was granted unless a client has been notified of the grant.
@@ -129,6 +135,12 @@ extension Service {
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         answer
     }
+    public var payloads: PayloadStore {
+        get { PayloadStore() }
+        set {}
+    }
+    public func payloadBlocks(readByQuery query: ServiceMessage) -> [UInt64] { [] }
+    public func payloadBlocks(readByAnswer answer: ServiceMessage) -> [UInt64] { [] }
     public mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout AppliedEntry) {}
     public var nextExpiry: ClusterTime? { nil }
     public mutating func expire(_ entry: inout AppliedEntry) {}

@@ -10,6 +10,8 @@ public struct StateLimits: Equatable, Sendable {
     public var historyAge = Interval.zero
     /// The size at which a history block is closed and a new one started.
     public var historyBlockBytes = 64 << 10
+    /// The size of a block of job bodies and results. A queue keeps four times as much outside blocks.
+    public var jobBlockBytes = 64 << 10
     /// How long a node's session lasts after its last command.
     public var nodeSessionLife = Interval.seconds(15)
     /// How long a client's session lasts after its last command.

@@ -17,6 +17,8 @@ package struct Disk: Sendable {
         var durable: [UInt8]?
         /// A fault changed durable content that recovery must verify.
         var isCorrupted = false
+        /// How many bytes have become holes, which take no space.
+        var holeBytes = 0
     }
 
     /// A directory change that no `syncDirectory` has made durable yet.
@@ -46,7 +48,7 @@ package struct Disk: Sendable {
     package init() {}
 
     /// A deleted file counts until its deletion is durable.
-    package var usedBytes: Int { files.reduce(0) { $0 + $1.bytes.count } }
+    package var usedBytes: Int { files.reduce(0) { $0 + $1.bytes.count - $1.holeBytes } }
     package var freeBytes: Int { capacity - foreignBytes - usedBytes }
 
     package func hasSpace(for operation: FileOperation) -> Bool {
@@ -121,7 +123,10 @@ package struct Disk: Sendable {
 
     private mutating func punchHole(_ number: Int, _ range: Range<Int>) {
         var bytes = files[number].bytes
-        for offset in range.clamped(to: bytes.indices) { bytes[offset] = 0 }
+        for offset in range.clamped(to: bytes.indices) where bytes[offset] != 0 {
+            bytes[offset] = 0
+            files[number].holeBytes += 1
+        }
         overwrite(number, bytes)
     }
 

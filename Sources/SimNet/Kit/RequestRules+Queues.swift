@@ -62,7 +62,7 @@ extension RequestRules {
         let options = message.options
         return message.body.count <= 1 << 20 && message.body.first == UInt8(ascii: "{")
             && !malformedJSON.contains(message.body) && (0...9).contains(message.priority)
-            && (1...1_000).contains(message.attempts) && (1...1_000_000).contains(message.limit)
+            && (1...1_000).contains(message.attempts) && (1...100_000_000).contains(message.limit)
             && message.key.utf8.count <= maxNameBytes && options.group.utf8.count <= maxNameBytes
             && keepTimes.contains(options.keep)
             && [message.delay, options.timeLimit, options.backoff].allSatisfy(queueDelays.contains)

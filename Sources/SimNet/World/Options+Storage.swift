@@ -14,5 +14,12 @@ extension Options {
         limits.blockCacheBytes = prng.chance(1, in: 4) ? 1 : 1 << prng.int(in: 8..<14)
         limits.blockIdleTime = .milliseconds(prng.chance(1, in: 4) ? 0 : 1 << prng.int(in: 4..<13))
         state.historyBlockBytes = min(state.historyBlockBytes, 1 << prng.int(in: 7..<14))
+        if prng.chance(1, in: 2) { state.jobBlockBytes = 1 << prng.int(in: 1..<8) }
     }
+
+    static let unreachedJobBlockBytes = 1 << 30
+
+    /// The reference model knows nothing of sealed jobs, so such a run is judged by the checkers of
+    /// what clients observe.
+    var sealsJobs: Bool { state.jobBlockBytes < Self.unreachedJobBlockBytes }
 }

@@ -182,7 +182,10 @@ public struct Options: Equatable, Sendable {
     }
 
     /// Creates options without faults. Use `draw` for the options of a seed.
-    public init(mix: Mix = .calm) { self.mix = mix }
+    public init(mix: Mix = .calm) {
+        self.mix = mix
+        state.jobBlockBytes = Self.unreachedJobBlockBytes
+    }
 
     public static func draw(mix: Mix, seed: UInt64, duration: Interval) -> Options {
         var prng = Stream.options.prng(seed)
@@ -488,6 +491,7 @@ extension Options: CustomStringConvertible {
         if upgrades { parts.append("upgrades") }
         if imageDiskFactor > 1 { parts.append("imageDisk=\(imageDiskFactor)x") }
         if usesStepModels { parts.append("stepModels") }
+        if sealsJobs { parts.append("jobBlock=\(state.jobBlockBytes)") }
         if limits.blockCacheBytes > 0 { parts.append("blockCache=\(limits.blockCacheBytes)") }
         if leaves { parts.append("leaves") }
         if load.crowd > 0 { parts.append("crowd=\(load.crowd)") }

@@ -116,9 +116,9 @@ package struct BlockLibrary: Sendable {
     }
 
     package func loaded(_ state: ReplicatedState) -> ReplicatedState {
-        guard state.rooms.blockSizes.stored > 0 else { return state }
+        guard state.services.blockSizes.stored > 0 else { return state }
         var state = state
-        let isComplete = state.services.chat.rooms.loadAll { blocks[$0] }
+        let isComplete = state.services.loadAll { blocks[$0] }
         precondition(isComplete, "a state refers to a block that no node has written")
         return state
     }

@@ -16,7 +16,7 @@ extension World {
             if options.limits.logTailBytes > 0, !checkers.isMuted(DiskSpaceFuzzer.name),
                 prng.chance(1, in: 8)
             {
-                try DiskSpaceFuzzer.run(prng.split())
+                try DiskSpaceFuzzer.run(prng.split(), usesPacks: options.limits.blockCacheBytes > 0)
             }
         } catch {
             fail(error)

@@ -182,7 +182,9 @@ public struct World: Sendable {
         checkers.chat.limits = options.state
         let clientCount = clients.count
         connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))
-        if !options.slicesEntries { checkers.enableModelChecker(options.state, connectionNames) }
+        if !options.slicesEntries, !options.sealsJobs {
+            checkers.enableModelChecker(options.state, connectionNames)
+        }
         hosts = environment.hosts.enumerated().map { number, host in
             Host(
                 id: NodeID(UInt32(number + 1)), incarnation: Incarnation(host.identity),

@@ -5,7 +5,9 @@ import Testing
 struct DiskSpaceTests {
     @Test("nodes never run out of space, and recover after deletions", arguments: 0..<12)
     func smallDisks(seed: Int) throws {
-        try DiskSpaceFuzzer.run(Prng(seed: UInt64(seed)))
+        for usesPacks in [false, true] {
+            try DiskSpaceFuzzer.run(Prng(seed: UInt64(seed)), usesPacks: usesPacks)
+        }
     }
 
     @Test(
@@ -18,6 +20,17 @@ struct DiskSpaceTests {
         ] as [(String, UInt64)])
     func roomToCompact(situation: String, seed: UInt64) throws {
         try DiskSpaceFuzzer.run(Prng(seed: seed))
+    }
+
+    @Test(
+        "packs leave no member stuck",
+        arguments: [
+            ("a member that cannot compact must not hold up the others", 95),
+            ("the log's garbage leaves little room for the leader's blocks", 682),
+            ("blocks that a member has yet to evict seem to overrun its disk", 885),
+        ] as [(String, UInt64)])
+    func roomForBlocks(situation: String, seed: UInt64) throws {
+        try DiskSpaceFuzzer.run(Prng(seed: seed), usesPacks: true)
     }
 
     @Test("a leader with a full disk hands over, if a majority is healthy", arguments: [1, 2])
@@ -94,6 +107,21 @@ struct DiskSpaceTests {
         net.step(2, .diskUsage(full))
         net.deliver()
         #expect(net[1].core.stateLimit == 0)
+    }
+
+    @Test("the smallest disk limits a node that is new or restarted, before any other measurement")
+    func earlyBudgets() {
+        var net = NodeNet(3) { $0.supportAllVersions() }
+        let (small, large) = (8 << 20, 1 << 40)
+        net.step(1, .diskUsage(DiskUsage(capacity: large, free: large)))
+        net.step(2, .diskUsage(DiskUsage(capacity: small, free: small)))
+        net.connectAll()
+        net.run(4_000)
+        #expect(net[1].isReady && net[1].core.stateLimit < small)
+        net.restart(1)
+        net.step(1, .diskUsage(DiskUsage(capacity: large, free: large)))
+        net.connectAll()
+        #expect(net[1].core.stateLimit < small)
     }
 
     @Test("measurements survive a recording, and impossible sizes are malformed")

@@ -197,6 +197,17 @@ struct PackTests {
         directory.request(.write([numberedBlock(1)], usedAt: .zero, damaged: true))
         directory.expectReadable([1, 2])
     }
+
+    @Test("the damaged copies of blocks with the same bytes are all freed")
+    func damagedTwins() throws {
+        var directory = try PackDirectory()
+        let twins = [0, 7].map { DataBlock(key: $0, bytes: [UInt8](repeating: 9, count: 7)) }
+        directory.request(.write(twins + [numberedBlock(1)], usedAt: .zero, damaged: false))
+        directory.request(.write(twins, usedAt: .zero, damaged: true))
+        directory.save([1], at: 10)
+        directory.free()
+        #expect(directory.traces == [1])
+    }
 }
 
 /// A state with one room, which loads blocks for a command as a node does.

@@ -119,7 +119,7 @@ struct ServiceLog<S: Service> {
 
 extension Service {
     /// Round-trips the state through a snapshot. Also decodes damaged copies, which must not trap.
-    func restored() throws -> Self {
+    func restored(damagingFirst limit: Int = .max) throws -> Self {
         var parts = makeParts()
         var writer = SnapshotWriter()
         writer.item { $0.write(byte: SnapshotReader.formatVersion) }
@@ -136,7 +136,7 @@ extension Service {
             }
             return state
         }
-        for position in chunks[0].indices.dropFirst(9) {
+        for position in chunks[0].indices.dropFirst(9).prefix(limit) {
             var damaged = chunks
             damaged[0][position] ^= 0x55
             _ = try? read(damaged)

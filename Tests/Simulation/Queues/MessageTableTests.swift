@@ -85,9 +85,11 @@ struct MessageTableTests {
         var table = MessageTable()
         let large = message(bytes: 2_000)
         for number in UInt64(0)..<50 { table.insert(large, number, inFlight: 0) }
-        let address = large.body.withUnsafeBufferPointer(\.baseAddress)
-        #expect(table.count == 50)
+        let address = large.body.bytes?.withUnsafeBufferPointer(\.baseAddress) ?? nil
+        #expect(table.count == 50 && address != nil)
         #expect(
-            table.allSatisfy { $0.value.body.withUnsafeBufferPointer(\.baseAddress) == address })
+            table.allSatisfy {
+                $0.value.body.bytes?.withUnsafeBufferPointer(\.baseAddress) == address
+            })
     }
 }

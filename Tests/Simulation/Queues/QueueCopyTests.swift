@@ -141,7 +141,8 @@ private struct CopyHarness {
     var expected: [String: [[UInt8]]] {
         var lists: [String: [[UInt8]]] = [:]
         for (name, queue) in queues.table where !queue.messages.isEmpty {
-            lists[name.text] = queue.messages.map(\.value.body).reversed()
+            var reader = PayloadReader(queues.payloads)
+            lists[name.text] = queue.messages.compactMap { reader.read($0.value.body) }.reversed()
         }
         return lists
     }

@@ -21,6 +21,7 @@ struct StepModelSwitchTests {
             options.usesStepModels = isOn
             // The models never run on nodes that evict blocks.
             options.limits.blockCacheBytes = 0
+            options.state.jobBlockBytes = Options().state.jobBlockBytes
             var world = World(seed: seed, options: options)
             return world.run()
         }

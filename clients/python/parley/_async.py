@@ -277,15 +277,18 @@ class AsyncParley(BaseClient):
         keep: Duration | None = None,
         time_limit: Duration | None = None,
         backoff: Duration | None = None,
+        limit: int | None = None,
     ) -> JobID:
         """Enqueues a JSON object and returns the job's ID.
 
         The jobs of a `group` run one at a time, in order. `keep` retains the finished job with its
         result. `time_limit` bounds each delivery. `backoff` is the delay after the first failure,
         and doubles with each further one. The ID's `duplicate` is true if `dedup` has matched.
+        The job is refused if the queue holds `limit` jobs, by default a million.
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
+        options["limit"] = limit
         request = _queues.send_request(queue, self._core.body(data), dedup, options)
         if _queues.has_dedup(dedup):
             return await self._cluster.run_async(_queues.send_deduplicated, self._cluster, request)
@@ -303,6 +306,7 @@ class AsyncParley(BaseClient):
         keep: Duration | None = None,
         time_limit: Duration | None = None,
         backoff: Duration | None = None,
+        limit: int | None = None,
     ) -> list[str]:
         """Enqueues any number of jobs in order, with the options of `send`. Returns their IDs.
 
@@ -310,6 +314,7 @@ class AsyncParley(BaseClient):
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
+        options["limit"] = limit
         requests = _queues.send_requests(queue, items, self._core.body, options)
         return await self._cluster.run_async(_queues.send_many, self._cluster, requests)
 

@@ -238,15 +238,18 @@ class Parley(BaseClient):
         keep: Duration | None = None,
         time_limit: Duration | None = None,
         backoff: Duration | None = None,
+        limit: int | None = None,
     ) -> JobID:
         """Enqueues a JSON object and returns the job's ID.
 
         The jobs of a `group` run one at a time, in order. `keep` retains the finished job with its
         result. `time_limit` bounds each delivery. `backoff` is the delay after the first failure,
         and doubles with each further one. The ID's `duplicate` is true if `dedup` has matched.
+        The job is refused if the queue holds `limit` jobs, by default a million.
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
+        options["limit"] = limit
         request = _queues.send_request(queue, self._core.body(data), dedup, options)
         if _queues.has_dedup(dedup):
             return self._core.run(_queues.send_deduplicated, request)
@@ -264,6 +267,7 @@ class Parley(BaseClient):
         keep: Duration | None = None,
         time_limit: Duration | None = None,
         backoff: Duration | None = None,
+        limit: int | None = None,
     ) -> list[str]:
         """Enqueues any number of jobs in order, with the options of `send`. Returns their IDs.
 
@@ -271,6 +275,7 @@ class Parley(BaseClient):
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
+        options["limit"] = limit
         requests = _queues.send_requests(queue, items, self._core.body, options)
         return self._cluster.run(_queues.send_many, self._cluster, requests)
 

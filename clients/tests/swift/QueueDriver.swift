@@ -17,7 +17,7 @@ extension Parley {
                     queue, command["data"], dedup: command["dedup"].string,
                     attempts: command["attempts"].int, group: command["group"].string,
                     keep: command["keep"].double, timeLimit: command["time_limit"].double,
-                    backoff: command["backoff"].double))
+                    backoff: command["backoff"].double, limit: command["limit"].int))
         case "submit":
             let sent = try await submit(queue, command["data"], dedup: command["dedup"].string)
             return [.string(sent.id), .bool(sent.duplicate)]

@@ -145,7 +145,7 @@ public enum QueueEdge: ServiceEdge {
         message.delay = try request.seconds("delay", .zero, .zero...Queues.maxDelay)
         message.priority = try request.number("priority", 0, Queues.priorities)
         message.attempts = try request.number("attempts", message.attempts, Queues.attempts)
-        message.limit = try request.number("limit", message.limit, 1...Queues.maxLength)
+        message.limit = try request.number("limit", message.limit, 1...Queues.maxLimit)
         if let key = request["dedup"] {
             guard (1...TextRules.maximumName).contains(key.utf8.count) else {
                 throw .invalid(

@@ -42,7 +42,7 @@ extension NodeCore {
         switch result {
         case .written:
             guard !blocks.writes.isEmpty else { break }
-            evict(blocks.writes.removeFirst().references)
+            evict(blocks.writes.removeFirst().references, isFirst: true)
             blocks.loads.retryStalled()
             continueFetch()
         case .missing(let names, let ticket): onMissing(names, ticket: ticket)
@@ -63,7 +63,7 @@ extension NodeCore {
     @inline(__always)
     var isEvictionBehind: Bool {
         !blocks.writes.isEmpty
-            && state.rooms.blockSizes.resident
+            && state.services.blockSizes.resident
                 > configuration.limits.blockCacheBytes + 8 * NodeBlocks.sliceBytes
     }
 
@@ -71,13 +71,13 @@ extension NodeCore {
     /// cannot cause writes to be refused.
     @inline(__always)
     private var residentLimit: Int {
-        let (limits, resident) = (configuration.limits, state.rooms.blockSizes.resident)
+        let (limits, resident) = (configuration.limits, state.services.blockSizes.resident)
         let room = StateLedger.start(limit: limits.stateBytes) - (state.byteCount - resident)
         return max(min(limits.blockCacheBytes, room), limits.blockCacheBytes / 8)
     }
 
     private mutating func evictBlocks(isTick: Bool) {
-        let (resident, limit) = (state.rooms.blockSizes.resident, residentLimit)
+        let (resident, limit) = (state.services.blockSizes.resident, residentLimit)
         if resident <= limit - limit / 4 { blocks.laps = nil }
         if resident > limit, blocks.laps == nil { blocks.laps = 0 }
         guard resident > 0, blocks.writes.isEmpty, now >= blocks.pausedUntil, restoration.isEmpty,
@@ -95,15 +95,16 @@ extension NodeCore {
         let maxBytes = min(NodeBlocks.sliceBytes, roomForBlocks)
         let (stamp, idleTime) = (state.stamp, configuration.limits.blockIdleTime)
         let laps = blocks.laps
-        let found = state.rooms.sweep(&blocks.sweep, maxBytes: maxBytes) { last, isClosed in
+        let found = state.services.sweep(&blocks.sweep, maxBytes: maxBytes) { last, isClosed in
             stamp - last >= idleTime || laps.map { isClosed || $0 >= 2 } == true
         }
-        evict(found.evictable)
-        _ = awaits(found.split, for: .sweep)
+        evict(found.evictable, isFirst: false)
+        if hasRoomToRewriteBlocks { _ = awaits(found.split, for: .sweep) }
         if found.isLast, let laps {
             // The first lap began in the middle, so the second one has seen all closed blocks.
             let written = found.written.map(\.block.name).totalLength
-            let isEnough = laps == 1 && state.rooms.blockSizes.resident - written <= residentLimit
+            let isEnough =
+                laps == 1 && state.services.blockSizes.resident - written <= residentLimit
             blocks.laps = isEnough ? nil : min(laps + 1, 4)
             // What is left is in use.
             if laps >= 4, found.written.isEmpty { blocks.pausedUntil = blocks.sweepAt }
@@ -114,18 +115,22 @@ extension NodeCore {
         emit(.storage(.blocks(.write(copies, usedAt: state.applied.index, damaged: false))))
     }
 
-    private mutating func evict(_ references: [BlockReference]) {
+    /// Only the first eviction of a block is credited, because loading it is not charged.
+    private mutating func evict(_ references: [BlockReference], isFirst: Bool) {
         guard !references.isEmpty else { return }
-        let (pinned, before) = (blocks.loads.pinned, state.byteCount)
+        let pinned = blocks.loads.pinned
         for reference in references where !pinned.contains(reference.name) {
-            state.rooms.evict(reference)
+            // While the disk is the tighter limit, callers stay charged for what has moved there.
+            let isCredited =
+                isFirst && !ledger.isEmpty && stateLimit == configuration.limits.stateBytes
+            let before = state.byteCount
+            state.services.evict(reference)
             mark(.blockEvicted)
+            guard isCredited, case let freed = before - state.byteCount, freed > 0 else { continue }
+            let owner = reference.room == nil ? state.services.payloadService : nil
+            let change = StateChange(
+                freeing: freed, of: owner ?? Chat.number, key: owner == nil ? TextKey("") : nil)
+            ledger.record(change, by: nil)
         }
-        // While the disk is the tighter limit, callers stay charged for what has moved there.
-        guard !ledger.isEmpty, stateLimit == configuration.limits.stateBytes,
-            state.byteCount < before
-        else { return }
-        let freed = before - state.byteCount
-        ledger.record(StateChange(freeing: freed, of: Chat.number, key: TextKey("")), by: nil)
     }
 }

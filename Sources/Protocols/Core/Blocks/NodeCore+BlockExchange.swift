@@ -48,7 +48,7 @@ extension NodeCore {
         requestRepairs()
         requestMissingBlocks()
         guard let time = blocks.exchange.scanAt, time <= now, blocks.writes.isEmpty,
-            blocks.exchange.repairs.isEmpty, state.rooms.blockSizes.stored > 0
+            blocks.exchange.repairs.isEmpty, state.services.blockSizes.stored > 0
         else { return }
         blocks.exchange.scanAt = nil
         emit(.storage(.blocks(.scan(bytes: BlockExchange.scanBytes))))
@@ -137,7 +137,7 @@ extension NodeCore {
             blocks.writes.count < 4, roomForBlocks > 0
         else { return }
         blocks.exchange.fetch[0].requestAt = now + configuration.raft.electionLower
-        emit(.send(fetch.leader, .blockRequest(missing)))
+        emit(.send(fetch.leader, .blockRequest(missing.prefix(bytes: roomForBlocks))))
     }
 
     // MARK: Repair

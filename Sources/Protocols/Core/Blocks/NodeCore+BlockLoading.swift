@@ -53,7 +53,7 @@ extension NodeCore {
     package mutating func awaits(
         _ needed: [BlockReference], for waiter: BlockWaiter, caller: TextKey? = nil
     ) -> Bool {
-        let evictedCount = needed.count { state.rooms.isEvicted($0) }
+        let evictedCount = needed.count { state.services.isEvicted($0) }
         guard evictedCount > 0 else { return false }
         guard !blocks.loads.waiters.contains(waiter) else { return true }
         if let caller { charge(evictedCount * Work.blockRead, to: caller) }
@@ -74,13 +74,35 @@ extension NodeCore {
         return true
     }
 
-    /// True if the read is put back, because its query needs messages that are evicted.
+    /// True if the read is put back, because its query or late answer needs evicted blocks.
     package mutating func awaitsBlocks(for read: PendingRead, number: UInt64) -> Bool {
-        guard state.rooms.blockSizes.evicted > 0, let query = read.query,
-            awaits(state.blocks(readBy: query), for: .read(number), caller: read.caller)
+        guard state.services.blockSizes.evicted > 0,
+            let needed = read.query.map({ state.blocks(readBy: $0) })
+                ?? read.late.map(answerBlocks),
+            awaits(needed, for: .read(number), caller: read.caller ?? read.late?.command.caller)
         else { return false }
         requests.suspend(read, number: number)
         return true
+    }
+
+    /// True if the answer to a command needs evicted blocks. It then becomes a confirmed read.
+    package mutating func awaitsBlocks(for answer: @autoclosure () -> LateAnswer) -> Bool {
+        guard state.services.payloadSizes.evicted > 0, case let late = answer(),
+            answerBlocks(late).contains(where: state.services.isEvicted)
+        else { return false }
+        let read = PendingRead(
+            client: late.command.client, caller: late.command.caller, late: late,
+            deadline: now + configuration.limits.requestTimeout)
+        requests.confirm(requests.add(read), at: state.applied.index)
+        mark(.answerAwaitedBlocks)
+        return true
+    }
+
+    private func answerBlocks(_ late: LateAnswer) -> [BlockReference] {
+        guard case .service(let command) = late.command.operation,
+            case .answered(let answer) = late.outcome
+        else { return [] }
+        return state.services.blocks(readByAnswer: command.answered(answer))
     }
 
     /// Starts the next read of the disk, unless one is in progress.
@@ -92,7 +114,7 @@ extension NodeCore {
         {
             blocks.loads.reading.append(wait)
             for block in wait.blocks
-            where state.rooms.isEvicted(block) && known.insert(block.name).inserted {
+            where state.services.isEvicted(block) && known.insert(block.name).inserted {
                 names.append(block.name)
                 bytes += block.name.length
             }
@@ -109,11 +131,11 @@ extension NodeCore {
         var absent: [BlockName] = []
         for wait in exchange(&blocks.loads.reading, with: []) {
             var isLoaded = true
-            for reference in wait.blocks where state.rooms.isEvicted(reference) {
+            for reference in wait.blocks where state.services.isEvicted(reference) {
                 if let block = byName[reference.name] {
-                    state.rooms.load(block, into: reference)
+                    state.services.load(block, into: reference)
                     mark(.blockLoaded)
-                    if state.rooms.isEvicted(reference) { isLoaded = false }
+                    if state.services.isEvicted(reference) { isLoaded = false }
                 } else {
                     absent.append(reference.name)
                     isLoaded = false
@@ -151,7 +173,9 @@ extension ReplicatedState {
             }
             guard case .history(let range)? = message.chatQuery?.subject else { return [] }
             return UniqueID(message.key).map { rooms.blocks(of: $0, for: range) } ?? []
-        default: return []
+        case let service:
+            guard message.isQuery else { return [] }
+            return services.payloadBlocks(of: service) { $0.payloadBlocks(readByQuery: message) }
         }
     }
 

@@ -14,7 +14,8 @@ public struct DiskBudget: Equatable, Sendable {
     var logRoom = 0
     var holdsImages: Bool
     /// The disk is well short of what the data needs, which admission control does not cause:
-    /// another program has taken the space, or the data grew while the node was away.
+    /// another program has taken the space, or the data grew while the node was away. Or the log
+    /// stays short of room, and the others can go on without this node.
     var isOverrun = false
 
     /// The first cluster version whose members exchange budgets.
@@ -29,6 +30,9 @@ public struct DiskBudget: Equatable, Sendable {
     }
 
     var margin: Int { Self.margin(capacity: capacity) }
+
+    /// The log has room for deletions at most.
+    var isLogShort: Bool { logRoom < margin / 2 }
 
     /// What is left for everything else if the packs hold this much.
     func without(blockBytes: Int) -> DiskBudget {

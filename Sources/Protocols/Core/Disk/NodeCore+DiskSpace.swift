@@ -16,6 +16,8 @@ package struct DiskSpace: Equatable, Sendable {
     package fileprivate(set) var isFull = false
     /// Since when a write has been waiting for space.
     fileprivate(set) var blockedAt: Instant?
+    /// Since when the log has had no room for growth, although no compaction is under way.
+    fileprivate var crampedAt: Instant?
     /// The latest budget of each member, including this node.
     fileprivate var reports = SortedMap<NodeID, Report>()
     fileprivate var limits = DiskLimits()
@@ -35,6 +37,8 @@ package struct DiskSpace: Equatable, Sendable {
     /// A member's budget outlasts its restart, but a member that is gone must not limit the others.
     fileprivate static let budgetLife = Interval.seconds(60)
     fileprivate static let logRoomLife = Interval.seconds(2)
+    /// A node that is cramped for this long cannot help itself, so it must not hold up the others.
+    fileprivate static let crampedLimit = Interval.seconds(5)
     /// A transfer that fails blocks writes for an election timeout.
     fileprivate static let handoverInterval = Interval.seconds(5)
 }
@@ -67,22 +71,38 @@ extension NodeCore {
         let room = budget.without(blockBytes: blockBytes).room(imageBytes: imageBytes)
         // Blocks that the state has dropped are garbage, like old entries.
         disk.writtenBytes += max(exchange(&disk.blockBytes, with: blockBytes) - blockBytes, 0)
+        let isCramped = budget.isLogShort && !isCompacting
+        disk.crampedAt = isCramped ? disk.crampedAt ?? now : nil
         budget.isOverrun =
             usage.isBlocked || room <= 0 || footprint > room + max(room, 0) / 4 + budget.margin / 4
+            || now - (disk.crampedAt ?? now) >= DiskSpace.crampedLimit && hasHealthyPeers
         disk.usage = usage
         disk.blockedAt = usage.isBlocked ? disk.blockedAt ?? now : nil
         disk.isFull = usage.isBlocked || budget.isOverrun && usage.free < budget.margin / 2
         onDiskBudget(budget, of: configuration.id)
         yieldLeadershipIfFull()
         compactIfShort(usage, room: room, logRoom: budget.logRoom)
+        for peer in peering.accepted { sendDiskBudget(to: peer) }
+    }
+
+    /// The other voters could go on without this node.
+    private var hasHealthyPeers: Bool {
+        let healthy = state.members.count {
+            peering.accepts($0.id) && disk.reports[$0.id]?.budget.isOverrun == false
+        }
+        return healthy > state.members.count / 2
+    }
+
+    /// A peer needs the budget before it admits anything: an upload reserves its whole length at
+    /// once. So this waits neither for the next measurement nor for the cluster version.
+    mutating func sendDiskBudget(to peer: NodeID) {
         // Until the node has caught up, its state does not tell how much its images take.
-        guard session != nil || usage.isBlocked, state.effectiveVersion >= DiskBudget.since else {
-            return
-        }
-        for peer in peering.accepted
-        where peering.hellos[peer]?.newestVersion ?? 0 >= DiskBudget.since {
-            emit(.send(peer, .diskBudget(budget)))
-        }
+        guard session != nil || disk.usage?.isBlocked == true,
+            let budget = disk.reports[configuration.id]?.budget,
+            min(configuration.versions.upperBound, peering.hellos[peer]?.newestVersion ?? 0)
+                >= DiskBudget.since
+        else { return }
+        emit(.send(peer, .diskBudget(budget)))
     }
 
     /// The others admit writes regardless of this disk. A leader would stall them once its ballast
@@ -151,7 +171,7 @@ extension NodeCore {
     private var stateBytes: Int { state.byteCount + state.services.snapshotExcess }
     package var nextSnapshotBytes: Int { DiskUsage.snapshotBytes(stateBytes: stateBytes) }
     private var footprint: Int { DiskBudget.footprint(stateBytes: stateBytes) }
-    private var blockBytes: Int { state.rooms.blockSizes.stored }
+    private var blockBytes: Int { state.services.blockSizes.stored }
     /// An upload counts with its declared length, so that it can always be finished.
     private var imageBytes: Int { min(Int(clamping: state.images.totalLength), DiskUsage.maxBytes) }
 
@@ -198,11 +218,18 @@ extension NodeCore {
         return pending + info.precedingSize + info.size > allowance ? .overloaded : nil
     }
 
-    /// How much may be added to the packs now, without taking the space that the log needs.
+    /// How much may be added to the packs now. Blocks may take the space for the next snapshot: an
+    /// eviction makes that smaller by as much, and a leader's snapshot replaces it.
     var roomForBlocks: Int {
-        disk.reports[configuration.id].map { ($0.budget.logRoom - $0.budget.margin / 2) / 2 }
-            ?? .max
+        guard let usage = disk.usage else { return .max }
+        let isWriting = isTakingSnapshot || encodedSnapshot != nil || !raft.canTakeSnapshot
+        let packIndex = usage.files / 1_024
+        let kept = usage.logBallast + packIndex + (isWriting ? nextSnapshotBytes : 0)
+        return (usage.available - kept) / 2 - blocks.writes.flatMap(\.names).totalLength
     }
+
+    /// Rewriting a block that has grown takes more space than it saves in the next snapshot.
+    var hasRoomToRewriteBlocks: Bool { disk.reports[configuration.id]?.budget.isLogShort != true }
 
     // MARK: Compaction
 
@@ -258,7 +285,7 @@ extension NodeCore {
         switch message.body {
         case .append(let request) where !request.entries.isEmpty:
             if budget.logRoom == 0, isDeleting { return false }
-            return budget.logRoom >= budget.margin / 2 || !isCompacting
+            return !budget.isLogShort || !isCompacting
         case .snapshotChunk:
             return budget.logRoom >= budget.margin + footprint || !isCompacting && !isDeleting
         default: return true

@@ -28,7 +28,7 @@ public struct NodeConfiguration: Equatable, Sendable {
     public static let oldestVersion: UInt32 = 2
     /// The newest cluster version. A release that adds a service or changes the result of an entry
     /// raises it; `AppliedEntry.version` distinguishes old entries from new ones.
-    public static let newestVersion: UInt32 = 15
+    public static let newestVersion: UInt32 = 16
 
     /// Uses the default timeouts and limits.
     public init(
@@ -108,7 +108,7 @@ public struct NodeLimits: Equatable, Sendable {
     /// With `logTailBytes`: how long an erased chat message may stay in the log and in snapshots. 0
     /// means until they are compacted anyway.
     public var erasureDelay = Interval.zero
-    /// With `logTailBytes`: if not 0, the node keeps only about this many bytes of chat history in
+    /// With `logTailBytes`: if not 0, the node keeps only about this many bytes of blocks in
     /// memory, and the rest in packs. Its driver must then perform `BlockRequest`s. If one member
     /// does so, all must.
     public var blockCacheBytes = 0

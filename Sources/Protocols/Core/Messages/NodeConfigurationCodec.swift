@@ -76,7 +76,7 @@ extension StateLimits: FieldGroup {
             \.uploadExpiry,
             \.imagesPerPage,
             \.queueWorkPerEntry, \.deduplicationWindow, \.idleQueueLife, \.scheduleGrace,
-            \.workPerEntry,
+            \.workPerEntry, \.jobBlockBytes,
         ]
     }
 }

@@ -12,6 +12,10 @@ public struct ServiceTable: Sendable {
     private var otherNominalByteCount = 0
     /// The earliest expiry in any of `others`.
     public private(set) var nextExpiry: ClusterTime?
+    /// Those of `payloads`.
+    package private(set) var payloadSizes = BlockSizes()
+    /// Which of `others` has payloads; nil while there are none.
+    private var payloadOwner: Int?
 
     private struct Summary {
         let number: UInt8
@@ -93,6 +97,20 @@ public struct ServiceTable: Sendable {
         index(of: answer.service).map { others[$0].finalize(answer, at: time) } ?? answer
     }
 
+    package var payloads: PayloadStore {
+        payloadOwner.map { others[$0].payloads } ?? PayloadStore()
+    }
+    /// The service that has `payloads`.
+    var payloadService: UInt8? { payloadOwner.map { summaries[$0].number } }
+
+    /// Those of the blocks named by `find` that are stored, if the service has payloads.
+    func payloadBlocks(of service: UInt8, _ find: (any Service) -> [UInt64]) -> [BlockReference] {
+        guard let payloadOwner, payloadService == service, payloadSizes.stored > 0 else {
+            return []
+        }
+        return find(others[payloadOwner]).compactMap(payloads.reference)
+    }
+
     /// See `Service.cannotFail`.
     func cannotFail(_ command: ServiceMessage, isFirst: Bool) -> Bool {
         if command.service == Chat.number {
@@ -134,6 +152,12 @@ public struct ServiceTable: Sendable {
         }
         defer { summarize(index) }
         return change(&others[index])
+    }
+
+    mutating func changePayloads(_ body: (inout PayloadStore) -> Void) {
+        guard let payloadOwner else { return }
+        body(&others[payloadOwner].payloads)
+        summarize(payloadOwner)
     }
 
     mutating func cancel(
@@ -199,6 +223,10 @@ public struct ServiceTable: Sendable {
         let nominal = others[index].nominalByteCount
         otherNominalByteCount +=
             nominal - exchange(&summaries[index].nominalByteCount, with: nominal)
+        if payloadOwner ?? index == index {
+            payloadSizes = others[index].payloads.sizes
+            payloadOwner = payloadSizes == BlockSizes() ? nil : index
+        }
         let known = summaries[index]
         guard bytes != known.byteCount || expiry != known.nextExpiry else { return }
         summaries[index].byteCount = bytes

@@ -35,6 +35,7 @@ struct QueueCopyChecker: ServiceChecker {
     private var live = QueueCopyChecker.nodes
     private var clock = Instant.zero
     private var prng = Prng(seed: 0)
+    private var packs: [DataBlock] = []
     private var nextRound: UInt64 = 0
     /// How many lists of other programs had the name of a queue.
     private var foreignCount = 0
@@ -43,7 +44,10 @@ struct QueueCopyChecker: ServiceChecker {
 
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
         let applied = node.pointee.state.applied.index.rawValue
-        guard applied >= nextRound else { return }
+        // The expected lists need all bodies.
+        guard applied >= nextRound, node.pointee.state.services.payloadSizes.evicted == 0 else {
+            return
+        }
         nextRound = applied + Self.entriesPerRound
         guard let queues = node.pointee.state.services.state(of: Queues.self),
             queues.count > 0 || !copies.isEmpty
@@ -63,8 +67,9 @@ struct QueueCopyChecker: ServiceChecker {
 
     // MARK: Rounds
 
-    mutating func runRound(_ queues: Queues) throws(Violation) {
-        let expected = queues.unacknowledgedBodies
+    mutating func runRound(_ complete: Queues) throws(Violation) {
+        let expected = complete.unacknowledgedBodies
+        let queues = evicting(complete)
         let known = redis.lists
         addForeignLists(expected)
         let fault =
@@ -73,7 +78,7 @@ struct QueueCopyChecker: ServiceChecker {
         let isDamaged = fault == .deletedList || fault == .changedElement
         let (start, rebuildsBefore) = (clock, rebuilds)
         // A tick copies or verifies about 1 MiB.
-        var ticks = 16 + 6 * (queues.nominalByteCount >> 20)
+        var ticks = 16 + 12 * (queues.nominalByteCount >> 20) + 4 * packs.count
         repeat {
             try Self.require(
                 ticks > 0,
@@ -100,6 +105,16 @@ struct QueueCopyChecker: ServiceChecker {
             writes == writesBefore && redis.lists == expected
                 && redis.members.sorted() == expected.keys,
             "a complete copy is still written to, or lists \(redis.members.map(\.text))")
+    }
+
+    /// The queues without about half of their blocks, which go to `packs`.
+    private mutating func evicting(_ complete: Queues) -> Queues {
+        var (queues, sweep, found) = (complete, BlockSweep(), BlockSweep.Found())
+        _ = queues.payloads.loadAll { _ in nil }
+        queues.payloads.sweep(&sweep, into: &found, maxBytes: .max) { _ in prng.chance(1, in: 2) }
+        for (reference, _) in found.written { queues.payloads.evict(reference) }
+        packs = found.written.map(\.block)
+        return queues
     }
 
     private func isComplete(since start: Instant) -> Bool {
@@ -152,7 +167,6 @@ struct QueueCopyChecker: ServiceChecker {
 
     /// Advances the clock until every live copy is due, and ticks them.
     private mutating func tick(_ queues: Queues, _ fault: Fault?) throws(Violation) {
-        let input = QueueCopyInput(queues, live: live, hasLeader: fault != .noLeader)
         for (position, node) in Self.nodes.enumerated() where live.contains(node) {
             let deadline = copies[position].deadline ?? .distantFuture
             let copy = copies[position]
@@ -166,6 +180,8 @@ struct QueueCopyChecker: ServiceChecker {
                 deadline <= clock + limit,
                 "\(node) sleeps for \((deadline - clock).milliseconds) ms")
             clock = max(clock, deadline)
+            var input = QueueCopyInput(queues, live: live, hasLeader: fault != .noLeader)
+            input.load(packs.filter { copy.missingBlocks.contains($0.name) })
             try step(position, .tick(input), fault)
         }
     }

@@ -167,7 +167,7 @@ extension QueueWorkload {
         case 4: message.options.keep = RequestRules.keepTimes.outlier(&prng)
         case 5: message.options.timeLimit = RequestRules.queueDelays.outlier(&prng)
         case 6: message.options.backoff = RequestRules.queueDelays.outlier(&prng)
-        case 7: message.limit = prng.pick([0, 1_000_001])
+        case 7: message.limit = prng.pick([0, 100_000_001])
         case 8: message.delay = RequestRules.queueDelays.outlier(&prng)
         default: message.key = long
         }

@@ -4,6 +4,8 @@
 /// - No write lacks space, unless another program has filled that disk and the others go on.
 /// - Growth is refused, but not before the data takes a fair part of the smallest disk.
 /// - A full cluster restarts, has all acknowledged values, deletes them, and accepts writes again.
+///
+/// The values are in the cache, and thus in snapshots, or they are jobs in packs.
 package struct DiskSpaceFuzzer {
     static let name = "disk-space"
 
@@ -15,19 +17,23 @@ package struct DiskSpaceFuzzer {
     /// Background jobs advance in one of this many rounds.
     private let slowness: Int
     private let value: [UInt8]
-    private var keys: [String] = []
+    private let usesPacks: Bool
+    /// The requests that read and delete each acknowledged value.
+    private var stored: [(read: ServiceMessage, delete: ServiceMessage)] = []
     private var connections: UInt32 = 0
     private var replies: [(connection: ConnectionID, message: ServerMessage)] = []
 
-    package static func run(_ seeded: Prng) throws(Violation) {
-        var fuzzer = try DiskSpaceFuzzer(seeded)
+    package static func run(_ seeded: Prng, usesPacks: Bool = false) throws(Violation) {
+        var fuzzer = try DiskSpaceFuzzer(seeded, usesPacks: usesPacks)
         try fuzzer.run()
     }
 
-    private init(_ seeded: Prng) throws(Violation) {
+    private init(_ seeded: Prng, usesPacks: Bool) throws(Violation) {
         var prng = seeded
+        self.usesPacks = usesPacks
         slowness = prng.pick([1, 2, 6])
-        value = [0x22] + [UInt8](repeating: 0x61, count: prng.int(in: 2_000..<6_000)) + [0x22]
+        let text = String(repeating: "a", count: prng.int(in: 2_000..<6_000) - 5)
+        value = Array("{\"\":\"\(text)\"}".utf8)
         self.prng = prng.split()
         let ids = [NodeID(1), NodeID(2), NodeID(3)]
         for id in ids {
@@ -41,6 +47,10 @@ package struct DiskSpaceFuzzer {
             configuration.raft.inflightBytes = 32 << 10
             configuration.raft.appendBytes = 8 << 10
             configuration.raft.trailingBytes = 32 << 10
+            if usesPacks {
+                configuration.limits.blockCacheBytes = 16 << 10
+                configuration.state.jobBlockBytes = 4 << 10
+            }
             var disk = Disk()
             disk.capacity =
                 prng.int(in: 400_000..<600_000) * (id == ids[0] ? prng.pick([1, 8]) : 1)
@@ -55,18 +65,18 @@ package struct DiskSpaceFuzzer {
         try link()
         let smallest = hosts.map(\.disk.capacity).min() ?? 0
         try fill(upTo: smallest / 6)
-        try require(keys.count * value.count >= smallest / 6, "only \(keys.count) values fit")
+        try require(stored.count * value.count >= smallest / 6, "only \(stored.count) values fit")
         if prng.chance(1, in: 2) { try overwrite(bytes: smallest) }
         if prng.chance(1, in: 3) { try continueWithoutOneDisk() }
         try fill(upTo: .max)
+        if usesPacks, prng.chance(1, in: 2) { try healRottenPack() }
         if prng.chance(1, in: 2) { try fillAllDisks() }
         if prng.chance(1, in: 2) { try restart() }
-        for key in keys {
-            guard case .value(let found)? = try retry(.cached(key)), found.bytes == value else {
-                return try require(false, "the acknowledged value \(key) cannot be read")
-            }
-            let answer = try retry(.cache(key, .remove(ifVersion: nil)))
-            try require(answer != nil, "\(key) cannot be deleted")
+        for (number, requests) in stored.enumerated() {
+            let found = try retry(requests.read).flatMap(content)
+            try require(found == value, "the acknowledged value \(number) cannot be read")
+            let answer = try retry(requests.delete)
+            try require(answer != nil, "value \(number) cannot be deleted")
         }
         // The margin of a much larger disk exceeds what the deletions have freed.
         if hosts[0].disk.capacity > 2 * smallest { hosts[0].setFilled(false) }
@@ -79,12 +89,18 @@ package struct DiskSpaceFuzzer {
     /// Adds values in bursts, until they have this size or a whole burst is refused for good.
     private mutating func fill(upTo bytes: Int) throws(Violation) {
         let deadline = now + .seconds(60)
-        while keys.count * value.count < bytes {
+        while stored.count * value.count < bytes {
             try require(now < deadline, "writes neither succeed nor find the cluster full")
-            let count = min(prng.pick([3, 12, 90]), bytes / value.count - keys.count + 1)
+            let count = min(prng.pick([3, 12, 90]), bytes / value.count - stored.count + 1)
             let burst = (0..<count).map { "k\(connections)-\($0)" }
             let results = try ask(burst.map(put))
-            for case (let key, .answered) in zip(burst, results) { keys.append(key) }
+            for case (let key, .answered(let answer)) in zip(burst, results) {
+                if usesPacks, case .sent(let id, _)? = answer.answer(of: Queues.self) {
+                    stored.append((.queues(.job(id), "q"), .queue("q", .cancelJob(id))))
+                } else {
+                    stored.append((.cached(key), .cache(key, .remove(ifVersion: nil))))
+                }
+            }
             let refused = results.count {
                 if case .serviceFailed(_, _, .stateFull) = $0 { true } else { false }
             }
@@ -97,33 +113,45 @@ package struct DiskSpaceFuzzer {
         var (written, deadline) = (0, now + .seconds(60))
         while written < bytes {
             try require(now < deadline, "overwriting stops after \(written) bytes")
-            for case .answered in try ask(keys.map(put)) {
+            for case .answered in try ask(stored.map { overwrite($0.read.key) }) {
                 (written, deadline) = (written + value.count, now + .seconds(60))
             }
         }
     }
 
-    private func put(_ key: String) -> ServiceMessage {
+    private func overwrite(_ key: String) -> ServiceMessage {
         .cache(key, .put(value, ifVersion: nil, life: nil))
     }
 
+    private func put(_ key: String) -> ServiceMessage {
+        usesPacks ? .queue("q", .send(NewMessage(value))) : overwrite(key)
+    }
+
+    private func content(of answer: ServiceMessage) -> [UInt8]? {
+        if usesPacks, case .job(let job, _)? = answer.answer(of: Queues.self) { return job.body }
+        if case .value(let found)? = answer.answer(of: Cache.self) { return found.bytes }
+        return nil
+    }
+
     /// Nil if the request fails for 30 seconds.
-    private mutating func retry(_ request: ServiceMessage) throws(Violation) -> CacheAnswer? {
+    private mutating func retry(_ request: ServiceMessage, at host: Int? = nil) throws(Violation)
+        -> ServiceMessage?
+    {
         let deadline = now + .seconds(30)
         while now < deadline {
-            if case .answered(let answer) = try ask([request])[0] {
-                return try? CacheAnswer(decoding: answer.body)
-            }
+            if case .answered(let answer) = try ask([request], at: host)[0] { return answer }
         }
         return nil
     }
 
-    /// Sends the requests at once, each to a random node, and waits for the replies.
-    private mutating func ask(_ requests: [ServiceMessage]) throws(Violation) -> [ServerMessage] {
+    /// Sends the requests at once, each to a random node by default, and waits for the replies.
+    private mutating func ask(_ requests: [ServiceMessage], at chosen: Int? = nil)
+        throws(Violation) -> [ServerMessage]
+    {
         for request in requests {
             connections += 1
             let connection = ConnectionID(slot: connections, generation: 1)
-            let host = prng.pick(hosts.indices.filter { $0 != sacrificed })
+            let host = chosen ?? prng.pick(hosts.indices.filter { $0 != sacrificed })
             hosts[host].inbox += [
                 .connected(connection), .request(connection, .service(request, request: nil)),
             ]
@@ -144,6 +172,17 @@ package struct DiskSpaceFuzzer {
         sacrificed = nil
         hosts[host].setFilled(false)
         try waitUntilCaughtUp()
+    }
+
+    /// Damages the oldest block of one node for good, and reads all jobs through that node.
+    private mutating func healRottenPack() throws(Violation) {
+        try waitUntilCaughtUp()
+        let host = prng.int(in: 0..<hosts.count)
+        hosts[host].rotFirstPack(at: prng.int(in: 0..<value.count))
+        for requests in stored {
+            let found = try retry(requests.read, at: host).flatMap(content)
+            try require(found == value, "a damaged block is not repaired")
+        }
     }
 
     /// A node's ballast covers only the state that it has applied, and only one snapshot. So the node

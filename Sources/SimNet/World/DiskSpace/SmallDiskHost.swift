@@ -46,6 +46,15 @@ struct SmallDiskHost {
         disk.foreignBytes = isFilled ? disk.foreignBytes + usage.free : 0
     }
 
+    mutating func rotFirstPack(at offset: Int) {
+        let name = DataFile.packName(1)
+        guard var bytes = disk.read(name) else { return }
+        bytes[offset] ^= 1
+        for operation in [FileOperation.overwrite(name, bytes), .sync(name)] {
+            disk.perform(operation)
+        }
+    }
+
     /// A complete snapshot is on its way to the disk, or the files that it replaces are still there.
     var isSaving: Bool { !node.raft.canTakeSnapshot || !backgroundJobs.isEmpty }
 
@@ -102,8 +111,17 @@ struct SmallDiskHost {
             backgroundJobs.append(Job(operations: writer.discard(source)))
         case .closeSegment: inbox.append(.storage(.segmentClosed(highest: writer.closeSegment())))
         case .compact(let index, let kept):
-            backgroundJobs.append(Job(operations: writer.compact(through: index, keeping: kept)))
-        case .blocks: preconditionFailure("these nodes keep their history in memory")
+            let deletions = writer.compact(through: index, keeping: kept)
+            backgroundJobs.append(Job(operations: deletions + writer.freeBlocks()))
+        case .blocks(let request):
+            switch writer.perform(request) {
+            case .write(let operations, let result):
+                backgroundJobs.append(
+                    Job(operations: operations, completion: .storage(.blocks(result))))
+            case .read(let read):
+                let result = writer.result(of: read.perform(on: DiskFiles(disk: disk)))
+                inbox.append(.storage(.blocks(result)))
+            }
         }
     }
 

@@ -122,6 +122,7 @@ public struct OptionField: Sendable {
         OptionField("history-bytes", \.state.historyBytes),
         OptionField("history-age", \.state.historyAge),
         OptionField("history-block", \.state.historyBlockBytes),
+        OptionField("job-block", \.state.jobBlockBytes),
         OptionField("node-session", \.state.nodeSessionLife),
         OptionField("client-session", \.state.clientSessionLife),
         OptionField("client-sessions", \.state.clientSessions),

@@ -151,6 +151,10 @@ struct ClusterDiagnostics {
         let (size, limit) = (
             metrics.int64("state_bytes") ?? 0, metrics.int64("state_limit_bytes") ?? .max
         )
+        if let stored = metrics.int64("state_disk_bytes"), stored > 0 {
+            report.ok(
+                "\(name) has \(size >> 20) MB of state in memory, and \(stored >> 20) MB on disk")
+        }
         let exhausted = checkPools(name, metrics)
         if size > limit / 5 * 4, !exhausted.contains("state") {
             report.warn(

@@ -65,15 +65,16 @@ extension Parley {
     ///   - keep: how long the job and its result can be looked up after it is done.
     ///   - timeLimit: a delivery fails after this time, although its lease is renewed.
     ///   - backoff: the delay after the first failure. It doubles with each further one.
+    ///   - limit: the job is refused if the queue holds this many, by default a million.
     @discardableResult
     public func send(
         _ queue: String, _ data: some Encodable, delay: Double? = nil, priority: Int? = nil,
         dedup: String? = nil, attempts: Int? = nil, group: String? = nil, keep: Double? = nil,
-        timeLimit: Double? = nil, backoff: Double? = nil
+        timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
     ) async throws -> String {
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts, "group": group,
-            "keep": keep, "time_limit": timeLimit, "backoff": backoff,
+            "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit,
         ]
         let request = try Request(sending: data, to: queue, dedup: dedup, parameters)
         return try await cluster.perform(request).jobID
@@ -90,11 +91,11 @@ extension Parley {
     public func submit(
         _ queue: String, _ data: some Encodable, delay: Double? = nil, priority: Int? = nil,
         dedup: String? = nil, attempts: Int? = nil, group: String? = nil, keep: Double? = nil,
-        timeLimit: Double? = nil, backoff: Double? = nil
+        timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
     ) async throws -> Submission {
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts, "group": group,
-            "keep": keep, "time_limit": timeLimit, "backoff": backoff,
+            "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit,
         ]
         let request = try Request(sending: data, to: queue, dedup: dedup, parameters)
         var keyed = request
@@ -119,11 +120,11 @@ extension Parley {
     public func sendMany(
         _ queue: String, _ items: some Sequence<some Encodable>, delay: Double? = nil,
         priority: Int? = nil, attempts: Int? = nil, group: String? = nil, keep: Double? = nil,
-        timeLimit: Double? = nil, backoff: Double? = nil
+        timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
     ) async throws -> [String] {
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts, "group": group,
-            "keep": keep, "time_limit": timeLimit, "backoff": backoff,
+            "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit,
         ]
         let requests = try items.map { try Request(sending: $0, to: queue, parameters) }
         let results = await cluster.perform(all: requests) { try $0.jobID }

@@ -1,0 +1,108 @@
+/// Answers to queries, and the completion of stored answers.
+extension Queues {
+    /// The maximum number of queues in a list.
+    private static let listLimit = 500
+
+    public static func isList(_ query: QueueQuery) -> Bool { query == .list }
+
+    /// Bodies, results and errors are only shown to those who could also receive the messages.
+    public static func requiresWriteAccess(_ query: QueueQuery) -> Bool {
+        switch query {
+        case .job, .jobs, .schedule, .schedules: true
+        case .state, .list, .dead, .settings: false
+        }
+    }
+
+    public func answer(
+        _ query: QueueQuery, of name: String, at stamp: ClusterTime
+    ) -> QueueAnswer {
+        var reader = PayloadReader(payloads)
+        return answer(query, of: TextKey(name), at: stamp, &reader)
+    }
+
+    public func payloadBlocks(readByQuery message: ServiceMessage) -> [UInt64] {
+        var reader = PayloadReader()
+        switch try? QueueQuery(decoding: message.body) {
+        case nil, .state?, .list?, .settings?, .schedule?, .schedules?: break
+        case let query?: _ = answer(query, of: TextKey(message.key), at: .zero, &reader)
+        }
+        return reader.blocks
+    }
+
+    private func answer(
+        _ query: QueueQuery, of name: TextKey, at stamp: ClusterTime, _ reader: inout PayloadReader
+    ) -> QueueAnswer {
+        switch query {
+        case .state: return .state(table.read(name) { $0.view(at: stamp) } ?? QueueView())
+        case .dead(let first):
+            return table.read(name) { $0.deadLetters(from: first, &reader) } ?? .dead([], next: nil)
+        case .list:
+            var list: [NamedQueue] = []
+            for (name, queue) in table.elements(from: name) {
+                guard list.count < Queues.listLimit else { return .list(list, next: name.text) }
+                list.append(NamedQueue(name: name.text, view: queue.view(at: stamp)))
+            }
+            return .list(list, next: nil)
+        case .job(let number):
+            guard case let job?? = table.read(name, { $0.message(number) }) else {
+                return .notFound
+            }
+            return .job(job.view(number, &reader), at: stamp)
+        case .jobs(let state, let after, let limit):
+            return table.read(name) {
+                $0.jobs(state, after: after, limit: limit, at: stamp, &reader)
+            }
+                ?? .jobs([], next: nil, at: stamp)
+        case .settings:
+            return .settings(table.read(name) { $0.control.throttle.settings } ?? QueueSettings())
+        case .schedule(let id):
+            return schedules.all[Pair(name, TextKey(id))].map { .schedule($0) } ?? .notFound
+        case .schedules(let after): return schedules.page(of: name, after: TextKey(after))
+        }
+    }
+
+    /// True if the message is in the queue and not acknowledged.
+    public func contains(_ message: UInt64, in name: String) -> Bool {
+        table.read(TextKey(name)) { $0.messages.contains(message) } ?? false
+    }
+
+    /// Fills in the message bodies and sealed results, which sessions do not store. Omits messages
+    /// that the client no longer holds.
+    public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
+        var reader = PayloadReader(payloads)
+        return finalize(answer, &reader).map { answer.answered($0.encoded()) } ?? answer
+    }
+
+    public func payloadBlocks(readByAnswer answer: ServiceMessage) -> [UInt64] {
+        var reader = PayloadReader()
+        _ = finalize(answer, &reader)
+        return reader.blocks
+    }
+
+    /// Nil if the answer is complete.
+    private func finalize(_ answer: ServiceMessage, _ reader: inout PayloadReader) -> QueueAnswer? {
+        switch answer.answer(of: Queues.self) {
+        case .received(var found)?:
+            let held = table.read(TextKey(answer.key)) { $0.messages }
+            for index in found.indices where found[index].body == nil {
+                if let span = found[index].span.take() {
+                    found[index].body = reader.read(.sealed(span))
+                } else if let delivery = held?.finalize(found[index], &reader) {
+                    found[index] = delivery
+                }
+            }
+            found.removeAll { $0.body == nil }
+            return found.isEmpty ? .empty : .received(found)
+        case .job(var job, let time)?:
+            let number = job.id
+            let message = table.read(TextKey(answer.key)) { $0.message(number) } ?? nil
+            job.body = message.flatMap { reader.read($0.body) }
+            if job.result == [] {
+                guard let result = message?.result else { return .notFound }
+                job.result = reader.read(result)
+            }
+            return .job(job, at: time)
+        default: return nil
+        }
+    }
+}

@@ -1,0 +1,59 @@
+/// A block of the state that has a copy in a pack.
+package struct BlockReference: Equatable, Sendable {
+    /// The room whose history has the block; nil for a block of the `PayloadStore`.
+    package let room: UniqueID?
+    /// The number of its first message, or its number in the store.
+    package let number: UInt64
+    package let name: BlockName
+
+    package init(room: UniqueID?, number: UInt64, name: BlockName) {
+        (self.room, self.number, self.name) = (room, number, name)
+    }
+}
+
+/// A walk over all blocks, in slices, that finds those to evict. The rooms come first.
+package struct BlockSweep: Equatable, Sendable {
+    /// What a slice has found.
+    package struct Found {
+        /// Blocks without a copy. They can be evicted once it is durable.
+        package var written: [(reference: BlockReference, block: DataBlock)] = []
+        package var evictable: [BlockReference] = []
+        /// Blocks that have grown since they were evicted, and must be loaded to be written again.
+        package var split: [BlockReference] = []
+        /// The next slice begins with the first room.
+        package var isLast = true
+
+        package init() {}
+    }
+
+    package var room = UniqueID(high: 0, low: 0)
+    package var sequence: UInt64 = 0
+    /// The next block of the `PayloadStore`, once the rooms are done.
+    package var payloadBlock: UInt64?
+
+    package init() {}
+}
+
+/// Where the content of blocks is, in bytes.
+package struct BlockSizes: Equatable, Sendable {
+    /// In memory.
+    package var resident: Int
+    /// The memory that eviction saves.
+    package var evicted: Int
+    /// In packs, whether evicted or not.
+    package var stored: Int
+
+    @inline(__always)
+    package init(resident: Int = 0, evicted: Int = 0, stored: Int = 0) {
+        (self.resident, self.evicted, self.stored) = (resident, evicted, stored)
+    }
+
+    @inline(__always)
+    package mutating func replace(
+        _ old: BlockSizes = BlockSizes(), with new: BlockSizes = BlockSizes()
+    ) {
+        resident += new.resident - old.resident
+        evicted += new.evicted - old.evicted
+        stored += new.stored - old.stored
+    }
+}

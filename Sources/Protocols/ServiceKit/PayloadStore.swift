@@ -1,0 +1,215 @@
+/// Where a payload is in a `PayloadStore`.
+package struct PayloadSpan: Wire {
+    let block: UInt64
+    let offset: UInt32
+    private let size: UInt32
+
+    package init(block: UInt64, offset: Int, length: Int) {
+        (self.block, self.offset, size) = (block, UInt32(offset), UInt32(length))
+    }
+
+    package var length: Int { Int(size) }
+
+    /// A payload that exceeds `maximumSnapshotChunk` continues in the next blocks.
+    package var blocks: ClosedRange<UInt64> {
+        block...block + UInt64((Int(offset) + length - 1) / maximumSnapshotChunk)
+    }
+
+    package func write(to writer: inout ByteWriter) { writer.write(fields: block, offset, size) }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        (block, offset, size) = (try reader.read(), try reader.read(), try reader.read())
+        guard block < 1 << 62, offset < maximumSnapshotChunk, size > 0, size <= 1 << 24 else {
+            throw .malformed
+        }
+    }
+}
+
+/// Immutable payloads, such as the bodies of jobs, in blocks that a node may evict (decision 0040).
+///
+/// The log decides which blocks exist and what they contain, so any member can replace a damaged
+/// one. Applying an entry never reads a block.
+public struct PayloadStore: Equatable, Sendable {
+    package struct Block: Equatable, Sendable {
+        /// Empty while it is evicted.
+        fileprivate var bytes: [UInt8]
+        /// The copy in a pack.
+        fileprivate var stored: BlockName?
+        fileprivate let sealedAt: ClusterTime
+        /// An answer that a client may request again refers to the block until this time.
+        fileprivate var keptUntil = ClusterTime.zero
+        /// The service no longer refers to it.
+        fileprivate var isReleased = false
+
+        fileprivate var length: Int { stored?.length ?? bytes.count }
+
+        fileprivate var sizes: BlockSizes {
+            BlockSizes(
+                resident: bytes.count, evicted: length - bytes.count, stored: stored?.length ?? 0)
+        }
+    }
+
+    package private(set) var blocks = OrderedMap<UInt64, Block>()
+    package private(set) var sizes = BlockSizes()
+    /// The number that the next block gets.
+    package var nextBlock: UInt64 = 0
+    /// The blocks that are in memory.
+    private var resident = OrderedMap<UInt64, Nothing>()
+    /// The released blocks, by `keptUntil`.
+    private var expiries = OrderedMap<Pair<ClusterTime, UInt64>, Nothing>()
+
+    /// The first cluster version whose state may have blocks.
+    package static let since: UInt32 = 16
+    /// The memory for a block, here and in the index of the packs.
+    private static let blockOverhead = 200
+
+    package init() {}
+
+    package var byteCount: Int { sizes.resident + blocks.count * Self.blockOverhead }
+    package var nextExpiry: ClusterTime? { expiries.first?.key.first }
+    package var releasedCount: Int { expiries.count }
+
+    /// Nil if a part of the payload is evicted or gone.
+    package subscript(span: PayloadSpan) -> [UInt8]? {
+        var (payload, offset) = ([UInt8](), Int(span.offset))
+        for number in span.blocks {
+            let end = min(offset + span.length - payload.count, maximumSnapshotChunk)
+            guard let bytes = blocks.read(number, { $0.bytes }), end <= bytes.count else {
+                return nil
+            }
+            payload += bytes[offset..<end]
+            offset = 0
+        }
+        return payload
+    }
+
+    // MARK: Changes by the log
+
+    /// Adds bytes under the numbers from `nextBlock` on.
+    package mutating func append(_ bytes: [UInt8], at stamp: ClusterTime) {
+        for start in stride(from: 0, to: bytes.count, by: maximumSnapshotChunk) {
+            let part = bytes[start...].prefix(maximumSnapshotChunk)
+            set(nextBlock, Block(bytes: part.withUnsafeBufferPointer(Array.init), sealedAt: stamp))
+            nextBlock += 1
+        }
+    }
+
+    /// Keeps a block that is not released yet until at least this time.
+    package mutating func keep(_ number: UInt64, until end: ClusterTime) {
+        blocks.update(number) { $0.keptUntil = max($0.keptUntil, end) }
+    }
+
+    /// Removes a block, now or once it no longer has to be kept.
+    package mutating func release(_ number: UInt64) {
+        guard var block = blocks[number] else { return }
+        block.isReleased = true
+        set(number, block.keptUntil > .zero ? block : nil)
+    }
+
+    package mutating func expire(at stamp: ClusterTime, limit: Int) {
+        for _ in 0..<limit {
+            guard let first = expiries.first?.key, first.first <= stamp else { return }
+            set(first.second, nil)
+        }
+    }
+
+    private mutating func set(_ number: UInt64, _ block: Block?) {
+        if let old = blocks[number] {
+            sizes.replace(old.sizes)
+            if old.isReleased { expiries[Pair(old.keptUntil, number)] = nil }
+        }
+        blocks[number] = block
+        resident[number] = block?.bytes.isEmpty == false ? Nothing() : nil
+        guard let block else { return }
+        sizes.replace(with: block.sizes)
+        if block.isReleased { expiries[Pair(block.keptUntil, number)] = Nothing() }
+    }
+
+    // MARK: Packs
+
+    /// Nil unless the block has a copy in a pack.
+    package func reference(to number: UInt64) -> BlockReference? {
+        blocks[number]?.stored.map { BlockReference(room: nil, number: number, name: $0) }
+    }
+
+    package var storedBlocks: [BlockReference] { blocks.compactMap { reference(to: $0.key) } }
+
+    /// False also for a block that is gone.
+    package func isEvicted(_ reference: BlockReference) -> Bool {
+        blocks.read(reference.number) { $0.stored == reference.name && $0.bytes.isEmpty } == true
+    }
+
+    package mutating func load(_ copy: DataBlock) {
+        guard var block = blocks[copy.name.key], block.stored == copy.name else { return }
+        block.bytes = copy.bytes
+        set(copy.name.key, block)
+    }
+
+    /// The copy must be durable.
+    package mutating func evict(_ reference: BlockReference) {
+        guard var block = blocks[reference.number], block.stored == reference.name else { return }
+        block.bytes = []
+        set(reference.number, block)
+    }
+
+    /// Makes the store independent of packs. Returns false if `read` lacks a block.
+    package mutating func loadAll(_ read: (BlockName) -> DataBlock?) -> Bool {
+        for case (let number, var block) in blocks {
+            guard let name = block.stored.take() else { continue }
+            if block.bytes.isEmpty { block.bytes = read(name)?.bytes ?? [] }
+            if !block.bytes.isEmpty { set(number, block) }
+        }
+        return sizes.stored == 0
+    }
+
+    /// Continues a sweep that has passed the rooms, until `found` has about `maxBytes` to write.
+    package mutating func sweep(
+        _ sweep: inout BlockSweep, into found: inout BlockSweep.Found, maxBytes: Int,
+        isCold: (ClusterTime) -> Bool
+    ) {
+        var (count, bytes) = (0, found.written.map(\.block.name).totalLength)
+        for (number, _) in resident.elements(from: sweep.payloadBlock.take() ?? 0) {
+            guard count < 1_000, bytes < max(maxBytes, 1) else {
+                return (sweep.payloadBlock, found.isLast) = (number, false)
+            }
+            count += 1
+            guard var block = blocks[number], isCold(block.sealedAt) else { continue }
+            if let reference = reference(to: number) {
+                found.evictable.append(reference)
+            } else if maxBytes > 0 {
+                let copy = DataBlock(key: number, bytes: block.bytes)
+                block.stored = copy.name
+                set(number, block)
+                found.written.append(
+                    (BlockReference(room: nil, number: number, name: copy.name), copy))
+                bytes += block.length
+            }
+        }
+    }
+
+    // MARK: Snapshots
+
+    package static func encode(_ block: Block, as number: UInt64, into writer: inout SnapshotWriter)
+    {
+        writer.item {
+            $0.write(fields: number, block.sealedAt, block.keptUntil, block.isReleased)
+            $0.write(block.stored != nil)
+        }
+        if let name = block.stored { writer.refer(to: name) } else { writer.block(block.bytes) }
+    }
+
+    package mutating func restoreBlock(from reader: inout SnapshotReader) throws(DecodeError) {
+        let number: UInt64 = try reader.stream.read()
+        var block = Block(bytes: [], sealedAt: try reader.stream.read())
+        (block.keptUntil, block.isReleased) = (try reader.stream.read(), try reader.stream.read())
+        if try reader.stream.flag() {
+            block.stored = try reader.blockName()
+        } else {
+            block.bytes = try reader.block()
+        }
+        guard block.length > 0, block.stored?.key ?? number == number, number < nextBlock,
+            blocks.lastKey.map({ $0 < number }) ?? true
+        else { throw .malformed }
+        set(number, block)
+    }
+}
