@@ -49,7 +49,7 @@ x-deploy: &deploy
 services:
   node1:
     <<: *node
-    env_file: configs/node1.env
+    env_file: ["${LIMITS_FILE:-/dev/null}", configs/node1.env]
     environment: *settings
     volumes: ["node1-data:/data", "node1-logs:/logs"]
     ports:
@@ -61,7 +61,7 @@ services:
       placement: {constraints: [node.labels.node_type == node1], max_replicas_per_node: 1}
   node2:
     <<: *node
-    env_file: configs/node2.env
+    env_file: ["${LIMITS_FILE:-/dev/null}", configs/node2.env]
     environment: *settings
     volumes: ["node2-data:/data", "node2-logs:/logs"]
     ports:
@@ -73,7 +73,7 @@ services:
       placement: {constraints: [node.labels.node_type == node2], max_replicas_per_node: 1}
   node3:
     <<: *node
-    env_file: configs/node3.env
+    env_file: ["${LIMITS_FILE:-/dev/null}", configs/node3.env]
     environment: *settings
     volumes: ["node3-data:/data", "node3-logs:/logs"]
     ports:
