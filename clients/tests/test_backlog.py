@@ -1,5 +1,6 @@
 """Queues that are larger than STATE_LIMIT, so that most bodies and results are only in packs."""
 
+import contextlib
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -7,6 +8,7 @@ from typing import Any
 from cluster import NODES, Cluster, until
 from ports import free_ports
 from test_history import (
+    MESSAGE_BYTES,
     SETTINGS,
     STATE_LIMIT,
     Room,
@@ -125,3 +127,16 @@ def test_a_backup_restores_the_backlog_and_redis_gets_a_copy(tmp_path: Path) -> 
                 assert drain(restored, 2) == sent
         finally:
             redis.kill()
+
+
+def test_packs_that_cluster_version_16_wrote_can_be_read(tmp_path: Path) -> None:
+    # The archive has the result of Room(nodes, "news", 600), send and snapshot.
+    archive = Path(__file__).with_name("packs-16.tgz")
+    subprocess.run(["tar", "-xzf", archive, "-C", tmp_path], check=True)
+    with contextlib.ExitStack() as stack:
+        nodes = stack.push(Cluster(tmp_path, **SETTINGS))
+        nodes.start(*NODES)
+        assert [job["data"] for job in drain(nodes, 1).values()] == list(map(text, range(COUNT)))
+        messages = [f"<news {number}>".ljust(MESSAGE_BYTES, "x") for number in range(600)]
+        assert sorted(nodes.history("news")) == sorted(messages)
+        assert metric(nodes, 1, "block_loads_total") > 0
