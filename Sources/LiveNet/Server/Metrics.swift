@@ -51,10 +51,10 @@ extension LiveNode {
             Metric(
                 "state_disk_bytes", node.state.services.blockSizes.stored,
                 "Chat history and jobs in packs."),
-            Metric("block_loads_total", counters[.blockLoaded], "Steps that loaded chat history."),
+            Metric("block_loads_total", counters[.blockLoaded], "Steps that loaded from packs."),
             Metric(
                 "block_repairs_total", counters[.blockRepaired],
-                "Steps that replaced damaged chat history with a peer's."),
+                "Steps that replaced a damaged block with a peer's."),
             Metric(
                 "state_limit_bytes", settings.limits.stateBytes,
                 "The state size at which writes are refused."),

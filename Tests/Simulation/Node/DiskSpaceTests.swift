@@ -33,6 +33,12 @@ struct DiskSpaceTests {
         try DiskSpaceFuzzer.run(Prng(seed: seed), usesPacks: true)
     }
 
+    @Test("the others wait for a member that lags in evicting, instead of filling its disk")
+    func slowEviction() {
+        var world = World(seed: 31_017_573)
+        #expect(world.run().verdict == .held)
+    }
+
     @Test("a leader with a full disk hands over, if a majority is healthy", arguments: [1, 2])
     func fullLeader(fullDisks: UInt32) throws {
         var net = NodeNet.newest(3)

@@ -73,8 +73,9 @@ extension NodeCore {
         disk.writtenBytes += max(exchange(&disk.blockBytes, with: blockBytes) - blockBytes, 0)
         let isCramped = budget.isLogShort && !isCompacting
         disk.crampedAt = isCramped ? disk.crampedAt ?? now : nil
+        let needed = footprint(besides: usage.free >= usage.logBallast / 4 ? evictableBytes : 0)
         budget.isOverrun =
-            usage.isBlocked || room <= 0 || footprint > room + max(room, 0) / 4 + budget.margin / 4
+            usage.isBlocked || room <= 0 || needed > room + max(room, 0) / 4 + budget.margin / 4
             || now - (disk.crampedAt ?? now) >= DiskSpace.crampedLimit && hasHealthyPeers
         disk.usage = usage
         disk.blockedAt = usage.isBlocked ? disk.blockedAt ?? now : nil
@@ -171,6 +172,14 @@ extension NodeCore {
     private var stateBytes: Int { state.byteCount + state.services.snapshotExcess }
     package var nextSnapshotBytes: Int { DiskUsage.snapshotBytes(stateBytes: stateBytes) }
     private var footprint: Int { DiskBudget.footprint(stateBytes: stateBytes) }
+    /// A node that only lags in evicting is not overrun: the others must keep waiting for it.
+    private func footprint(besides evictable: Int) -> Int {
+        DiskBudget.footprint(stateBytes: stateBytes - evictable) + evictable
+    }
+    private var evictableBytes: Int {
+        configuration.limits.blockCacheBytes > 0 && state.effectiveVersion >= BlockManifest.since
+            ? state.services.blockSizes.resident : 0
+    }
     private var blockBytes: Int { state.services.blockSizes.stored }
     /// An upload counts with its declared length, so that it can always be finished.
     private var imageBytes: Int { min(Int(clamping: state.images.totalLength), DiskUsage.maxBytes) }
