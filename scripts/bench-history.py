@@ -93,7 +93,7 @@ class Connection:
         while True:
             self.send(method, path, body)
             status, reply = self.receive()
-            if status < 300 or status == 409:
+            if status < 300 or status == 409 or b"Queue is empty" in reply:
                 return reply
             back_off([status], reply, deadline)
 
@@ -423,7 +423,7 @@ def measure_jobs(nodes: list[Node]) -> None:
     until(follower.is_ready, "the restart")
     row("restart until ready, s", f"{time.monotonic() - start:.2f}")
     with phase("drain", nodes):
-        count, seconds = drain(worker)
+        count, seconds = drain(Connection(nodes[0]))
     if count != JOBS - JOBS % BULK_SIZE:
         sys.exit(f"{count:,} jobs were delivered")
     row("  jobs per second: backlog, short queue", f"{count / seconds:,.0f}, {usual:,.0f}")
