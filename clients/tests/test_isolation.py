@@ -13,6 +13,7 @@ import socket
 import subprocess
 import threading
 import time
+import uuid
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -126,11 +127,14 @@ def open_without_reading(cluster: Cluster, node: int, access: str) -> socket.soc
 
 
 def repeat_until(refusal: int, caller: Caller, path: str, body: object, keys: str = "") -> int:
-    """Repeats a request until it gets this status; returns the number of successes."""
+    """Repeats a request until it gets this status; returns the number of successes.
+
+    `{}` in the path is replaced with a new name each time.
+    """
     done = 0
     for number in range(200_000):
         fields = {"Idempotency_Key": f"{keys} {number}"} if keys else {}
-        status, reply = caller.request_once("POST", path, body, **fields)
+        status, reply = caller.request_once("POST", path.format(uuid.uuid4()), body, **fields)
         if status == refusal and (status != 429 or reply["title"] == "Too many keys"):
             return done
         done += status == 200
@@ -155,10 +159,10 @@ def be_greedy(cluster: Cluster, access: str, stack: contextlib.ExitStack) -> Non
         print("\nkeys:", in_parallel(24, 429, "/cache/ann2", {"data": 1}, "key"))
     for _ in range(2_000 if FULL_SIZE else 20):
         stack.enter_context(open_without_reading(cluster, 1, access))
+    # Jobs would move to the disk, and free the state again.
     for size in (900_000, 9_000):
-        print(
-            f"messages of {size} bytes:", in_parallel(6, 507, "/queue/ann", {"x": "x" * size}, "")
-        )
+        count = in_parallel(6, 507, "/cache/ann{}", {"data": "x" * size}, "")
+        print(f"values of {size} bytes:", count)
 
 
 def peak_mebibytes(cluster: Cluster, node: int) -> int:
