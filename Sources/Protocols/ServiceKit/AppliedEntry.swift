@@ -36,6 +36,10 @@ public struct AppliedEntry: Sendable {
     package var charges: [Work.Charge] = []
     /// The commands that must be proposed again, because the entry's work was spent.
     package var unfinished: [Ticket] = []
+    /// The changes that chat has made and the other services have not seen yet.
+    package var roomChanges: [RoomChange] = []
+    /// False if no service reacts to every message. Chat then reports only deleted rooms.
+    package var reportsAllRoomChanges = false
 
     package init(
         index: LogIndex, stamp: ClusterTime, epoch: UInt64, version: UInt32, members: [Member] = [],
@@ -91,6 +95,15 @@ public struct AppliedEntry: Sendable {
         let bytes = answer.encoded()
         work += Work.lateAnswer + Work.copying(bytes.count)
         settled.append(Settled(ticket: ticket, answer: bytes))
+    }
+
+    /// Reports a change to the other services. It is not computed unless one may need it.
+    @inline(__always)
+    package mutating func report(_ kind: RoomChange.Kind, _ change: () -> RoomChange?) {
+        guard reportsAllRoomChanges || kind == .roomDeleted, version >= RoomChange.since,
+            let change = change()
+        else { return }
+        roomChanges.append(change)
     }
 
     /// If true, whatever can wait must be left to a later entry.

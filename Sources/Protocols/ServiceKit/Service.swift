@@ -74,6 +74,10 @@ public protocol Service: ServiceBytes {
     /// Called when the session of a node or a client ends.
     mutating func endSession(
         _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry)
+    /// Whether `react` needs all changes of rooms, and not only their deletion. Defaults to false.
+    var followsRooms: Bool { get }
+    /// Called in the entry that has changed a room. It cannot fail, and must add to `entry.work`.
+    mutating func react(to change: RoomChange, _ entry: inout AppliedEntry)
     /// Why `member` cannot leave yet, if it holds data of this service that the others lack.
     func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle?
 
@@ -147,6 +151,8 @@ extension Service {
     public mutating func endSession(
         _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry
     ) {}
+    public var followsRooms: Bool { false }
+    public mutating func react(to change: RoomChange, _ entry: inout AppliedEntry) {}
     public func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle? { nil }
     public static func isValid(_ command: Command, for key: String) -> Bool { true }
     public static func isAdmissible(_ command: Command, for key: String) -> Bool { true }

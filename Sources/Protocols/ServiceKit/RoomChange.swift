@@ -1,0 +1,41 @@
+/// A change to a room of this cluster, as the other services learn of it. It has no message text.
+///
+/// Chat adds these to its `AppliedEntry`. Once the command or its whole batch has succeeded,
+/// `ServiceTable` passes them to `Service.react`, so no service depends on another.
+public struct RoomChange: Equatable, Sendable {
+    /// What has changed.
+    public enum Kind: UInt8, CaseIterable, WireCase {
+        case message = 0
+        case edited = 1
+        case deleted = 2
+        /// A user was added to a private room's list, was removed from it, or got another role.
+        case users = 3
+        case roomCreated = 4
+        case roomDeleted = 5
+    }
+
+    /// The first cluster version in which chat reports changes.
+    public static let since: UInt32 = 17
+
+    public var kind: Kind
+    public var room: UniqueID
+    public var roomName: String
+    /// The message's author, the user whose entry has changed, or who created or deleted the room.
+    public var user: String
+    /// The message's sequence number, or else the room's last one.
+    public var sequence: UInt64
+    /// The room's revision after the change.
+    public var revision: UInt64
+
+    package init(
+        kind: Kind, room: UniqueID, roomName: String, user: String, sequence: UInt64,
+        revision: UInt64
+    ) {
+        self.kind = kind
+        self.room = room
+        self.roomName = roomName
+        self.user = user
+        self.sequence = sequence
+        self.revision = revision
+    }
+}
