@@ -270,7 +270,12 @@ paths:
           in: query
           required: false
           description: "nobody can receive it for so many seconds; 0 if missing"
-          schema: {type: number, minimum: 0, maximum: 604800}
+          schema: {type: number, minimum: 0, maximum: 316224000}
+        - name: at
+          in: query
+          required: false
+          description: "instead of delay: a time (RFC 3339), up to ten years ahead"
+          schema: {type: string}
         - name: priority
           in: query
           required: false
@@ -311,13 +316,23 @@ paths:
           required: false
           description: "the messages of a group are delivered one at a time, in order"
           schema: {type: string, minLength: 1, maxLength: 255}
+        - name: key
+          in: query
+          required: false
+          description: "names the job until it is done, dead or canceled; another send is a duplicate"
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: replace
+          in: query
+          required: false
+          description: "true: replaces the waiting job with this key, or follows the running one in its group"
+          schema: {type: boolean}
         - name: Idempotency-Key
           in: header
           required: false
           description: "any text: a repetition is not done again"
           schema: {type: string}
       responses:
-        "200": {description: "the message is in the queue", content: {application/json: {schema: {type: object, required: [status, id, queue, node], properties: {status: {type: string}, id: {type: string}, queue: {type: string}, node: {type: [string, "null"]}, duplicate: {type: boolean}}}, example: {"status": "message produced", "id": "8", "queue": "jobs", "node": "node2"}}}}
+        "200": {description: "the message is in the queue", content: {application/json: {schema: {type: object, required: [status, id, queue, node], properties: {status: {type: string}, id: {type: string}, queue: {type: string}, node: {type: [string, "null"]}, duplicate: {type: boolean}, replaced: {description: "the ID of the waiting job that this one has replaced", type: string}}}, example: {"status": "message produced", "id": "8", "queue": "jobs", "node": "node2"}}}}
         "429": {description: "the queue is full", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -361,7 +376,7 @@ paths:
           description: "true: a message that arrives during the wait is refunded unless extended in a second"
           schema: {type: boolean}
       responses:
-        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {description: "identifies one delivery", type: string}, ack_token: {type: string}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, provisional: {description: "confirm the delivery with extend within one second", type: boolean}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}, provisional: {type: boolean}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
+        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {description: "identifies one delivery", type: string}, ack_token: {type: string}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, provisional: {description: "confirm the delivery with extend within one second", type: boolean}, key: {description: "names the job until it is done, dead or canceled", type: string}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}, provisional: {type: boolean}, key: {type: string}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
         "404": {description: "the queue is empty", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -452,7 +467,7 @@ paths:
           description: "any text: a repetition is not done again"
           schema: {type: string}
       responses:
-        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {description: "identifies one delivery", type: string}, ack_token: {type: string}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, provisional: {description: "confirm the delivery with extend within one second", type: boolean}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}, provisional: {type: boolean}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
+        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {description: "identifies one delivery", type: string}, ack_token: {type: string}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, provisional: {description: "confirm the delivery with extend within one second", type: boolean}, key: {description: "names the job until it is done, dead or canceled", type: string}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}, provisional: {type: boolean}, key: {type: string}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
         "404": {description: "the queue is empty", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -502,7 +517,7 @@ paths:
           in: query
           required: false
           description: "nobody can receive it for so many seconds; its backoff if missing"
-          schema: {type: number, minimum: 0, maximum: 604800}
+          schema: {type: number, minimum: 0, maximum: 316224000}
         - name: refund
           in: query
           required: false
@@ -768,7 +783,7 @@ paths:
           description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
-        "200": {description: "the job", content: {application/json: {schema: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {type: string}, queue: {type: string}, state: {description: "ready, delayed, active, dead or done; canceled after a wait", type: string}, message: {}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, attempts: {type: integer, format: int64}, priority: {type: integer, format: int64}, group: {type: [string, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, age: {description: "seconds since the job was sent", type: number}, started_ago: {description: "seconds since its last delivery", type: [number, "null"]}, finished_ago: {description: "seconds since it became done or dead", type: [number, "null"]}, due_in: {description: "seconds until its delay, lease or keep ends", type: [number, "null"]}, error: {description: "the last error, cut to 2 KiB", type: [string, "null"]}, progress: {description: "up to 4 KiB; more gets 413"}, result: {description: "dropped if it exceeds 64 KiB or is nested too deeply; the ack still succeeds"}, history: {description: "the last five failed deliveries; outcome is failed, expired (the lease) or timed_out", type: array, items: {type: object}}, result_dropped: {description: "the result was not stored", type: boolean}}}, example: {"id": "8", "queue": "jobs", "state": "delayed", "message": {"file": "cat.png"}, "deliveries": 1, "attempts": 5, "priority": 0, "group": null, "schedule": null, "scheduled_at": null, "age": 12.5, "started_ago": 3.1, "finished_ago": null, "due_in": 26.9, "error": "no such file", "progress": null, "result": null, "history": [{"delivery": 1, "ago": 3.1, "outcome": "failed", "error": "no such file"}]}}}}
+        "200": {description: "the job", content: {application/json: {schema: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {type: string}, queue: {type: string}, state: {description: "ready, delayed, active, dead or done; canceled after a wait", type: string}, message: {}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, attempts: {type: integer, format: int64}, priority: {type: integer, format: int64}, group: {type: [string, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, age: {description: "seconds since the job was sent", type: number}, started_ago: {description: "seconds since its last delivery", type: [number, "null"]}, finished_ago: {description: "seconds since it became done or dead", type: [number, "null"]}, due_in: {description: "seconds until its delay, lease or keep ends", type: [number, "null"]}, error: {description: "the last error, cut to 2 KiB", type: [string, "null"]}, progress: {description: "up to 4 KiB; more gets 413"}, result: {description: "dropped if it exceeds 64 KiB or is nested too deeply; the ack still succeeds"}, history: {description: "the last five failed deliveries; outcome is failed, expired (the lease) or timed_out", type: array, items: {type: object}}, result_dropped: {description: "the result was not stored", type: boolean}, key: {description: "names the job until it is done, dead or canceled", type: string}, at: {description: "the time until which the job is delayed", type: string}}}, example: {"id": "8", "queue": "jobs", "state": "delayed", "message": {"file": "cat.png"}, "deliveries": 1, "attempts": 5, "priority": 0, "group": null, "schedule": null, "scheduled_at": null, "age": 12.5, "started_ago": 3.1, "finished_ago": null, "due_in": 26.9, "error": "no such file", "progress": null, "result": null, "history": [{"delivery": 1, "ago": 3.1, "outcome": "failed", "error": "no such file"}]}}}}
         "404": {description: "there is no such job, or it is gone", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "429": {description: "too many requests wait for this job", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -838,6 +853,65 @@ paths:
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/keys/{key}:
+    get:
+      operationId: queue.jobByKey
+      summary: "Look up the unfinished job with a key, or its successor if it has one"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: key
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: allow a read of this node's copy; Age gives its age"
+          schema: {type: string}
+      responses:
+        "200": {description: "the job", content: {application/json: {schema: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {type: string}, queue: {type: string}, state: {description: "ready, delayed, active, dead or done; canceled after a wait", type: string}, message: {}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, attempts: {type: integer, format: int64}, priority: {type: integer, format: int64}, group: {type: [string, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, age: {description: "seconds since the job was sent", type: number}, started_ago: {description: "seconds since its last delivery", type: [number, "null"]}, finished_ago: {description: "seconds since it became done or dead", type: [number, "null"]}, due_in: {description: "seconds until its delay, lease or keep ends", type: [number, "null"]}, error: {description: "the last error, cut to 2 KiB", type: [string, "null"]}, progress: {description: "up to 4 KiB; more gets 413"}, result: {description: "dropped if it exceeds 64 KiB or is nested too deeply; the ack still succeeds"}, history: {description: "the last five failed deliveries; outcome is failed, expired (the lease) or timed_out", type: array, items: {type: object}}, result_dropped: {description: "the result was not stored", type: boolean}, key: {description: "names the job until it is done, dead or canceled", type: string}, at: {description: "the time until which the job is delayed", type: string}}}, example: {"id": "8", "queue": "jobs", "state": "delayed", "message": {"file": "cat.png"}, "deliveries": 1, "attempts": 5, "priority": 0, "group": null, "schedule": null, "scheduled_at": null, "age": 12.5, "started_ago": 3.1, "finished_ago": null, "due_in": 26.9, "error": "no such file", "progress": null, "result": null, "history": [{"delivery": 1, "ago": 3.1, "outcome": "failed", "error": "no such file"}]}}}}
+        "404": {description: "no unfinished job has this key", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: queue.cancelByKey
+      summary: "Cancel the unfinished job with a key, and its successor"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: key
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the job is gone; state is the one it had", content: {application/json: {schema: {type: object, required: [status, key, state, queue], properties: {status: {type: string}, key: {description: "names the job until it is done, dead or canceled", type: string}, state: {description: "ready, delayed, active, dead or done; canceled after a wait", type: string}, queue: {type: string}}}, example: {"status": "message canceled", "key": "ticket/7", "state": "delayed", "queue": "jobs"}}}}
+        "404": {description: "no unfinished job has this key", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
   /queue/{name}/schedules/{id}:
     put:
       operationId: queue.schedule
@@ -880,7 +954,7 @@ paths:
           description: "any text: a repetition is not done again"
           schema: {type: string}
       responses:
-        "200": {description: "the schedule", content: {application/json: {schema: {type: object, required: [id, queue, data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff, start_at, end_at, overlap, paused, suspended, creator, next_run, last_run, last_job, runs, skipped], properties: {id: {type: string}, queue: {type: string}, data: {description: "the message of each job; up to 64 KiB"}, cron: {description: "minute, hour, day of month, month and day of week", type: [string, "null"]}, timezone: {description: "for cron: a name in the nodes' TZDIR or /usr/share/zoneinfo, or a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3; UTC if missing", type: [string, "null"]}, every: {description: "instead of cron: seconds, at least 1. Due times are its multiples since 1970, so 3600 means on the hour", type: [number, "null"]}, missed: {description: "once or skip: what happens to due times during downtime; once if missing", type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, start_at: {description: "the earliest due time: RFC 3339, with Z or an offset", type: [string, "null"]}, end_at: {description: "the latest due time, in the same format", type: [string, "null"]}, overlap: {description: "skip: no job while the previous one is unfinished; allow if missing", type: string}, paused: {type: boolean}, suspended: {description: "true while the creator is revoked", type: boolean}, creator: {description: "the caller who last defined the schedule", type: [string, "null"]}, next_run: {description: "null while the schedule is paused or suspended, and after its end", type: [string, "null"]}, last_run: {type: [string, "null"]}, last_job: {type: [string, "null"]}, runs: {description: "due times that got a job", type: integer, format: int64}, skipped: {description: "due times that got none, except during a pause or suspension", type: integer, format: int64}}}, example: {"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "start_at": null, "end_at": null, "overlap": "allow", "paused": false, "suspended": false, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}}}}
+        "200": {description: "the schedule", content: {application/json: {schema: {type: object, required: [id, queue, data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff, start_at, end_at, overlap, paused, suspended, creator, next_run, last_run, last_job, runs, skipped], properties: {id: {type: string}, queue: {type: string}, data: {description: "the message of each job; up to 64 KiB"}, cron: {description: "minute, hour, day of month, month and day of week", type: [string, "null"]}, timezone: {description: "for cron: a name in the nodes' TZDIR or /usr/share/zoneinfo, or a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3; UTC if missing", type: [string, "null"]}, every: {description: "instead of cron: seconds, at least 1. Due times are its multiples since 1970, so 3600 means on the hour", type: [number, "null"]}, missed: {description: "once or skip: what happens to due times during downtime; once if missing", type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, start_at: {description: "the earliest due time: RFC 3339, with Z or an offset", type: [string, "null"]}, end_at: {description: "the latest due time, in the same format", type: [string, "null"]}, overlap: {description: "skip: no job while the previous one is unfinished; allow if missing", type: string}, paused: {type: boolean}, suspended: {description: "true while the creator is revoked", type: boolean}, creator: {description: "the caller who last defined it", type: [string, "null"]}, next_run: {description: "null while the schedule is paused or suspended, and after its end", type: [string, "null"]}, last_run: {type: [string, "null"]}, last_job: {type: [string, "null"]}, runs: {description: "due times that got a job", type: integer, format: int64}, skipped: {description: "due times or events without a job; not the due times during a pause or suspension", type: integer, format: int64}}}, example: {"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "start_at": null, "end_at": null, "overlap": "allow", "paused": false, "suspended": false, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}}}}
         "429": {description: "there are too many schedules, or they run too often", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -909,7 +983,7 @@ paths:
           description: "stale: allow a read of this node's copy; Age gives its age"
           schema: {type: string}
       responses:
-        "200": {description: "the schedule", content: {application/json: {schema: {type: object, required: [id, queue, data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff, start_at, end_at, overlap, paused, suspended, creator, next_run, last_run, last_job, runs, skipped], properties: {id: {type: string}, queue: {type: string}, data: {description: "the message of each job; up to 64 KiB"}, cron: {description: "minute, hour, day of month, month and day of week", type: [string, "null"]}, timezone: {description: "for cron: a name in the nodes' TZDIR or /usr/share/zoneinfo, or a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3; UTC if missing", type: [string, "null"]}, every: {description: "instead of cron: seconds, at least 1. Due times are its multiples since 1970, so 3600 means on the hour", type: [number, "null"]}, missed: {description: "once or skip: what happens to due times during downtime; once if missing", type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, start_at: {description: "the earliest due time: RFC 3339, with Z or an offset", type: [string, "null"]}, end_at: {description: "the latest due time, in the same format", type: [string, "null"]}, overlap: {description: "skip: no job while the previous one is unfinished; allow if missing", type: string}, paused: {type: boolean}, suspended: {description: "true while the creator is revoked", type: boolean}, creator: {description: "the caller who last defined the schedule", type: [string, "null"]}, next_run: {description: "null while the schedule is paused or suspended, and after its end", type: [string, "null"]}, last_run: {type: [string, "null"]}, last_job: {type: [string, "null"]}, runs: {description: "due times that got a job", type: integer, format: int64}, skipped: {description: "due times that got none, except during a pause or suspension", type: integer, format: int64}}}, example: {"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "start_at": null, "end_at": null, "overlap": "allow", "paused": false, "suspended": false, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}}}}
+        "200": {description: "the schedule", content: {application/json: {schema: {type: object, required: [id, queue, data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff, start_at, end_at, overlap, paused, suspended, creator, next_run, last_run, last_job, runs, skipped], properties: {id: {type: string}, queue: {type: string}, data: {description: "the message of each job; up to 64 KiB"}, cron: {description: "minute, hour, day of month, month and day of week", type: [string, "null"]}, timezone: {description: "for cron: a name in the nodes' TZDIR or /usr/share/zoneinfo, or a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3; UTC if missing", type: [string, "null"]}, every: {description: "instead of cron: seconds, at least 1. Due times are its multiples since 1970, so 3600 means on the hour", type: [number, "null"]}, missed: {description: "once or skip: what happens to due times during downtime; once if missing", type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, start_at: {description: "the earliest due time: RFC 3339, with Z or an offset", type: [string, "null"]}, end_at: {description: "the latest due time, in the same format", type: [string, "null"]}, overlap: {description: "skip: no job while the previous one is unfinished; allow if missing", type: string}, paused: {type: boolean}, suspended: {description: "true while the creator is revoked", type: boolean}, creator: {description: "the caller who last defined it", type: [string, "null"]}, next_run: {description: "null while the schedule is paused or suspended, and after its end", type: [string, "null"]}, last_run: {type: [string, "null"]}, last_job: {type: [string, "null"]}, runs: {description: "due times that got a job", type: integer, format: int64}, skipped: {description: "due times or events without a job; not the due times during a pause or suspension", type: integer, format: int64}}}, example: {"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "start_at": null, "end_at": null, "overlap": "allow", "paused": false, "suspended": false, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}}}}
         "404": {description: "there is no such schedule", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1017,6 +1091,124 @@ paths:
           schema: {type: string}
       responses:
         "200": {description: "the settings", content: {application/json: {schema: {type: object, required: [queue, paused, rate, per], properties: {queue: {type: string}, paused: {type: boolean}, rate: {description: "deliveries per period, to all workers together; null for no limit", type: [integer, "null"]}, per: {description: "the period in seconds. A delivery may wait 1/64 of it longer than necessary", type: number}}}, example: {"queue": "jobs", "paused": false, "rate": 10, "per": 1}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/sources/{id}:
+    put:
+      operationId: queue.source
+      summary: "Create or replace a source, which sends a job for each event of some rooms"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [rooms], properties: {rooms: {description: "the prefix of the rooms' names; empty for all rooms", type: string}, events: {description: "some of message, edited, deleted, users, room_created and room_deleted; all if missing. A job has kind, source, room_id, room_name, username, sequence_number and revision. A gap has skipped and room_deleted too; its sequence_number is the first message to read again, and its revision the one before the gap", type: array, items: {type: string}}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, limit: {description: "events are skipped while the queue has so many messages, counting dead letters", type: integer, format: int64}}}, example: {"rooms": "ticket/", "events": ["message", "edited", "deleted"], "priority": 0, "attempts": 5, "keep": 0, "time_limit": null, "backoff": null, "limit": 1000000}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the source", content: {application/json: {schema: {type: object, required: [id, queue, rooms, events, priority, attempts, keep, time_limit, backoff, limit, creator, suspended, cluster_full, jobs, skipped, gaps], properties: {id: {type: string}, queue: {type: string}, rooms: {description: "the prefix of the rooms' names; empty for all rooms", type: string}, events: {description: "some of message, edited, deleted, users, room_created and room_deleted; all if missing. A job has kind, source, room_id, room_name, username, sequence_number and revision. A gap has skipped and room_deleted too; its sequence_number is the first message to read again, and its revision the one before the gap", type: array, items: {type: string}}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, limit: {description: "events are skipped while the queue has so many messages, counting dead letters", type: integer, format: int64}, creator: {description: "the caller who last defined it", type: [string, "null"]}, suspended: {description: "true while the creator is revoked", type: boolean}, cluster_full: {description: "events are skipped, because the cluster's data is close to STATE_LIMIT", type: boolean}, jobs: {type: integer, format: int64}, skipped: {description: "due times or events without a job; not the due times during a pause or suspension", type: integer, format: int64}, gaps: {description: "the rooms that are owed a gap job. Until there are none, further events are skipped", type: integer, format: int64}}}, example: {"id": "search", "queue": "jobs", "rooms": "ticket/", "events": ["message", "edited", "deleted"], "priority": 0, "attempts": 5, "keep": 0, "time_limit": null, "backoff": null, "limit": 1000000, "creator": null, "suspended": false, "cluster_full": false, "jobs": 12, "skipped": 0, "gaps": 0}}}}
+        "429": {description: "too many sources match one room, or exist", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    get:
+      operationId: queue.getSource
+      summary: "Look up a source"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: allow a read of this node's copy; Age gives its age"
+          schema: {type: string}
+      responses:
+        "200": {description: "the source", content: {application/json: {schema: {type: object, required: [id, queue, rooms, events, priority, attempts, keep, time_limit, backoff, limit, creator, suspended, cluster_full, jobs, skipped, gaps], properties: {id: {type: string}, queue: {type: string}, rooms: {description: "the prefix of the rooms' names; empty for all rooms", type: string}, events: {description: "some of message, edited, deleted, users, room_created and room_deleted; all if missing. A job has kind, source, room_id, room_name, username, sequence_number and revision. A gap has skipped and room_deleted too; its sequence_number is the first message to read again, and its revision the one before the gap", type: array, items: {type: string}}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, limit: {description: "events are skipped while the queue has so many messages, counting dead letters", type: integer, format: int64}, creator: {description: "the caller who last defined it", type: [string, "null"]}, suspended: {description: "true while the creator is revoked", type: boolean}, cluster_full: {description: "events are skipped, because the cluster's data is close to STATE_LIMIT", type: boolean}, jobs: {type: integer, format: int64}, skipped: {description: "due times or events without a job; not the due times during a pause or suspension", type: integer, format: int64}, gaps: {description: "the rooms that are owed a gap job. Until there are none, further events are skipped", type: integer, format: int64}}}, example: {"id": "search", "queue": "jobs", "rooms": "ticket/", "events": ["message", "edited", "deleted"], "priority": 0, "attempts": 5, "keep": 0, "time_limit": null, "backoff": null, "limit": 1000000, "creator": null, "suspended": false, "cluster_full": false, "jobs": 12, "skipped": 0, "gaps": 0}}}}
+        "404": {description: "there is no such source", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: queue.deleteSource
+      summary: "Delete a source; its jobs stay"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the source is gone", content: {application/json: {schema: {type: object, required: [status, id, queue], properties: {status: {type: string}, id: {type: string}, queue: {type: string}}}, example: {"status": "source deleted", "id": "search", "queue": "jobs"}}}}
+        "404": {description: "there is no such source", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/sources:
+    get:
+      operationId: queue.sources
+      summary: "List the sources of a queue"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: after
+          in: query
+          required: false
+          description: "only sources with a later ID; pass the next of the previous page"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: allow a read of this node's copy; Age gives its age"
+          schema: {type: string}
+      responses:
+        "200": {description: "one page, in order of ID", content: {application/json: {schema: {type: object, required: [queue, sources, next], properties: {queue: {type: string}, sources: {type: array, items: {type: object}}, next: {}}}, example: {"queue": "jobs", "sources": [{"id": "search", "queue": "jobs", "rooms": "ticket/", "events": ["message", "edited", "deleted"], "priority": 0, "attempts": 5, "keep": 0, "time_limit": null, "backoff": null, "limit": 1000000, "creator": null, "suspended": false, "cluster_full": false, "jobs": 12, "skipped": 0, "gaps": 0}], "next": null}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1265,7 +1457,7 @@ paths:
         - name: Upload-Metadata
           in: header
           required: false
-          description: "filename and its value in Base64"
+          description: "filename and parley-room, with values in Base64. parley-room is the ID of a room whose readers may download the image, and with which it is deleted"
           schema: {type: string}
         - name: Upload-Checksum
           in: header
@@ -1274,6 +1466,8 @@ paths:
           schema: {type: string}
       responses:
         "201": {description: "the upload is begun", headers: {Location: {schema: {type: string}}, Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Expires: {schema: {type: string}}}}
+        "404": {description: "this cluster has no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "413": {description: "the image is too large", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "415": {description: "the body has another type", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -1290,13 +1484,18 @@ paths:
         - name: after
           in: query
           required: false
-          description: "begin with this id"
+          description: "begin with this id; only a next of null ends the list"
           schema: {type: string}
         - name: unfinished
           in: query
           required: false
           description: "true for unfinished uploads"
           schema: {type: boolean}
+        - name: owner
+          in: query
+          required: false
+          description: "only those of this caller, such as web/ann, including its unfinished uploads"
+          schema: {type: string}
         - name: consistency
           in: query
           required: false
@@ -1376,8 +1575,8 @@ paths:
           description: "the cached ETag"
           schema: {type: string}
       responses:
-        "200": {description: "all", headers: {ETag: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
-        "206": {description: "a part", headers: {ETag: {schema: {type: string}}, Content-Range: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+        "200": {description: "all", headers: {ETag: {schema: {type: string}}, Content-Disposition: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+        "206": {description: "a part", headers: {ETag: {schema: {type: string}}, Content-Range: {schema: {type: string}}, Content-Disposition: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
         "304": {description: "the value still matches If-None-Match"}
         "404": {description: "there is no complete image", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "416": {description: "the image has no such bytes"}
@@ -1602,7 +1801,7 @@ paths:
           description: "any text: a repetition is not done again"
           schema: {type: string}
       responses:
-        "201": {description: "the new room", headers: {Location: {schema: {type: string}}}, content: {application/json: {schema: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {type: string}, room_name: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, description: {description: "up to 4,096 bytes, or null"}, creator_id: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, member_count: {type: integer, format: int64}, admin_node: {type: string}, private: {type: boolean}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, read_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}}}, example: {"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "member_count": 0, "admin_node": "node1", "private": false, "last_sequence_number": 0, "revision": 0}}}}
+        "201": {description: "the new room", headers: {Location: {schema: {type: string}}}, content: {application/json: {schema: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {type: string}, room_name: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, description: {description: "up to 4,096 bytes, or null"}, creator_id: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, member_count: {type: integer, format: int64}, admin_node: {type: string}, private: {type: boolean}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, read_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}, closed: {description: "present only while the room is closed", type: boolean}, role: {description: "reader, poster or editor. A room has that of the acting user, unless it is editor", type: string}}}, example: {"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "member_count": 0, "admin_node": "node1", "private": false, "last_sequence_number": 0, "revision": 0}}}}
         "409": {description: "the name is taken; room_id names the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "429": {description: "ROOM_LIMIT is reached", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -1661,7 +1860,7 @@ paths:
           description: "the acting user; the token's sub if missing"
           schema: {type: string}
       responses:
-        "200": {description: "the room", content: {application/json: {schema: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {type: string}, room_name: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, description: {description: "up to 4,096 bytes, or null"}, creator_id: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, member_count: {type: integer, format: int64}, admin_node: {type: string}, private: {type: boolean}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, read_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}}}, example: {"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "member_count": 0, "admin_node": "node1", "private": false, "last_sequence_number": 0, "revision": 0}}}}
+        "200": {description: "the room", content: {application/json: {schema: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {type: string}, room_name: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, description: {description: "up to 4,096 bytes, or null"}, creator_id: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, member_count: {type: integer, format: int64}, admin_node: {type: string}, private: {type: boolean}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, read_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}, closed: {description: "present only while the room is closed", type: boolean}, role: {description: "reader, poster or editor. A room has that of the acting user, unless it is editor", type: string}}}, example: {"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "member_count": 0, "admin_node": "node1", "private": false, "last_sequence_number": 0, "revision": 0}}}}
         "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -1693,7 +1892,69 @@ paths:
       responses:
         "200": {description: "it is gone", content: {application/json: {schema: {type: object, required: [room_id, status], properties: {room_id: {type: string}, status: {type: string}}}, example: {"room_id": "", "status": "room deleted"}}}}
         "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it is being deleted, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it is closed or being deleted, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/close:
+    post:
+      operationId: room.close
+      summary: "Make a room read-only; a moderator can still delete it and its messages"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "it is closed", content: {application/json: {schema: {type: object, required: [room_id, status], properties: {room_id: {type: string}, status: {type: string}}}, example: {"room_id": "", "status": "room closed"}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/reopen:
+    post:
+      operationId: room.reopen
+      summary: "Reopen a closed room"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "it is open", content: {application/json: {schema: {type: object, required: [room_id, status], properties: {room_id: {type: string}, status: {type: string}}}, example: {"room_id": "", "status": "room reopened"}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1705,7 +1966,7 @@ paths:
     post:
       operationId: room.publish
       summary: "Send a message without joining"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [content], properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, content: {description: "1 to 5,000 characters, not all whitespace", type: string}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}, client_message_id: {description: "1 to 255 bytes; a repetition within ten minutes adds no message", type: string}}}, example: {"username": "ann", "content": "hello", "data": {}, "client_message_id": "a1"}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [content], properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, content: {description: "1 to 5,000 characters, not all whitespace", type: string}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}, client_message_id: {description: "1 to 255 bytes; a repetition within ten minutes adds no message", type: string}, mark_read: {description: "true moves the sender's read position to this message", type: boolean}}}, example: {"username": "ann", "content": "hello", "data": {}, "client_message_id": "a1", "mark_read": false}}}}
       parameters:
         - name: room
           in: path
@@ -1720,7 +1981,7 @@ paths:
       responses:
         "201": {description: "it is in the history", content: {application/json: {schema: {type: object, required: [room_id, message_id, sequence_number, timestamp], properties: {room_id: {type: string}, message_id: {type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}, timestamp: {type: string}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, client_message_id: {description: "1 to 255 bytes; a repetition within ten minutes adds no message", type: string}}}, example: {"room_id": "", "message_id": "", "sequence_number": 1, "timestamp": ""}}}}
         "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "422": {description: "the client_message_id belongs to another message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1764,7 +2025,7 @@ paths:
           description: "the epoch of the numbers; the current one if missing"
           schema: {type: integer, format: int64, minimum: 0}
       responses:
-        "200": {description: "the page", content: {application/json: {schema: {type: object, required: [room_id, messages, has_more, history_from, last_sequence_number, revision], properties: {room_id: {type: string}, messages: {description: "oldest first, up to about 1 MB", type: array, items: {type: object}}, has_more: {type: boolean}, history_from: {type: integer, format: int64}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "messages": [{}], "has_more": false, "history_from": 1, "last_sequence_number": 1, "revision": 0}}}}
+        "200": {description: "the page", content: {application/json: {schema: {type: object, required: [room_id, messages, has_more, history_from, last_sequence_number, revision], properties: {room_id: {type: string}, messages: {description: "up to about 1 MB", type: array, items: {type: object}}, has_more: {type: boolean}, history_from: {type: integer, format: int64}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "messages": [{}], "has_more": false, "history_from": 1, "last_sequence_number": 1, "revision": 0}}}}
         "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -1775,6 +2036,41 @@ paths:
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
   /rooms/{room}/messages/{sequence_number}:
+    get:
+      operationId: room.message
+      summary: "One message as it is now, also if it is deleted"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: sequence_number
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: epoch
+          in: query
+          required: false
+          description: "the epoch of the numbers; the current one if missing"
+          schema: {type: integer, format: int64, minimum: 0}
+      responses:
+        "200": {description: "the message", content: {application/json: {schema: {type: object, required: [message_id, room_id, username, content, sequence_number, timestamp], properties: {message_id: {type: string}, room_id: {type: string}, username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, content: {description: "1 to 5,000 characters, not all whitespace", type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}, timestamp: {type: string}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, edited_at: {type: string}, deleted: {type: boolean}}}, example: {"message_id": "", "room_id": "", "username": "ann", "content": "hello", "sequence_number": 1, "timestamp": ""}}}}
+        "404": {description: "there is no such room or message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
     patch:
       operationId: room.edit
       summary: "Edit a message; a missing field stays, and data: null removes the data"
@@ -1803,7 +2099,7 @@ paths:
       responses:
         "200": {description: "it is edited", content: {application/json: {schema: {type: object, required: [room_id, message_id, sequence_number, revision, edited_at, remote_copies], properties: {room_id: {type: string}, message_id: {type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, edited_at: {type: string}, remote_copies: {description: "another cluster may have the old text", type: boolean}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "edited_at": "", "remote_copies": false}}}}
         "404": {description: "there is no such room or message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1843,6 +2139,47 @@ paths:
       responses:
         "200": {description: "it is deleted", content: {application/json: {schema: {type: object, required: [room_id, message_id, sequence_number, revision, remote_copies], properties: {room_id: {type: string}, message_id: {type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, remote_copies: {description: "another cluster may have the old text", type: boolean}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "remote_copies": false}}}}
         "404": {description: "there is no such room or message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /rooms/{room}/changes:
+    get:
+      operationId: room.changes
+      summary: "A page of edited and deleted messages, by the revision of their last change"
+      parameters:
+        - name: room
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: revision
+          in: query
+          required: false
+          description: "only changes after this one; while has_more, pass the last message's"
+          schema: {type: integer, format: int64, minimum: 0}
+        - name: limit
+          in: query
+          required: false
+          description: "at most this many, up to 100; 50 if missing"
+          schema: {type: integer, minimum: 1}
+        - name: username
+          in: query
+          required: false
+          description: "the acting user; the token's sub if missing"
+          schema: {type: string}
+        - name: epoch
+          in: query
+          required: false
+          description: "the epoch of the numbers; the current one if missing"
+          schema: {type: integer, format: int64, minimum: 0}
+      responses:
+        "200": {description: "the page", content: {application/json: {schema: {type: object, required: [room_id, messages, has_more, history_from, last_sequence_number, revision], properties: {room_id: {type: string}, messages: {description: "up to about 1 MB", type: array, items: {type: object}}, has_more: {type: boolean}, history_from: {type: integer, format: int64}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "messages": [{}], "has_more": false, "history_from": 1, "last_sequence_number": 1, "revision": 0}}}}
+        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1945,7 +2282,7 @@ paths:
           description: "at most this many, up to 1,000"
           schema: {type: integer, minimum: 1}
       responses:
-        "200": {description: "a page of names", content: {application/json: {schema: {type: object, required: [room_id, users, next], properties: {room_id: {type: string}, users: {description: "the users of a private room; up to 1,000 per request", type: array, items: {type: string}}, next: {description: "pass it as after until it is null"}}}, example: {"room_id": "", "users": ["ann"], "next": null}}}}
+        "200": {description: "a page of names", content: {application/json: {schema: {type: object, required: [room_id, users, next], properties: {room_id: {type: string}, users: {description: "the users of a private room; up to 1,000 per request", type: array, items: {type: string}}, next: {description: "pass it as after until it is null"}, roles: {description: "for each of these users who is no editor; missing if there is none", type: object}}}, example: {"room_id": "", "users": ["ann"], "next": null}}}}
         "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "the room is not private", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -1958,7 +2295,7 @@ paths:
   /rooms/{room}/users/{user}:
     put:
       operationId: room.addUser
-      summary: "Add a user to a private room"
+      summary: "Add a user to a private room, or change their role"
       parameters:
         - name: room
           in: path
@@ -1970,6 +2307,11 @@ paths:
           required: true
           description: "1 to 255 bytes; a slash is written %2F"
           schema: {type: string}
+        - name: role
+          in: query
+          required: false
+          description: "reader, poster (no edits or deletions) or editor; if missing, unchanged, or editor for a new user"
+          schema: {type: string, enum: [reader, poster, editor]}
         - name: username
           in: query
           required: false
@@ -1981,7 +2323,7 @@ paths:
           description: "any text: a repetition is not done again"
           schema: {type: string}
       responses:
-        "200": {description: "the user is on the list", content: {application/json: {schema: {type: object, required: [room_id, user, status], properties: {room_id: {type: string}, user: {type: string}, status: {type: string}}}, example: {"room_id": "", "user": "ann", "status": "user added"}}}}
+        "200": {description: "the user is on the list", content: {application/json: {schema: {type: object, required: [room_id, user, status], properties: {room_id: {type: string}, user: {type: string}, status: {type: string}, role: {description: "reader, poster or editor. A room has that of the acting user, unless it is editor", type: string}}}, example: {"room_id": "", "user": "ann", "status": "user added"}}}}
         "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "409": {description: "the room is not private", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -2040,7 +2382,7 @@ paths:
       responses:
         "202": {description: "it is delivered at most once", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "signal sent"}}}}
         "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -2061,6 +2403,45 @@ paths:
           schema: {type: string}
       responses:
         "202": {description: "it is delivered at most once", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "signal sent"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /users/{user}/inbox:
+    get:
+      operationId: user.inbox
+      summary: "The rooms that a user may read, by latest message, each with last_message and unread_count"
+      parameters:
+        - name: user
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: prefix
+          in: query
+          required: false
+          description: "only rooms whose names begin with this"
+          schema: {type: string}
+        - name: after
+          in: query
+          required: false
+          description: "the next of the previous page"
+          schema: {type: string}
+        - name: limit
+          in: query
+          required: false
+          description: "at most this many, up to 100; 50 if missing"
+          schema: {type: integer, minimum: 1}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: allow a read of this node's copy; Age gives its age"
+          schema: {type: string}
+      responses:
+        "200": {description: "a page of rooms; those without messages are last", content: {application/json: {schema: {type: object, required: [rooms, next], properties: {rooms: {type: array, items: {type: object}}, next: {description: "pass it as after until it is null"}}}, example: {"rooms": [{}], "next": null}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
