@@ -238,6 +238,8 @@ def test_a_node_that_missed_a_compaction_fetches_the_blocks(nodes: Cluster) -> N
     wait_for_packs(nodes, room, 3)
     assert room.read(nodes, 3) == room.read(nodes, 1)
     assert metric(nodes, 3, "block_repairs_total") == 0
+    # `parley cluster replace` waits for as long as this grows.
+    assert sum(nodes.call("GET", "/cluster", node=node)["blocks_sent"] for node in (1, 2)) > 0
 
 
 def test_damaged_blocks_are_repaired_and_never_served(nodes: Cluster) -> None:

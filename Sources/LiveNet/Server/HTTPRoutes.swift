@@ -106,9 +106,11 @@ extension LiveNode {
             "image.get", .get, "/images/{id}", "The bytes of an image",
             fields: ["Range": "only these bytes", "If-None-Match": "the cached ETag"],
             responses: [
-                HTTPResponseSpec(200, "all", fields: ["ETag"], type: "application/octet-stream"),
                 HTTPResponseSpec(
-                    206, "a part", fields: ["ETag", "Content-Range"],
+                    200, "all", fields: ["ETag", "Content-Disposition"],
+                    type: "application/octet-stream"),
+                HTTPResponseSpec(
+                    206, "a part", fields: ["ETag", "Content-Range", "Content-Disposition"],
                     type: "application/octet-stream"),
                 HTTPResponseSpec(304, "the value still matches If-None-Match", type: nil),
                 HTTPResponseSpec(404, "there is no complete image"),
@@ -280,6 +282,7 @@ extension LiveNode {
             writer.field("applied_index", Int64(node.state.applied.index.rawValue))
             writer.field("durable_index", Int64(node.raft.durableIndex.rawValue))
             writer.field("snapshot_index", Int64(node.raft.snapshot?.point.index.rawValue ?? 0))
+            writer.field("blocks_sent", Int64(blocksSent))
             writer.field("cluster_version", Int64(node.state.clusterVersion))
             writer.field("newest_version", Int64(node.configuration.versions.upperBound))
             writer.field("time", loop.wallTime.milliseconds)

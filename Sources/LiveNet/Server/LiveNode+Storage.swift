@@ -7,6 +7,7 @@ final class DeferredSends {
 extension LiveNode {
     /// Sends a message, after reading what it lacks. Appends keep their order.
     func send(_ message: PeerMessage, to peer: NodeID) {
+        if case .blocks(let blocks) = message { blocksSent += blocks.count }
         guard case .raft(let raft) = message,
             raft.isEvicted || !deferredSends.isEmpty && raft.isAppend && deferredSends[peer] != nil
         else { return links.send(message.encoded(), to: peer) }

@@ -43,6 +43,8 @@ public final class LiveNode: PeerLinkOwner {
     /// Log writes that are not durable yet, with their start times.
     private var pendingWrites: [(token: PersistToken, since: Instant)] = []
     var deferredSends: [NodeID: DeferredSends] = [:]
+    /// Shows that a peer is still catching up, which can take hours with a large history.
+    var blocksSent = 0
     private var explainer = FailureExplainer()
     private var trimmer = HeapTrimmer()
     private var pauses = PauseDetector()

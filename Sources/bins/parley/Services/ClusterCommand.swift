@@ -193,6 +193,8 @@ enum ClusterCommand {
         let blocker: String?
         let leader: String
         let missingImages: [(name: String, count: Int64)]
+        /// Grows while the leader sends history and jobs to a node that catches up.
+        let blocksSent: Int64
         /// The nodes that responded.
         let responders: [String]
         /// The node with the highest applied index and the peers that it is connected to.
@@ -231,6 +233,7 @@ enum ClusterCommand {
             blocker = reports.lazy.compactMap { $0.text("change_waits") }.first
             leader = report.leader ?? ""
             missingImages = report.missingImages
+            blocksSent = reports.reduce(0) { $0 + ($1.number("blocks_sent") ?? 0) }
         }
 
         func isReachableMember(_ name: String) -> Bool {
@@ -342,8 +345,10 @@ enum ClusterCommand {
         var stallDeadline = NodeClient.now + .seconds(60)
         // A learner may take long to catch up. The change continues even if this command exits.
         while NodeClient.now < stallDeadline {
-            if let current = try MembershipView(nodes), current.summary != lastShown?.summary {
-                Output.line(current.summary)
+            if let current = try MembershipView(nodes),
+                current.summary != lastShown?.summary || current.blocksSent != lastShown?.blocksSent
+            {
+                if current.summary != lastShown?.summary { Output.line(current.summary) }
                 stallDeadline = NodeClient.now + .seconds(60)
                 lastShown = current
             }
