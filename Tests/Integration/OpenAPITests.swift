@@ -61,6 +61,11 @@ extension Live {
             ask("queue.configure", {"rate": None}), ask("queue.configure", {"per": 0.5}), ask("queue.settings")
             ask("queue.schedule", {"data": {}, "every": 1e6}), ask("queue.schedules")
             ask("queue.schedule", {"data": {}, "cron": "@daily"}), ask("queue.unschedule")
+            ask("queue.source", {"rooms": "", "events": ["edited"], "backoff": 0.5}), ask("queue.sources")
+            ask("queue.getSource"), ask("queue.deleteSource"), ask("queue.source", {})
+            for _ in range(2):
+                ask("queue.send", {}, key="a", replace=True, delay=4e7), ask("queue.jobByKey")
+            ask("queue.cancelByKey"), ask("queue.cancelByKey")
             ask("batch", {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]})
             ask("bulk", {"operations": [{"method": "GET", "path": "/cache/a"}]})
             ask("room.create", {}), ask("room.get")
@@ -70,6 +75,8 @@ extension Live {
             ask("room.edit", {"data": None}), ask("room.history", after=0, limit=5), ask("room.deleteMessage")
             ask("room.markRead", {"username": "a", "sequence_number": 1})
             ask("room.signal", {"username": "a", "name": "n"}), ask("user.signal", {"username": "a", "name": "n"})
+            ask("room.addUser", role="reader"), ask("room.users"), ask("room.message"), ask("room.changes", revision=0)
+            ask("room.close"), ask("room.get", username="a"), ask("user.inbox", prefix="r"), ask("room.reopen")
             ask("room.removeUser"), ask("room.delete")
             ask("access.revoke", issued_before="now"), ask("access.list")
             """#

@@ -53,9 +53,20 @@ extension OpenAPI.Schema {
         "overlap": "skip: no job while the previous one is unfinished; allow if missing",
         "suspended": "true while the creator is revoked",
         "next_run": "null while the schedule is paused or suspended, and after its end",
-        "creator": "the caller who last defined the schedule",
+        "creator": "the caller who last defined it",
         "runs": "due times that got a job",
-        "skipped": "due times that got none, except during a pause or suspension",
+        "skipped":
+            "due times or events without a job; not the due times during a pause or suspension",
+        "key": "names the job until it is done, dead or canceled",
+        "at": "the time until which the job is delayed",
+        "replaced": "the ID of the waiting job that this one has replaced",
+        "rooms": "the prefix of the rooms' names; empty for all rooms",
+        "events":
+            "some of message, edited, deleted, users, room_created and room_deleted; all if missing. A job has kind, source, room_id, room_name, username, sequence_number and revision. A gap has skipped and room_deleted too; its sequence_number is the first message to read again, and its revision the one before the gap",
+        "limit": "events are skipped while the queue has so many messages, counting dead letters",
+        "cluster_full": "events are skipped, because the cluster's data is close to STATE_LIMIT",
+        "gaps":
+            "the rooms that are owed a gap job. Until there are none, further events are skipped",
         "rate": "deliveries per period, to all workers together; null for no limit",
         "per": "the period in seconds. A delivery may wait 1/64 of it longer than necessary",
     ]
@@ -75,7 +86,11 @@ extension OpenAPI.Schema {
         "sequence_number": "counts a room's messages from 1, without gaps",
         "epoch": "present only after a restore, which may reuse sequence numbers",
         "revision": "counts the room's edits and deletions",
-        "messages": "oldest first, up to about 1 MB",
+        "messages": "up to about 1 MB",
+        "mark_read": "true moves the sender's read position to this message",
+        "closed": "present only while the room is closed",
+        "role": "reader, poster or editor. A room has that of the acting user, unless it is editor",
+        "roles": "for each of these users who is no editor; missing if there is none",
         "remote_copies": "another cluster may have the old text",
         "next": "pass it as after until it is null",
     ]

@@ -12,11 +12,11 @@ extension OpenAPI {
         /// The schema of a query parameter or a header field.
         static func parameter(_ name: String, of route: String = "") -> String {
             switch name {
-            case "after" where route == "room.history", "before", "epoch":
+            case "after" where route == "room.history", "before", "epoch", "revision":
                 "{type: integer, format: int64, minimum: 0}"
-            case "delay": "{type: number, minimum: 0, maximum: 604800}"
+            case "delay": "{type: number, minimum: 0, maximum: 316224000}"
             case "keep": "{type: number, minimum: 0, maximum: 2592000}"
-            case "group", "dedup": "{type: string, minLength: 1, maxLength: 255}"
+            case "group", "dedup", "key": "{type: string, minLength: 1, maxLength: 255}"
             case "ttl", "wait", "timeout", "visibility", "time_limit", "backoff":
                 "{type: number, minimum: 0}"
             case "by": "{type: integer, format: int64}"
@@ -26,8 +26,9 @@ extension OpenAPI {
             case "attempts", "limit": "{type: integer, minimum: 1}"
             case "index", "Age", "Upload-Length", "Upload-Offset":
                 "{type: integer, format: int64, minimum: 0}"
-            case "unfinished", "refund", "provisional", "paused": "{type: boolean}"
+            case "unfinished", "refund", "replace", "provisional", "paused": "{type: boolean}"
             case "lock_type": "{type: string, enum: [exclusive, shared]}"
+            case "role": "{type: string, enum: [reader, poster, editor]}"
             default: string
             }
         }
@@ -47,6 +48,7 @@ extension OpenAPI {
                 switch route {
                 case "queue.ack", "queue.nack", "queue.extend": ["receipt"]
                 case "queue.schedule": ["data"]
+                case "queue.source": ["rooms"]
                 case "queue.configure", "room.edit": []
                 case "room.create": ["room_name"]
                 case "room.publish": ["content"]
@@ -62,20 +64,29 @@ extension OpenAPI {
             var fields = fields(of: example)
             var required = fields.map(\.name)
             switch route {
-            case "queue.send": fields.append(("duplicate", "{type: boolean}"))
+            case "queue.send": fields += self.fields(of: #"{"duplicate": true, "replaced": ""}"#)
             case "room.create", "room.get":
                 fields += self.fields(
-                    of: #"{"epoch": 1, "read_sequence_number": 0, "unread_count": 0}"#)
+                    of: #"{"epoch": 1, "read_sequence_number": 0, "unread_count": 0, "#
+                        + #""closed": true, "role": ""}"#)
+            case "room.addUser": fields.append(("role", string))
+            case "room.users": fields.append(("roles", object))
+            case "room.message":
+                fields += self.fields(
+                    of:
+                        #"{"epoch": 1, "data": {}, "revision": 1, "edited_at": "", "deleted": true}"#
+                )
             case "room.publish":
                 fields += self.fields(of: #"{"epoch": 1, "client_message_id": ""}"#)
-            case "room.history", "room.edit", "room.deleteMessage", "room.markRead":
+            case "room.history", "room.changes", "room.edit", "room.deleteMessage", "room.markRead":
                 fields += self.fields(of: #"{"epoch": 1}"#)
-            case "queue.job": fields.append(("result_dropped", "{type: boolean}"))
+            case "queue.job", "queue.jobByKey":
+                fields += self.fields(of: #"{"result_dropped": true, "key": "", "at": ""}"#)
             case "cache.increment": fields.append(("ttl", "{type: number}"))
             case "queue.take", "queue.receive":
                 fields += self.fields(
                     of: #"{"attempts": 5, "group": "", "time_limit": 1, "backoff": 1, "#
-                        + #""schedule": "", "scheduled_at": "", "provisional": true}"#)
+                        + #""schedule": "", "scheduled_at": "", "provisional": true, "key": ""}"#)
                 // With `max`, the messages come as a list. With `ack=auto`, they have no receipt.
                 required = ["status", "queue", "node"]
                 let message = object(

@@ -32,15 +32,28 @@ struct JobAgent: ServiceAgent {
             let schedules = node.state.services.state(of: Queues.self)?.schedules
             let lastRun = schedules?.all[Pair(TextKey(queue), TextKey(id))]?.lastRun
             let start = max(node.wallTime, lastRun ?? node.wallTime)
-            var creator = node.clients.access(of: connection).map {
-                ScheduleCreator(issuer: $0.issuer, user: $0.user, issued: $0.issued)
-            }
+            var creator = node.clients.access(of: connection)?.creator
             let rate = node.configuration.limits.callerRate
             if !isOlder, node.configuration.access == .closed, rate > 0 {
                 creator?.maxHourlyRuns = rate * 3_600 / 2
             }
             return .schedule(
                 id, definition, firstRun: definition.firstRun(after: start), creator: creator)
+        }
+        switch command {
+        case .send(var new):
+            guard let at = new.at else { return command }
+            // A time that is too far ahead makes the command invalid.
+            let delay = max(at.milliseconds - node.wallTime.milliseconds, 0)
+            new.delay = .milliseconds(min(delay, Queues.maxJobDelay.milliseconds + 1))
+            return .send(new)
+        case .putSource(let id, let definition, _, _):
+            return .putSource(
+                id, definition, creator: node.clients.access(of: connection)?.creator,
+                moderated: moderatedPrefixes(of: connection, &node))
+        case .deleteSource(let id, _):
+            return .deleteSource(id, moderated: moderatedPrefixes(of: connection, &node))
+        default: break
         }
         guard Queues.traits(of: command).growsIfRoom else { return command }
         // Workers must be able to finish their jobs during a rolling update, and in a full state.
@@ -54,5 +67,40 @@ struct JobAgent: ServiceAgent {
             return .fail(receipt, JobFailure(delay: failure.delay, isFinal: failure.isFinal))
         default: return command.plain
         }
+    }
+
+    /// The stored prefix of a source may change until the command is applied, so the state compares
+    /// it with these. Nil if the caller may read all rooms.
+    private func moderatedPrefixes(of connection: ConnectionID, _ node: inout NodeCore) -> [String]?
+    {
+        guard node.configuration.access == .closed else { return nil }
+        guard let access = node.clients.access(of: connection) else { return [] }
+        return (access.read + access.write).filter {
+            $0.covers(Permission(toFollowRooms: $0.name))
+        }.map(\.name)
+    }
+}
+
+extension Access {
+    fileprivate var creator: ScheduleCreator {
+        ScheduleCreator(issuer: issuer, user: user, issued: issued)
+    }
+}
+
+extension Permission {
+    /// Reading, as a moderator, all rooms whose names start with a prefix.
+    fileprivate init(toFollowRooms prefix: String) {
+        self.init(ChatRequest.moderationScope, prefix, isWrite: false)
+        isPrefix = true
+    }
+}
+
+extension ServiceMessage {
+    /// What defining a source needs besides the permission for its queue; nil for other messages.
+    var sourcePermission: Permission? {
+        guard body.first == QueueCommand.putSourceKind,
+            case .putSource(_, let definition, _, _)? = command(to: Queues.self)
+        else { return nil }
+        return Permission(toFollowRooms: definition.rooms)
     }
 }

@@ -64,7 +64,7 @@ extension Node {
         }
         var legend = ""
         if [ChatRequest.scope, ChatRequest.moderationScope].contains(missing.kind),
-            let name = missing.name, RoomUse(request)?.key != name
+            let name = missing.name, !missing.isPrefix, RoomUse(request)?.key != name
         {
             let rooms = core.state.rooms
             let isPublic = rooms.room(named: name).map(rooms.isPrivate) == false
@@ -80,8 +80,17 @@ extension Node {
         switch (error, use.action) {
         case (.unauthorized, _) where room.isPrivate && !room.lists(use.user ?? tokenUser):
             return error.explanation(of: nil)
+        case (.unauthorized, .publish?), (.unauthorized, .edit?), (.unauthorized, .deleteMessage?),
+            (.unauthorized, .deleteRoom?):
+            let role = room.role(of: use.user ?? tokenUser)
+            return role == .editor ? nil : "The user's role in this room is \(role)"
         case (.invalidState, _) where room.host != nil: return "Another cluster hosts the room"
-        case (.invalidState, .deleteRoom?): return "The room is already being deleted"
+        case (.invalidState, .deleteRoom?) where room.deletion != nil || !room.isClosed:
+            return "The room is already being deleted"
+        case (.invalidState, .publish?), (.invalidState, .edit?), (.invalidState, .deleteMessage?),
+            (.invalidState, .deleteRoom?):
+            return "The room is closed"
+        case (.invalidState, _) where use.signal != nil: return "The room is closed"
         case (.invalidState, _) where !room.isPrivate:
             return "The room is public, so it has no list of users"
         case (.messageNotFound, .edit(let number, _)?),
@@ -115,7 +124,9 @@ private struct RoomUse {
             (key, user) = ("\(room)", name)
         case .chat(.watchRoom(let room, let name, _)), .chat(.getHistory(let room, let name, _)):
             (key, user) = ("\(room)", name)
-        case .chat(.listen(let name)), .chat(.unlisten(let name)): user = name
+        case .chat(.listen(let name)), .chat(.listenWithPositions(let name)),
+            .chat(.unlisten(let name)):
+            user = name
         case .chat(.signal(let sent)), .chat(.postSignal(let sent)):
             (signal, user) = (sent, sent.user)
             if case .room(let room) = sent.target { key = "\(room)" }

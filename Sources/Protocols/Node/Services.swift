@@ -21,8 +21,9 @@ public enum Services {
 
 /// The agents of every node, in the order in which they are called.
 typealias Agents = AgentPair<
-    ChatAgent, AgentPair<ImageAgent, AgentPair<MemberAgent, AgentPair<ScheduleAgent, JobAgent>>>
+    ChatAgent, AgentPair<ImageAgent, AgentPair<MemberAgent, QueueAgents>>
 >
+typealias QueueAgents = AgentPair<ScheduleAgent, AgentPair<JobAgent, QueueReviewAgent>>
 
 extension ServiceMessage: CustomStringConvertible {
     public var description: String {

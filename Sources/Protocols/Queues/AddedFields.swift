@@ -1,4 +1,4 @@
-/// Precedes the fields that `Queues.provisionalSince` added to a value, if any of them is set. It
+/// Precedes the fields that a later cluster version added to a value, if any of them is set. It
 /// stands where older cluster versions have a flag or a small tag, so other values keep their bytes.
 let addedFieldsMarker: UInt8 = 0x40
 
@@ -29,6 +29,17 @@ extension QueueCommand {
     /// True if the command needs `PayloadStore.since`.
     var hasLargeLimit: Bool {
         if case .send(let new) = self { new.limit > Queues.maxLength } else { false }
+    }
+
+    /// True if the command needs `Queues.sourcesSince`.
+    var needsSourcesVersion: Bool {
+        switch self {
+        case .send(let new): new.hasAddedFields || new.delay > Queues.maxDelay
+        case .giveBack(_, let delay), .refund(_, let delay): delay > Queues.maxDelay
+        case .fail(_, let failure): failure.delay ?? .zero > Queues.maxDelay
+        case .cancelNamed, .releaseJobs, .putSource, .deleteSource, .runSource: true
+        default: false
+        }
     }
 
     /// The command without those added fields that a client can do without, for a cluster below

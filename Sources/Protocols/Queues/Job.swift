@@ -66,6 +66,8 @@ public struct DeliveryDetails: Wire {
     public var attempts: Int
     public var options: JobOptions
     public var origin: JobOrigin?
+    /// Empty for none.
+    public var name = ""
 
     public init(attempts: Int, options: JobOptions = JobOptions(), origin: JobOrigin? = nil) {
         self.attempts = attempts
@@ -74,12 +76,15 @@ public struct DeliveryDetails: Wire {
     }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: attempts, options, origin)
+        writer.write(fields: attempts, options)
+        if !name.isEmpty { writer.write(kind: addedFieldsMarker, name) }
+        writer.write(fields: origin)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            attempts: try reader.read(), options: try reader.read(), origin: try reader.read())
+        self.init(attempts: try reader.read(), options: try reader.read())
+        if reader.hasAddedFields() { name = try reader.read() }
+        origin = try reader.read()
     }
 }
 
@@ -210,6 +215,10 @@ public struct JobView: Wire {
     public var priority = 0
     /// Empty for none.
     public var group = ""
+    /// Empty for none.
+    public var name = ""
+    /// The absolute time of a job that is still delayed until then.
+    public var at: WallTime?
     public var origin: JobOrigin?
     public var sentAt: ClusterTime
     /// When the latest delivery began.
@@ -235,7 +244,9 @@ public struct JobView: Wire {
     public var error: String? { history.last { $0.error != nil }?.error }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: id, state, body, deliveries, attempts, priority, group, origin)
+        writer.write(fields: id, state, body, deliveries, attempts, priority, group)
+        if !name.isEmpty || at != nil { writer.write(kind: addedFieldsMarker, name, at) }
+        writer.write(fields: origin)
         writer.write(
             fields: sentAt, startedAt, finishedAt, dueAt, progress, result, isResultDropped, history
         )
@@ -249,6 +260,10 @@ public struct JobView: Wire {
         attempts = try reader.read()
         priority = try reader.read()
         group = try reader.read()
+        if reader.hasAddedFields() {
+            name = try reader.read()
+            at = try reader.read()
+        }
         origin = try reader.read()
         sentAt = try reader.read()
         startedAt = try reader.read()

@@ -51,12 +51,14 @@ extension Queue {
         notifyWatchers(of: number, &entry) { deadLetter.view(number) }
     }
 
-    /// Gives a dead letter all its attempts again. It joins the end of its group.
+    /// Gives a dead letter all its attempts again. It joins the end of its group, and loses its name
+    /// if another job has taken that.
     mutating func revive(_ number: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork) {
         guard var message = messages[number] else { return }
         message.deliveries = 0
         message.state = .ready(entry)
         if message.hasDetails { message.details.finishedAt = nil }
+        if !index.jobs(named: message.name).isEmpty { message.details.name = "" }
         if let group = message.group {
             join(group, &message, as: entry.increment(&work.lastNumber))
         }
@@ -85,7 +87,7 @@ extension Queue {
     /// Removes all messages and deduplication keys.
     mutating func purge(_ entry: inout AppliedEntry) -> QueueAnswer {
         var rest = Queue()
-        (rest.control, rest.scheduleCount) = (control, scheduleCount)
+        (rest.control, rest.scheduleCount, rest.sourceCount) = (control, scheduleCount, sourceCount)
         if let kept = remainder.read({ copy $0 }) {
             (rest.consumers, rest.holds, rest.tableSize) = (consumers, kept.holds, kept.size)
             (rest.index.expiries, rest.index.groups) = (kept.expiries, kept.groups)

@@ -9,6 +9,7 @@ extension Queue {
         view.done = finished.count
         view.waiting = consumers.count
         view.schedules = scheduleCount
+        view.sources = sourceCount
         view.bytes = size.nominal
         view.settings = control.throttle.settings
         view.totals = control.totals

@@ -17,6 +17,8 @@ struct Queue: Equatable, Sendable {
     var control = QueueControl()
     /// How many schedules `ScheduleTable` has for this queue.
     var scheduleCount = 0
+    /// How many sources `SourceTable` has for this queue.
+    var sourceCount = 0
 
     var index = QueueIndex()
     var remainder = Boxed<PurgeRemainder>()
@@ -31,6 +33,7 @@ struct Queue: Equatable, Sendable {
         a.messages == b.messages && a.finished == b.finished && a.consumers == b.consumers
             && a.watchers == b.watchers && a.keys == b.keys && a.holds == b.holds
             && a.control == b.control && a.scheduleCount == b.scheduleCount
+            && a.sourceCount == b.sourceCount
     }
 
     /// The size of what the queue holds.
@@ -48,7 +51,7 @@ struct Queue: Equatable, Sendable {
     /// True if the queue has nothing but its totals, not even deduplication keys.
     @inline(__always) var isIdle: Bool {
         messages.isEmpty && consumers.isEmpty && keys.isEmpty && finished.isEmpty
-            && holds.isEmpty && scheduleCount == 0 && control.throttle.isDefault
+            && holds.isEmpty && scheduleCount == 0 && sourceCount == 0 && control.throttle.isDefault
     }
 
     /// True if the queue can be removed without losing anything.
@@ -128,8 +131,12 @@ struct Queue: Equatable, Sendable {
         case .configure(let change):
             control.throttle.apply(change)
             answer = .settings(control.throttle.settings)
-        case .schedule, .unschedule, .runSchedule:
-            preconditionFailure("Queues applies the commands for schedules")
+        case .cancelNamed(let name): answer = cancelJobs(named: name, &entry, &work)
+        case .releaseJobs(let time):
+            releaseJobs(through: time, &entry)
+            answer = .ran(job: nil)
+        case .schedule, .unschedule, .runSchedule, .putSource, .deleteSource, .runSource:
+            preconditionFailure("Queues applies the commands for schedules and sources")
         }
         if Queues.isSuccess(answer) { deliver(&entry, &work) }
         return .done(answer)
@@ -146,20 +153,29 @@ struct Queue: Equatable, Sendable {
     mutating func send(
         _ new: NewMessage, origin: JobOrigin?, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) -> QueueAnswer {
-        let key = new.key.isEmpty ? nil : TextKey(new.key)
-        if let key, let sent = keys[key] { return .sent(sent.message, isRepeated: true) }
+        if !new.key.isEmpty, let sent = keys[TextKey(new.key)] {
+            return .sent(sent.message, isRepeated: true)
+        }
+        guard new.name.isEmpty else { return send(named: new, &entry, &work) }
         guard messages.count < new.limit else { return .full(messages.count) }
+        return .sent(append(new, origin: origin, &entry, &work), isRepeated: false)
+    }
+
+    /// Adds a message, and returns its number.
+    mutating func append(
+        _ new: NewMessage, origin: JobOrigin?, _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) -> UInt64 {
         let number = entry.increment(&work.lastNumber)
         var message = QueuedMessage(new, origin: origin, at: entry.stamp)
         if let group = message.group { join(group, &message, as: number) }
         add(message, number)
         work.hasNewPayload = true
-        if let key {
+        if !new.key.isEmpty {
             let end = entry.stamp + entry.limits.deduplicationWindow
-            addKey(key, DeduplicationRecord(message: number, expiresAt: end))
+            addKey(TextKey(new.key), DeduplicationRecord(message: number, expiresAt: end))
         }
         if entry.hasJobs { control.totals.sent &+= 1 }
-        return .sent(number, isRepeated: false)
+        return number
     }
 
     private mutating func receive(
@@ -315,8 +331,7 @@ struct Queue: Equatable, Sendable {
         } else if holds.contains(number) {
             releaseHold(number, &entry, &work)
         } else if case .delayed? = state(of: number) {
-            let state = QueuedMessage.State.ready(entry)
-            updateMessage(number) { $0.state = state }
+            endDelay(number, entry)
         } else if messages.read(number, { $0.isProvisional }) == true {
             refund(number, delay: .zero, entry)
         } else if case .inFlight(_, _, let end)? = state(of: number) {

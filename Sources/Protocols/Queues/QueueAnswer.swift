@@ -1,7 +1,7 @@
 /// The result of a command or a query.
 public enum QueueAnswer: Wire {
     /// The message is in the queue. If `isRepeated`, nothing was added, and the number is that of
-    /// an earlier message with the same key.
+    /// an earlier message with the same key or name.
     case sent(UInt64, isRepeated: Bool)
     /// The message was rejected because the queue has reached the sender's `limit`.
     case full(Int)
@@ -31,7 +31,7 @@ public enum QueueAnswer: Wire {
     indirect case job(JobView, at: ClusterTime)
     /// Jobs in order of their IDs. If there are more, `next` is the last ID of this page.
     case jobs([JobView], next: UInt64?, at: ClusterTime)
-    /// There is no such job or schedule.
+    /// There is no such job, schedule or source.
     case notFound
     /// The job was removed. It had this state.
     case canceled(JobState)
@@ -45,13 +45,21 @@ public enum QueueAnswer: Wire {
     case schedules([JobSchedule], next: String?)
     /// The schedule was removed.
     case unscheduled
-    /// The run of a schedule was applied. It created this job, if any.
+    /// The leader's command was applied. The run of a schedule created this job, if any.
     case ran(job: UInt64?)
-    /// There are too many schedules, or too many lookups wait for the job.
+    /// There are too many schedules or sources, or too many lookups wait for the job.
     case tooMany
     /// The schedule would exceed this many runs per hour: the limit of its caller, or else the
     /// caller's share of `Queues.maxHourlyRuns`.
     case tooFrequent(callerLimit: Int?)
+    /// The message is in the queue, and the waiting job with its name was removed.
+    case replaced(UInt64, previous: UInt64)
+    indirect case source(JobSource)
+    /// Sources in order of their IDs. If there are more, `next` is the last ID of this page.
+    case sources([JobSource], next: String?)
+    case sourceDeleted
+    /// The source stays, because the caller may not read all of its rooms as a moderator.
+    case notModerator
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -81,6 +89,11 @@ public enum QueueAnswer: Wire {
         case .ran(let job): writer.write(kind: 23, job)
         case .tooMany: writer.write(byte: 24)
         case .tooFrequent(let limit): writer.write(kind: 25, limit)
+        case .replaced(let job, let previous): writer.write(kind: 26, job, previous)
+        case .source(let source): writer.write(kind: 27, source)
+        case .sources(let sources, let next): writer.write(kind: 28, sources, next)
+        case .sourceDeleted: writer.write(byte: 29)
+        case .notModerator: writer.write(byte: 30)
         }
     }
 
@@ -112,6 +125,11 @@ public enum QueueAnswer: Wire {
         case 23: self = .ran(job: try reader.read())
         case 24: self = .tooMany
         case 25: self = .tooFrequent(callerLimit: try reader.read())
+        case 26: self = .replaced(try reader.read(), previous: try reader.read())
+        case 27: self = .source(try reader.read())
+        case 28: self = .sources(try reader.read(), next: try reader.read())
+        case 29: self = .sourceDeleted
+        case 30: self = .notModerator
         default: throw .malformed
         }
     }
@@ -183,6 +201,7 @@ public struct QueueView {
     /// Acknowledged jobs that are kept.
     public var done = 0
     public var schedules = 0
+    public var sources = 0
     public var settings = QueueSettings()
     public var totals = QueueTotals()
 
@@ -192,7 +211,9 @@ public struct QueueView {
 extension QueueView: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: ready, delayed, taken, dead, waiting, oldest, bytes)
-        writer.write(fields: oldestReady, done, schedules, settings, totals)
+        writer.write(fields: oldestReady, done, schedules)
+        if sources > 0 { writer.write(kind: addedFieldsMarker, sources) }
+        writer.write(fields: settings, totals)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
@@ -206,6 +227,7 @@ extension QueueView: Wire {
         oldestReady = try reader.read()
         done = try reader.read()
         schedules = try reader.read()
+        if reader.hasAddedFields() { sources = try reader.read() }
         settings = try reader.read()
         totals = try reader.read()
     }

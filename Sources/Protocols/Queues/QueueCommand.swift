@@ -41,9 +41,23 @@ public enum QueueCommand: Wire {
     case unschedule(String)
     /// Decides due times of a schedule. Only the leader proposes this.
     case runSchedule(String, ScheduleRun)
+    /// Removes the unfinished job with this name, and its successor.
+    case cancelNamed(String)
+    /// Ends the delays of up to 1,000 jobs whose `at` has come. Only the leader proposes this.
+    case releaseJobs(through: WallTime)
+    /// Creates or replaces a source. The node that receives the request sets `creator`, and
+    /// `moderated`: the prefixes of the rooms that the caller may read as a moderator; nil for all.
+    indirect case putSource(
+        String, SourceDefinition, creator: ScheduleCreator? = nil, moderated: [String]? = nil)
+    /// Removes a source, and the gaps that it owes. Its jobs stay.
+    case deleteSource(String, moderated: [String]? = nil)
+    /// Sets the status of a source, and sends gaps if that allows. Only the leader proposes this.
+    case runSource(String, JobSource.Status)
 
     /// The first byte of the commands from `complete` on.
     static let firstJobKind: UInt8 = 9
+    /// The first byte of `putSource`.
+    package static let putSourceKind: UInt8 = 21
 
     /// The command without what a node may add or drop. A result, an error or progress are dropped
     /// entirely, which gives the command that older cluster versions know.
@@ -57,8 +71,14 @@ public enum QueueCommand: Wire {
             definition.timing = definition.timing.withoutZoneRules
             return QueueCommand.schedule(id, definition).withoutOptionalFields
         case .receive: return withoutOptionalFields
+        case .send(var new) where new.at != nil:
+            new.delay = .zero
+            return .send(new)
+        case .putSource(let id, let definition, _, _): return .putSource(id, definition)
+        case .deleteSource(let id, _): return .deleteSource(id)
         case .send, .acknowledge, .giveBack, .extend, .revive, .purge, .purgeDead,
-            .refund, .cancelJob, .retryJob, .awaitJob, .configure, .unschedule, .runSchedule:
+            .refund, .cancelJob, .retryJob, .awaitJob, .configure, .unschedule, .runSchedule,
+            .cancelNamed, .releaseJobs, .runSource:
             return self
         }
     }
@@ -86,6 +106,12 @@ public enum QueueCommand: Wire {
             writer.write(kind: 16, id, definition, firstRun, creator)
         case .unschedule(let id): writer.write(kind: 17, id)
         case .runSchedule(let id, let run): writer.write(kind: 18, id, run)
+        case .cancelNamed(let name): writer.write(kind: 19, name)
+        case .releaseJobs(let time): writer.write(kind: 20, time)
+        case .putSource(let id, let definition, let creator, let moderated):
+            writer.write(kind: 21, id, definition, creator, moderated)
+        case .deleteSource(let id, let moderated): writer.write(kind: 22, id, moderated)
+        case .runSource(let id, let status): writer.write(kind: 23, id, status)
         }
     }
 
@@ -113,6 +139,14 @@ public enum QueueCommand: Wire {
                 creator: try reader.read())
         case 17: self = .unschedule(try reader.read())
         case 18: self = .runSchedule(try reader.read(), try reader.read())
+        case 19: self = .cancelNamed(try reader.read())
+        case 20: self = .releaseJobs(through: try reader.read())
+        case 21:
+            self = .putSource(
+                try reader.read(), try reader.read(), creator: try reader.read(),
+                moderated: try reader.read())
+        case 22: self = .deleteSource(try reader.read(), moderated: try reader.read())
+        case 23: self = .runSource(try reader.read(), try reader.read())
         default: throw .malformed
         }
     }
@@ -133,22 +167,49 @@ public struct NewMessage: Wire {
     /// not added.
     public var key = ""
     public var options = JobOptions()
+    /// Names the job until it is done, dead or canceled; `key` over HTTP. Empty for none. Another
+    /// message with this name is a duplicate, unless it `replaces`.
+    public var name = ""
+    /// Takes the place of a waiting job with the same name, or follows a running one.
+    public var replaces = false
+    /// The message is not delivered until this time. The node that receives the request sets
+    /// `delay` from it.
+    public var at: WallTime?
 
     /// Takes the place of the priority to signal that options follow. Without them, a message is
     /// encoded as in older cluster versions.
     private static let optionsMarker = -64
+    /// The same for `name`, `replaces` and `at`, which precede the options.
+    private static let nameMarker = -63
 
     public init(_ body: [UInt8]) { self.body = body }
 
     var isValid: Bool {
         Queues.priorities.contains(priority) && Queues.attempts.contains(attempts)
             && (1...Queues.maxLimit).contains(limit) && body.count <= Queues.maxAnswerBytes
-            && (.zero...Queues.maxDelay).contains(delay)
+            && (.zero...Queues.maxJobDelay).contains(delay)
+            && name.utf8.count <= TextRules.maximumName && !(replaces && name.isEmpty)
+            && at.map(ScheduleTiming.times.contains) ?? true
             && key.utf8.count <= TextRules.maximumName && options.isValid
+    }
+
+    var hasAddedFields: Bool { !name.isEmpty || replaces || at != nil }
+
+    /// True for an encoded `send` whose message `hasAddedFields`. It does not copy the body.
+    static func hasAddedFields(inCommand bytes: [UInt8]) -> Bool {
+        var reader = ByteReader(bytes)
+        do throws(DecodeError) {
+            guard try reader.byte() == 0 else { return false }
+            try reader.skip(try reader.count(limit: reader.remaining))
+            return try Int(from: &reader) == nameMarker
+        } catch {
+            return false
+        }
     }
 
     public func write(to writer: inout ByteWriter) {
         writer.write(body)
+        if hasAddedFields { writer.write(fields: Self.nameMarker, name, replaces, at) }
         if !options.isDefault { writer.write(fields: Self.optionsMarker, options) }
         writer.write(fields: priority, delay, attempts, limit, key)
     }
@@ -156,6 +217,13 @@ public struct NewMessage: Wire {
     public init(from reader: inout ByteReader) throws(DecodeError) {
         body = try reader.read()
         priority = try reader.read()
+        if priority == Self.nameMarker {
+            name = try reader.read()
+            replaces = try reader.read()
+            at = try reader.read()
+            guard hasAddedFields else { throw .malformed }
+            priority = try reader.read()
+        }
         if priority == Self.optionsMarker {
             options = try reader.read()
             guard !options.isDefault else { throw .malformed }
@@ -237,6 +305,12 @@ public enum QueueQuery: Wire {
     case schedule(String)
     /// The schedules whose IDs sort after this one.
     case schedules(after: String)
+    /// The latest unfinished job with this name.
+    case named(String)
+    /// One source.
+    case source(String)
+    /// The sources whose IDs sort after this one.
+    case sources(after: String)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -248,6 +322,9 @@ public enum QueueQuery: Wire {
         case .settings: writer.write(byte: 5)
         case .schedule(let id): writer.write(kind: 6, id)
         case .schedules(let after): writer.write(kind: 7, after)
+        case .named(let name): writer.write(kind: 8, name)
+        case .source(let id): writer.write(kind: 9, id)
+        case .sources(let after): writer.write(kind: 10, after)
         }
     }
 
@@ -261,6 +338,9 @@ public enum QueueQuery: Wire {
         case 5: self = .settings
         case 6: self = .schedule(try reader.read())
         case 7: self = .schedules(after: try reader.read())
+        case 8: self = .named(try reader.read())
+        case 9: self = .source(try reader.read())
+        case 10: self = .sources(after: try reader.read())
         default: throw .malformed
         }
     }

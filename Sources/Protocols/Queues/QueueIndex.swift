@@ -28,11 +28,18 @@ struct QueueIndex: Sendable {
         var turns = OrderedMap<Turn, UInt64>()
     }
 
+    /// The unfinished jobs that have a name or an absolute time.
+    private struct Labeled {
+        var names = OrderedMap<Pair<TextKey, UInt64>, Nothing>()
+        var times = OrderedMap<Pair<WallTime, UInt64>, Nothing>()
+    }
+
     /// The messages without a group that have been ready since they were sent; the position is the
     /// message's number. Within a priority, the order of delivery, of IDs and of age is the same,
     /// so the most common messages need only this one index.
     private var fresh = OrderedMap<Turn, Nothing>()
     private var other = OtherReady()
+    private var labeled = Boxed<Labeled>()
 
     private(set) var delayed = OrderedMap<UInt64, Nothing>()
     private(set) var active = OrderedMap<UInt64, Nothing>()
@@ -67,6 +74,16 @@ struct QueueIndex: Sendable {
         return members.next().flatMap { $0.key.first == group ? $0.value : nil }
     }
 
+    /// The unfinished jobs with a name, oldest first.
+    func jobs(named name: String) -> [UInt64] {
+        labeled.read { $0.names.secondKeys(of: TextKey(name), from: 0) } ?? []
+    }
+
+    /// The earliest absolute time, and the number of its job.
+    @inline(__always) var firstWallTime: Pair<WallTime, UInt64>? {
+        labeled.read { $0.times.first?.key }
+    }
+
     mutating func set(_ message: borrowing QueuedMessage, _ number: UInt64, isPresent: Bool) {
         let mark: Nothing? = isPresent ? Nothing() : nil
         let group = message.group
@@ -90,6 +107,14 @@ struct QueueIndex: Sendable {
             return
         }
         if let group { groups[Pair(group, message.details.order)] = isPresent ? number : nil }
+        let (name, time) = (message.name, message.at)
+        guard !name.isEmpty || time != nil else { return }
+        let isEmpty = labeled.update(default: Labeled()) { labeled in
+            if !name.isEmpty { labeled.names[Pair(TextKey(name), number)] = mark }
+            if let time { labeled.times[Pair(time, number)] = mark }
+            return labeled.names.isEmpty && labeled.times.isEmpty
+        }
+        if isEmpty { labeled.removeValue() }
     }
 
     private mutating func setReady(
@@ -135,6 +160,7 @@ struct QueueIndex: Sendable {
 extension QueueIndex {
     /// The invariants of the line for workers.
     func checkInvariants(_ check: inout Invariants, messages: MessageTable) {
+        checkLabels(&check, messages: messages)
         var (ready, inLine) = (0, 0)
         for (number, message) in messages {
             var since = message.sentAt
@@ -163,6 +189,23 @@ extension QueueIndex {
         check(
             "no other message counts as ready",
             readyCount == ready && other.times.count == other.numbers.count)
+    }
+
+    private func checkLabels(_ check: inout Invariants, messages: MessageTable) {
+        var expected = Labeled()
+        for (number, message) in messages where message.jobState != .dead {
+            if let time = message.at {
+                check("only a delayed job has an absolute time", message.jobState == .delayed)
+                expected.times[Pair(time, number)] = Nothing()
+            }
+            guard !message.name.isEmpty else { continue }
+            check("a job has at most one successor", jobs(named: message.name).count <= 2)
+            expected.names[Pair(TextKey(message.name), number)] = Nothing()
+        }
+        let actual = labeled.read { copy $0 } ?? Labeled()
+        check(
+            "exactly the unfinished jobs are indexed by name and time",
+            actual.names == expected.names && actual.times == expected.times)
     }
 
     mutating func shrinkBlocks(to length: Int) {

@@ -75,8 +75,11 @@ struct QueuedMessage: Equatable, Sendable {
         attempts = Int16(new.attempts)
         sentAt = stamp
         if new.delay > .zero { state = .delayed(until: stamp + new.delay) }
-        if !new.options.isDefault || origin != nil {
-            boxedDetails = [JobDetails(options: new.options, origin: origin)]
+        let at = new.delay > .zero ? new.at : nil
+        if !new.options.isDefault || origin != nil || !new.name.isEmpty || at != nil {
+            boxedDetails = [
+                JobDetails(options: new.options, origin: origin, name: new.name, at: at)
+            ]
         }
     }
 
@@ -90,11 +93,15 @@ struct QueuedMessage: Equatable, Sendable {
         }
     }
 
-    /// Nil if the message belongs to no group.
+    /// Nil if the message belongs to no group. A name implies one, unless the sender chose another.
     var group: TextKey? {
-        guard hasDetails, !boxedDetails[0].options.group.isEmpty else { return nil }
-        return TextKey(boxedDetails[0].options.group)
+        guard hasDetails else { return nil }
+        if !boxedDetails[0].options.group.isEmpty { return TextKey(boxedDetails[0].options.group) }
+        return name.isEmpty ? nil : TextKey("\0" + name)
     }
+
+    @inline(__always) var name: String { hasDetails ? boxedDetails[0].name : "" }
+    @inline(__always) var at: WallTime? { hasDetails ? boxedDetails[0].at : nil }
 
     /// The size of the body, and of the names and data in the details.
     private var contentBytes: Int { body.count + (hasDetails ? boxedDetails[0].contentBytes : 0) }
@@ -131,8 +138,10 @@ struct QueuedMessage: Equatable, Sendable {
         guard let details = boxedDetails.first else {
             return DeliveryDetails(attempts: Int(attempts))
         }
-        return DeliveryDetails(
+        var delivery = DeliveryDetails(
             attempts: Int(attempts), options: details.options, origin: details.origin)
+        delivery.name = details.name
+        return delivery
     }
 
     var jobState: JobState {
@@ -159,6 +168,7 @@ struct QueuedMessage: Equatable, Sendable {
         guard let details = boxedDetails.first else { return view }
         view.group = details.options.group
         view.origin = details.origin
+        (view.name, view.at) = (details.name, details.at)
         view.finishedAt = details.finishedAt
         view.progress = details.progress
         view.result = details.result.map { $0.bytes ?? [] }
@@ -229,6 +239,10 @@ extension QueuedMessage: Unpackable {
 struct JobDetails {
     var options = JobOptions()
     var origin: JobOrigin?
+    /// See `NewMessage.name`.
+    var name = ""
+    /// See `NewMessage.at`. Nil once the delay has ended.
+    var at: WallTime?
     /// Sorts the jobs of a group: the job's own number, or a later one if it was a dead letter.
     var order: UInt64 = 0
     /// The place of a group's first job in the line for workers; nil for the jobs behind it.
@@ -239,17 +253,18 @@ struct JobDetails {
     var isResultDropped = false
     var history: [FailedDelivery] = []
 
-    /// Charged for a job with options or an origin, when it is sent.
+    /// Charged for a job with options, an origin, a name or a time, when it is sent.
     var overhead: QueueSize {
+        if !name.isEmpty || at != nil { return QueueSize(200) }
         guard !options.isDefault || origin != nil else { return QueueSize() }
         return QueueSize(estimated: options.group.isEmpty ? 24 : 112, nominal: 200)
     }
 
-    /// The name of a group counts twice, because the index has a copy.
+    /// The names of a group and of the job count more than once, because the index has copies.
     var contentBytes: Int {
         let names = 2 * options.group.utf8.count + (origin?.schedule.utf8.count ?? 0)
         let errors = history.reduce(0) { $0 + $1.textBytes }
-        return names + errors + (progress?.count ?? 0) + (result?.count ?? 0)
+        return names + 3 * name.utf8.count + errors + (progress?.count ?? 0) + (result?.count ?? 0)
     }
 
     mutating func record(_ failure: FailedDelivery) {
@@ -261,12 +276,18 @@ struct JobDetails {
 
 extension JobDetails: Wire {
     func write(to writer: inout ByteWriter) {
-        writer.write(fields: options, origin, order, turn, finishedAt)
+        options.write(to: &writer)
+        if !name.isEmpty || at != nil { writer.write(kind: addedFieldsMarker, name, at) }
+        writer.write(fields: origin, order, turn, finishedAt)
         writer.write(fields: progress, result, isResultDropped, history)
     }
 
     init(from reader: inout ByteReader) throws(DecodeError) {
         options = try reader.read()
+        if reader.hasAddedFields() {
+            name = try reader.read()
+            at = try reader.read()
+        }
         origin = try reader.read()
         order = try reader.read()
         turn = try reader.read()

@@ -8,7 +8,7 @@ extension Queues {
     /// Bodies, results and errors are only shown to those who could also receive the messages.
     public static func requiresWriteAccess(_ query: QueueQuery) -> Bool {
         switch query {
-        case .job, .jobs, .schedule, .schedules: true
+        case .job, .jobs, .schedule, .schedules, .named, .source, .sources: true
         case .state, .list, .dead, .settings: false
         }
     }
@@ -23,7 +23,7 @@ extension Queues {
     public func payloadBlocks(readByQuery message: ServiceMessage) -> [UInt64] {
         var reader = PayloadReader()
         switch try? QueueQuery(decoding: message.body) {
-        case nil, .state?, .list?, .settings?, .schedule?, .schedules?: break
+        case nil, .state?, .list?, .settings?, .schedule?, .schedules?, .source?, .sources?: break
         case let query?: _ = answer(query, of: TextKey(message.key), at: .zero, &reader)
         }
         return reader.blocks
@@ -58,6 +58,13 @@ extension Queues {
         case .schedule(let id):
             return schedules.all[Pair(name, TextKey(id))].map { .schedule($0) } ?? .notFound
         case .schedules(let after): return schedules.page(of: name, after: TextKey(after))
+        case .named(let job):
+            let numbers = table.read(name) { $0.index.jobs(named: job) }
+            guard let number = numbers?.last else { return .notFound }
+            return answer(.job(number), of: name, at: stamp, &reader)
+        case .source(let id):
+            return sources.all[Pair(name, TextKey(id))].map { .source($0) } ?? .notFound
+        case .sources(let after): return sources.page(of: name, after: TextKey(after))
         }
     }
 

@@ -3,7 +3,8 @@
 extension Queues {
     package func checkInvariants(_ check: inout Invariants) {
         var (size, dead, timers, scheduled) = (QueueSize(), 0, 0, 0)
-        var usedBlocks = 0
+        var (usedBlocks, sourceCount) = (0, 0)
+        var wallTimes = OrderedMap<Pair<WallTime, TextKey>, Nothing>()
         for (name, queue) in table {
             usedBlocks += queue.checkPayloads(&check, in: payloads)
             let expiry = queue.nextExpiry
@@ -14,6 +15,8 @@ extension Queues {
             size += Self.overhead + queue.size
             dead += queue.index.dead.count
             scheduled += queue.scheduleCount
+            sourceCount += queue.sourceCount
+            if let due = queue.index.firstWallTime { wallTimes[Pair(due.first, name)] = Nothing() }
             if expiry != nil { timers += 1 }
         }
         check("a removed queue leaves no timer", expiries.count == timers)
@@ -21,6 +24,11 @@ extension Queues {
             "a block without payloads is released",
             usedBlocks + payloads.releasedCount == payloads.blocks.count)
         check("each schedule keeps its queue", schedules.all.count == scheduled)
+        check("each source keeps its queue", sources.all.count == sourceCount)
+        for (key, source) in sources.all {
+            check("a source counts its gaps", source.gaps == sources.gaps(of: key).count)
+        }
+        check("the leader knows each queue's earliest absolute time", byWallTime == wallTimes)
         check("the sizes of the queues add up", tableSize == size && deadCount == dead)
     }
 }

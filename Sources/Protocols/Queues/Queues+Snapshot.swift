@@ -5,16 +5,19 @@ extension Queues {
         case message, consumer, key, extendedMessage, watcher, hold, control, schedule
         /// These need `PayloadStore.since`.
         case nextBlock, block
+        /// These need `sourcesSince`. A gap belongs to the last source.
+        case source, gap
     }
 
     /// Writes one item at a time: the blocks, the items of the queues in order of their names, then
-    /// the schedules.
+    /// the schedules, then each source with its gaps.
     public struct Parts: SnapshotParts {
         fileprivate var lastNumber: UInt64?
         fileprivate var nextBlock: UInt64?
         fileprivate var blocks: OrderedMap<UInt64, PayloadStore.Block>.Iterator
         fileprivate var queues: OrderedMap<TextKey, Queue>.Iterator
         fileprivate var schedules: OrderedMap<ScheduleKey, JobSchedule>.Iterator
+        fileprivate var sources: SourceParts
         fileprivate var name = ""
         fileprivate var queue = QueueParts(Queue())
 
@@ -34,7 +37,9 @@ extension Queues {
             }
             while !writeNextOfQueue(to: &writer) {
                 guard let (next, nextQueue) = queues.next() else {
-                    guard let (key, schedule) = schedules.next() else { return false }
+                    guard let (key, schedule) = schedules.next() else {
+                        return sources.writeNext(to: &writer)
+                    }
                     name = key.first.text
                     write(.schedule, to: &writer) { schedule.write(to: &$0) }
                     break
@@ -77,13 +82,32 @@ extension Queues {
         }
     }
 
+    fileprivate struct SourceParts: SnapshotParts {
+        private let table: SourceTable
+        private var sources: OrderedMap<SourceKey, JobSource>.Iterator
+        private var gaps = OrderedMap<UniqueID, RoomGap>().makeIterator()
+
+        init(_ table: SourceTable) { (self.table, sources) = (table, table.all.makeIterator()) }
+
+        mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+            if let (room, gap) = gaps.next() {
+                writer.item { $0.write(kind: PartKind.gap.rawValue, room, gap) }
+                return true
+            }
+            guard let (key, source) = sources.next() else { return false }
+            writer.item { $0.write(kind: PartKind.source.rawValue, key.first.text, source) }
+            gaps = table.gaps(of: key).makeIterator()
+            return true
+        }
+    }
+
     /// Produces no parts if no queue was ever used.
     public func makeParts() -> Parts {
         Parts(
             lastNumber: lastNumber > 0 ? lastNumber : nil,
             nextBlock: payloads.nextBlock > 0 ? payloads.nextBlock : nil,
             blocks: payloads.blocks.makeIterator(), queues: table.makeIterator(),
-            schedules: schedules.all.makeIterator())
+            schedules: schedules.all.makeIterator(), sources: SourceParts(sources))
     }
 
     /// Appends one item; throws if it is out of order.
@@ -98,6 +122,8 @@ extension Queues {
             guard (1..<1 << 61).contains(payloads.nextBlock) else { throw .malformed }
             return
         case .block: return try payloads.restoreBlock(from: &reader)
+        case .source: return try restoreSource(from: &reader.stream)
+        case .gap: return try restoreGap(from: &reader.stream)
         default: break
         }
         let name = TextKey(try reader.stream.read())
@@ -144,8 +170,30 @@ extension Queues {
             if let last = schedules.all.last, last.key >= key { throw .malformed }
             schedules.set(key, schedule)
             update(name) { $0.scheduleCount += 1 }
-        case .lastNumber, .nextBlock, .block: break
+        case .lastNumber, .nextBlock, .block, .source, .gap: break
         }
+    }
+
+    private mutating func restoreSource(from reader: inout ByteReader) throws(DecodeError) {
+        let name = TextKey(try reader.read())
+        var source: JobSource = try reader.read()
+        let key = Pair(name, TextKey(source.id))
+        guard source.definition.isValid, sources.all.lastKey.map({ $0 < key }) ?? true else {
+            throw .malformed
+        }
+        source.gaps = 0
+        sources.set(key, source)
+        update(name) { $0.sourceCount += 1 }
+    }
+
+    private mutating func restoreGap(from reader: inout ByteReader) throws(DecodeError) {
+        let room: UniqueID = try reader.read()
+        let gap: RoomGap = try reader.read()
+        guard var last = sources.all.last,
+            sources.gaps(of: last.key).lastKey.map({ $0 < room }) ?? true
+        else { throw .malformed }
+        last.value.gaps = sources.setGap(gap, in: room, of: last.key)
+        sources.saveProgress(last.key, last.value)
     }
 
     /// Adds an item whose number must be in use, and greater than the last one of its table.

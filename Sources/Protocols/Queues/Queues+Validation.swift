@@ -13,11 +13,11 @@ extension Queues {
             receipts.count == 1
                 || (2...maxMessagesPerCommand).contains(receipts.count)
                     && Set(receipts).count == receipts.count
-        case .giveBack(_, let delay), .refund(_, let delay): isTime(delay, maxDelay)
+        case .giveBack(_, let delay), .refund(_, let delay): isTime(delay, maxJobDelay)
         case .extend(_, let time): time > .zero && isTime(time, maxDelay)
         case .complete(_, let result): (result?.count ?? 0) <= maxResultBytes
         case .fail(_, let failure):
-            isTime(failure.delay ?? .zero, maxDelay)
+            isTime(failure.delay ?? .zero, maxJobDelay)
                 && (failure.error?.utf8.count ?? 0) <= maxErrorBytes
                 && (failure.trace?.utf8.count ?? 0) <= maxTraceBytes
                 && (failure.worker?.utf8.count ?? 0) <= TextRules.maximumName
@@ -28,14 +28,17 @@ extension Queues {
         case .schedule(let id, let definition, let firstRun, _):
             TextRules.hasValidNameLength(id) && definition.isValid
                 && firstRun.map(ScheduleTiming.times.contains) ?? true
-        case .unschedule(let id): TextRules.hasValidNameLength(id)
+        case .putSource(let id, let definition, _, _):
+            TextRules.hasValidNameLength(id) && definition.isValid
+        case .unschedule(let id), .deleteSource(let id, _), .cancelNamed(let id):
+            TextRules.hasValidNameLength(id)
         case .runSchedule(_, let run): run.isValid
-        case .revive, .purge, .purgeDead, .cancelJob, .retryJob: true
+        case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .releaseJobs, .runSource: true
         }
     }
 
     /// A message must be a JSON object, and a visibility timeout long enough for the delivery to
-    /// reach the worker. Only the leader runs schedules.
+    /// reach the worker. Only the leader runs schedules and sources.
     public static func isAdmissible(_ command: QueueCommand, for name: String) -> Bool {
         switch command {
         case .send(let message): return JSONSyntax.isObject(message.body)
@@ -49,9 +52,11 @@ extension Queues {
                 return false
             }
             return !TextRules.hasASCIIControl(id) && JSONSyntax.isObject(definition.body)
-        case .runSchedule: return false
+        case .putSource(let id, let definition, _, _):
+            return !TextRules.hasASCIIControl(id) && !TextRules.hasASCIIControl(definition.rooms)
+        case .runSchedule, .runSource, .releaseJobs: return false
         case .acknowledge, .giveBack, .refund, .revive, .purge, .purgeDead, .fail, .cancelJob,
-            .retryJob, .awaitJob, .configure, .unschedule:
+            .retryJob, .awaitJob, .configure, .unschedule, .cancelNamed, .deleteSource:
             return true
         }
     }
@@ -60,10 +65,10 @@ extension Queues {
     public static func isSuccess(_ answer: QueueAnswer) -> Bool {
         switch answer {
         case .sent, .received, .acknowledged, .givenBack, .extended, .revived, .purged, .canceled,
-            .retried, .settings, .schedule, .unscheduled, .ran:
+            .retried, .settings, .schedule, .unscheduled, .ran, .replaced, .source, .sourceDeleted:
             true
         case .full, .empty, .stale, .state, .list, .dead, .job, .jobs, .notFound, .notDead,
-            .schedules, .tooMany, .tooFrequent:
+            .schedules, .tooMany, .tooFrequent, .sources, .notModerator:
             false
         }
     }
@@ -93,7 +98,10 @@ extension Queues {
         case .retryJob(let number): return holds { $0.index.dead.contains(number) }
         case .unschedule(let id): return isFirst && schedules.all.contains(Pair(name, TextKey(id)))
         case .revive, .purge, .purgeDead, .configure: return true
-        case .awaitJob, .schedule, .runSchedule: return false
+        case .cancelNamed(let job): return holds { !$0.index.jobs(named: job).isEmpty }
+        case .awaitJob, .schedule, .runSchedule, .releaseJobs, .putSource, .deleteSource,
+            .runSource:
+            return false
         }
     }
 
@@ -103,6 +111,7 @@ extension Queues {
         var traits = traits(ofKind: command)
         if command.hasAddedFields { traits.since = provisionalSince }
         if command.hasLargeLimit { traits.since = PayloadStore.since }
+        if command.needsSourcesVersion { traits.since = sourcesSince }
         return traits
     }
 
@@ -122,6 +131,8 @@ extension Queues {
             CommandTraits(grantsResource: true, growsState: false, maxWait: wait, since: jobsSince)
         case .configure(let change): CommandTraits(growsState: !change.isReset, since: jobsSince)
         case .schedule, .runSchedule: CommandTraits(since: jobsSince)
+        case .cancelNamed, .releaseJobs, .deleteSource: CommandTraits(growsState: false)
+        case .putSource, .runSource: CommandTraits()
         }
     }
 
@@ -132,14 +143,17 @@ extension Queues {
         case .send, .receive, .acknowledge, .giveBack, .extend, .refund, .complete, .fail, .report:
             .always
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .unschedule, .awaitJob, .configure,
-            .schedule, .runSchedule:
+            .schedule, .runSchedule, .cancelNamed, .releaseJobs, .putSource, .deleteSource,
+            .runSource:
             .never
         }
     }
 
     /// See `QueueCommand.plain`.
     public static func identity(of request: ServiceMessage) -> ServiceMessage {
-        guard (request.body.first ?? 0) >= QueueCommand.firstJobKind,
+        guard
+            (request.body.first ?? 0) >= QueueCommand.firstJobKind
+                || NewMessage.hasAddedFields(inCommand: request.body),
             let command = request.command(to: Queues.self)
         else { return request }
         return .queue(request.key, command.plain)

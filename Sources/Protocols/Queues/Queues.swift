@@ -14,6 +14,9 @@ public struct Queues: Service {
     /// The queues that are not empty.
     var table = OrderedMap<TextKey, Queue>()
     public internal(set) var schedules = ScheduleTable()
+    public internal(set) var sources = SourceTable()
+    /// The queues that have a job with an absolute time, by the earliest.
+    public private(set) var byWallTime = OrderedMap<Pair<WallTime, TextKey>, Nothing>()
     /// The sealed bodies and results of all queues.
     public var payloads = PayloadStore()
     /// The next expiry of each queue.
@@ -31,8 +34,10 @@ public struct Queues: Service {
     /// How many queues are not empty.
     public var count: Int { table.count }
     /// Estimated memory use.
-    public var byteCount: Int { tableSize.estimated + schedules.byteCount + payloads.byteCount }
-    public var nominalByteCount: Int { tableSize.nominal + schedules.byteCount }
+    public var byteCount: Int {
+        tableSize.estimated + schedules.byteCount + sources.byteCount + payloads.byteCount
+    }
+    public var nominalByteCount: Int { tableSize.nominal + schedules.byteCount + sources.byteCount }
 
     public static let number: UInt8 = 4
     public static let name = "queue"
@@ -47,6 +52,9 @@ public struct Queues: Service {
     /// The first cluster version that supports provisional deliveries, traces of failures, and the
     /// bounds, pauses and rate limits of schedules.
     public static let provisionalSince: UInt32 = 14
+    /// The first cluster version that supports sources, names and absolute times of jobs, and delays
+    /// above `maxDelay`.
+    public static let sourcesSince = RoomChange.since
     /// A stale receipt may release a group, which must also happen with an idempotency key.
     public static let rollsBackSingleCommand = false
 
@@ -58,8 +66,10 @@ public struct Queues: Service {
     public static let maxLength = 1_000_000
     /// The maximum number of messages in a queue, not counting those that are done.
     public static let maxLimit = 100_000_000
-    /// The upper bound of delays, visibility timeouts, time limits and backoffs.
+    /// The upper bound of visibility timeouts, time limits and backoffs.
     public static let maxDelay = Interval.seconds(7 * 24 * 3_600)
+    /// The upper bound of delays: ten years.
+    public static let maxJobDelay = Interval.seconds(3_660 * 24 * 3_600)
     public static let maxWait = Interval.seconds(3_600)
     public static let maxKeep = Interval.seconds(30 * 24 * 3_600)
     /// A backoff is not doubled beyond this.
@@ -68,7 +78,7 @@ public struct Queues: Service {
     public static let attempts = 1...1_000
     /// The maximum number of messages in one `receive` or `acknowledge`.
     public static let maxMessagesPerCommand = 100
-    /// The maximum number of jobs, dead letters or schedules in one answer.
+    /// The maximum number of jobs, dead letters, schedules or sources in one answer.
     public static let maxPageCount = 100
     public static let maxErrorBytes = 2 << 10
     public static let maxTraceBytes = 8 << 10
@@ -84,6 +94,10 @@ public struct Queues: Service {
     public static let maxHourlyRuns = 2_000 * 3_600
     /// The maximum size of a schedule's body.
     public static let maxScheduleBytes = 64 << 10
+    /// The maximum number of sources in all queues together.
+    public static let maxSources = 10_000
+    /// Bounds the work that one change of a room causes.
+    public static let maxSourcesPerRoom = 16
     /// An answer is full once its messages reach this size. The last message may exceed it.
     static let maxAnswerBytes = 1 << 20
     /// The size of a queue without its content.
@@ -97,6 +111,7 @@ public struct Queues: Service {
         guard Queues.isValid(command, for: name),
             entry.version >= Queues.provisionalSince || !command.hasAddedFields,
             entry.version >= PayloadStore.since || !command.hasLargeLimit,
+            entry.version >= Queues.sourcesSince || !command.needsSourcesVersion,
             entry.hasJobs || Queues.traits(of: command).since < Queues.jobsSince
         else { throw .malformed }
         let name = TextKey(name)
@@ -111,6 +126,14 @@ public struct Queues: Service {
             return .done(removeSchedule(Pair(name, TextKey(id)), &entry, &work))
         case .runSchedule(let id, let run):
             return .done(runSchedule(Pair(name, TextKey(id)), run, &entry, &work))
+        case .putSource(let id, let definition, let creator, let moderated):
+            let key = Pair(name, TextKey(id))
+            return .done(
+                putSource(key, definition, creator: creator, moderated: moderated, &entry, &work))
+        case .deleteSource(let id, let moderated):
+            return .done(deleteSource(Pair(name, TextKey(id)), moderated: moderated, &entry, &work))
+        case .runSource(let id, let status):
+            return .done(runSource(Pair(name, TextKey(id)), status, &entry, &work))
         default:
             return change(name, &entry, &work) { queue, entry, work in
                 let holds = queue.holds.count
@@ -166,8 +189,12 @@ public struct Queues: Service {
         }
         let (result, expiry, isEmpty) = table.update(name, default: Queue()) { queue in
             let (before, dead) = (size(&queue), queue.index.dead.count)
-            let items = queue.itemCount
+            let (items, time) = (queue.itemCount, queue.index.firstWallTime?.first)
             let result = change(&queue)
+            if case let newTime = queue.index.firstWallTime?.first, newTime != time {
+                if let time { byWallTime[Pair(time, name)] = nil }
+                if let newTime { byWallTime[Pair(newTime, name)] = Nothing() }
+            }
             if queue.blocks.read({ !$0.unused.isEmpty || !$0.kept.isEmpty }) == true {
                 queue.blocks.update(default: QueueBlocks()) { payloads.settle(&$0) }
                 if queue.blocks.read({ $0.uses.isEmpty }) == true { queue.blocks.removeValue() }

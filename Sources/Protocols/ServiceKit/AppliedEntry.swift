@@ -40,6 +40,11 @@ public struct AppliedEntry: Sendable {
     package var roomChanges: [RoomChange] = []
     /// False if no service reacts to every message. Chat then reports only deleted rooms.
     package var reportsAllRoomChanges = false
+    /// Whether a token is revoked, for a service that acts on a caller's behalf long after its
+    /// request. Set only during `Service.react`, and only if anybody is revoked.
+    package var isRevoked: (@Sendable (_ issuer: String, _ user: String?, WallTime?) -> Bool)?
+    /// The part of `work` that was charged to the owners of subscriptions instead of `caller`.
+    package private(set) var delegatedWork = 0
 
     package init(
         index: LogIndex, stamp: ClusterTime, epoch: UInt64, version: UInt32, members: [Member] = [],
@@ -106,6 +111,12 @@ public struct AppliedEntry: Sendable {
         roomChanges.append(change)
     }
 
+    /// Charges work that is already counted to `owner` instead of the command's caller.
+    package mutating func delegate(_ work: Int, to owner: String) {
+        delegatedWork += work
+        charges.append(Work.Charge(caller: owner, work: work))
+    }
+
     /// If true, whatever can wait must be left to a later entry.
     public var isWorkSpent: Bool { work >= limits.workPerEntry && version >= Work.since }
 }
@@ -115,7 +126,10 @@ extension AppliedEntry {
     private static var maxSearchedKeys: Int { 64 }
 
     package mutating func recordChange(by command: ServiceMessage) {
-        let key = ServiceKey(command.service, TextKey(command.key))
+        recordChange(of: ServiceKey(command.service, TextKey(command.key)))
+    }
+
+    package mutating func recordChange(of key: ServiceKey) {
         let isKnown =
             changed.count > Self.maxSearchedKeys ? changed.last == key : changed.contains(key)
         if !isKnown { changed.append(key) }

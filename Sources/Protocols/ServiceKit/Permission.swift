@@ -5,6 +5,8 @@ public struct Permission: Equatable, Sendable {
     /// The name of the resource; nil for all resources of the kind, as for a list.
     public var name: String?
     public var isWrite: Bool
+    /// It is needed for every name that starts with `name`.
+    package var isPrefix = false
 
     /// The kind for acting as a user.
     public static let user = "user"
@@ -25,8 +27,8 @@ public struct Permission: Equatable, Sendable {
 extension Permission: CustomStringConvertible {
     /// The permission as written in a token: `write lock:report`.
     public var description: String {
-        let entry =
-            kind == Permission.everything ? kind : name.map { "\(kind):\($0)" } ?? "\(kind)*:"
+        let separator = isPrefix || name == nil ? "*:" : ":"
+        let entry = kind == Permission.everything ? kind : kind + separator + (name ?? "")
         return (isWrite ? "write " : "read ") + entry
     }
 }

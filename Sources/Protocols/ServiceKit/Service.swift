@@ -77,6 +77,7 @@ public protocol Service: ServiceBytes {
     /// Whether `react` needs all changes of rooms, and not only their deletion. Defaults to false.
     var followsRooms: Bool { get }
     /// Called in the entry that has changed a room. It cannot fail, and must add to `entry.work`.
+    /// A change in size that it does not meter itself counts under the keys that it reports.
     mutating func react(to change: RoomChange, _ entry: inout AppliedEntry)
     /// Why `member` cannot leave yet, if it holds data of this service that the others lack.
     func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle?

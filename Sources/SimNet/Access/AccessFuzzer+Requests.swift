@@ -15,12 +15,19 @@ extension AccessFuzzer {
             let action: RoomCommand.Action = prng.pick([
                 .publish(content: "hi", data: nil, clientMessageID: nil), .markRead(sequence: 1),
                 .deleteMessage(sequence: 1), .addUser("ann"), .removeUser("ann"),
+                .setRole("ann", .poster), .setClosed(true), .setClosed(false),
             ])
             let command = RoomCommand(action, by: prng.pick(Self.users))
             return .room(drawRoom().description, command)
         case 0: return .lock(name, .release(fence: nil))
         case 1: return .queue(name, .send(NewMessage(Array("{\"data\":1}".utf8))))
-        case 2: return .queue(name, prng.pick([.purge, .receive(ReceiveOptions())]))
+        case 2:
+            let source = SourceDefinition(rooms: prng.pick(Self.names + [""]))
+            let commands: [QueueCommand] = [
+                .purge, .receive(ReceiveOptions()), .cancelNamed("a"), .putSource("a", source),
+                .putSource("a", source), .deleteSource("a"),
+            ]
+            return .queue(name, prng.pick(commands))
         case 3: return .cache(name, .put([0x31], ifVersion: nil, life: nil))
         case 4: return ServiceMessage(Registers.self, name, command: .set(value: []))
         case 5, 6: return .image(id, .make(Self.image))
@@ -39,6 +46,7 @@ extension AccessFuzzer {
         case 2:
             let queries: [QueueQuery] = [
                 .job(1), .jobs(.ready, after: 0, limit: 9), .schedule("a"), .schedules(after: ""),
+                .named("a"), .source("a"), .sources(after: ""),
             ]
             return .queues(prng.pick(queries), name)
         case 3: return ServiceMessage(Cache.self, name, query: prng.pick([.value, .list]))
@@ -55,10 +63,14 @@ extension AccessFuzzer {
     private mutating func drawRoomQuery(as user: String?) -> ServiceMessage {
         let acting = prng.pick([nil, nil, user, "ann"])
         guard prng.chance(1, in: 2) else {
-            return .room("", query: ChatQuery(.rooms(name: nil, Paging()), by: acting))
+            let list: ChatQuery.Subject = prng.pick([
+                .rooms(name: nil, Paging()), .inbox(prefix: "", Paging()),
+            ])
+            return .room("", query: ChatQuery(list, by: acting))
         }
         let subject: ChatQuery.Subject = prng.pick([
-            .room, .history(HistoryRange()), .members(Paging()), .users(Paging()),
+            .room, .history(HistoryRange()), .members(Paging()), .users(Paging()), .message(1),
+            .changes(after: 0, limit: 9),
         ])
         return .room(drawRoom().description, query: ChatQuery(subject, by: acting))
     }
@@ -78,6 +90,9 @@ extension AccessFuzzer {
                 .editMessage(room: room, user: acting, sequence: 1, MessageEdit(content: "ho")),
                 .markRead(room: room, user: acting, sequence: 1), .listen(user: user),
                 .postSignal(Signal(to: target, from: acting, name: "typing")),
+                .listenWithPositions(user: user),
+                .sendAndMarkRead(
+                    room: room, user: user, content: "hi", clientMessageID: nil, data: nil),
                 .createPrivateRoom(
                     name: cluster.text, creator: user, description: "", users: [user]),
             ])
@@ -187,6 +202,8 @@ extension AccessFuzzer {
         let isCorrect =
             switch answer {
             case .rooms(let listed, _)?: listed.map(\.creation.id) == readable
+            case .inbox(let entries, _)?:
+                entries.map(\.room.creation.id).sorted() == readable.sorted()
             case .failed(.unauthorized)?, .failed(.roomNotFound)?:
                 !readable.contains { $0.description == query.key }
             default: readable.contains { $0.description == query.key }

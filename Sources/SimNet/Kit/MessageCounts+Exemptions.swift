@@ -35,6 +35,10 @@ extension MessageCounts {
             "responses", ["queue.tooMany"],
             "needs 10,000 schedules, or 100 clients that wait for one job"
         ),
+        (
+            "responses", ["queue.notModerator"],
+            "needs a narrow token and a source with a wider prefix"
+        ),
         ("responses", ["queue.tooFrequent"], "needs several schedules of a caller with a low rate"),
         ("responses", ["batch.refused"], "nodes reject invalid batches before they are logged"),
         ("responses", ["member.refused"], "needs a full table or a member that replaces itself"),

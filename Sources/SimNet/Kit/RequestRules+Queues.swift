@@ -1,6 +1,7 @@
 // The rules of `docs/Queues.md`.
 extension RequestRules {
     package static let queueDelays = Interval.zero...Interval.seconds(7 * 24 * 3_600)
+    package static let jobDelays = Interval.zero...Interval.seconds(3_660 * 24 * 3_600)
     package static let visibilities = Interval.milliseconds(100)...queueDelays.upperBound
     package static let keepTimes = Interval.zero...Interval.seconds(30 * 24 * 3_600)
     package static let ratePeriods = Interval.milliseconds(1)...queueDelays.upperBound
@@ -27,12 +28,12 @@ extension RequestRules {
         case .acknowledge(let receipts):
             return (1...100).contains(receipts.count)
                 && receipts.indices.allSatisfy { !receipts[..<$0].contains(receipts[$0]) }
-        case .giveBack(_, let delay), .refund(_, let delay): return queueDelays.contains(delay)
+        case .giveBack(_, let delay), .refund(_, let delay): return jobDelays.contains(delay)
         case .extend(_, let time): return visibilities.contains(time)
         case .complete(_, let result):
             return result.map { $0.count <= maxResultBytes && !malformedJSON.contains($0) } ?? true
         case .fail(_, let failure):
-            return queueDelays.contains(failure.delay ?? .zero)
+            return jobDelays.contains(failure.delay ?? .zero)
                 && failure.error?.utf8.count ?? 0 <= maxErrorBytes
         case .report(_, let time, let progress):
             return visibilities.contains(time) && progress.count <= maxProgressBytes
@@ -47,8 +48,12 @@ extension RequestRules {
             return isPrintable(name) && isPrintable(id)
                 && (1...maxNameBytes).contains(id.utf8.count)
                 && isValid(definition)
-        case .unschedule(let id): return (1...maxNameBytes).contains(id.utf8.count)
-        case .runSchedule: return false
+        case .putSource(let id, let definition, _, _):
+            return [name, id, definition.rooms].allSatisfy(isPrintable)
+                && (1...maxNameBytes).contains(id.utf8.count)
+        case .unschedule(let id), .deleteSource(let id, _), .cancelNamed(let id):
+            return (1...maxNameBytes).contains(id.utf8.count)
+        case .runSchedule, .runSource, .releaseJobs: return false
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob: return true
         }
     }
@@ -65,7 +70,8 @@ extension RequestRules {
             && (1...1_000).contains(message.attempts) && (1...100_000_000).contains(message.limit)
             && message.key.utf8.count <= maxNameBytes && options.group.utf8.count <= maxNameBytes
             && keepTimes.contains(options.keep)
-            && [message.delay, options.timeLimit, options.backoff].allSatisfy(queueDelays.contains)
+            && jobDelays.contains(message.delay)
+            && [options.timeLimit, options.backoff].allSatisfy(queueDelays.contains)
     }
 
     private static func isValid(_ definition: ScheduleDefinition) -> Bool {

@@ -77,6 +77,18 @@ package struct JobProposalChecker: Checker {
             try Self.require(
                 creator != nil || node.pointee.configuration.access != .closed,
                 "\(id) defines schedule \(name) without its creator")
+        } else if case .send(var new) = sent, let at = new.at {
+            guard let wall = wallTime(id, now) else { return }
+            new.delay = .milliseconds(max(at.milliseconds - wall.milliseconds, 0))
+            allowed = [.send(new)]
+        } else if case .putSource(let name, _, let creator, let moderated) = logged {
+            return try Self.require(
+                creator != nil && moderated != nil || node.pointee.configuration.access != .closed,
+                "\(id) defines source \(name) without its creator")
+        } else if case .deleteSource(let name, let moderated) = logged {
+            return try Self.require(
+                moderated != nil || node.pointee.configuration.access != .closed,
+                "\(id) deletes source \(name) whatever its rooms")
         } else if node.withNode({ $0.state.effectiveVersion }) < 12 {
             allowed = [sent.plain]
         } else {

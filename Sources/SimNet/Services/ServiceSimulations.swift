@@ -19,6 +19,6 @@ package func makeServiceCheckers() -> [any ServiceChecker] {
     serviceSimulations.map { $0.makeChecker() } + [
         ImageChecker(), WaiterChecker(), JobChecker(), GroupChecker(), ThrottleChecker(),
         AttemptChecker(),
-        ScheduleChecker(), QueueCopyChecker(), CounterChecker(),
+        ScheduleChecker(), SourceChecker(), KeyChecker(), QueueCopyChecker(), CounterChecker(),
     ]
 }

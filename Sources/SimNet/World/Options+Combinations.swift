@@ -12,6 +12,12 @@ extension Options {
         drawLag(from: &prng)
     }
 
+    /// In a quarter of the runs that have all kinds of clients.
+    mutating func drawSources(from prng: inout Prng) {
+        guard mix != .clusters, load.focus.isEmpty, prng.chance(1, in: 4) else { return }
+        (load.usesSources, load.hasChatUpdates) = (true, true)
+    }
+
     /// Queues and rooms have the most features, so they get the most runs.
     private mutating func drawHotSpot(from prng: inout Prng) {
         (load.hasHotSpot, load.hasChatUpdates) = (true, true)

@@ -48,6 +48,8 @@ public struct Load: Equatable, Sendable {
     var hasErraticChat = false
     /// Some chat clients use edits, signals, private rooms and the routes for backends.
     package var hasChatUpdates = false
+    /// Further clients use sources and jobs with names, which the reference model does not know.
+    package var usesSources = false
 
     /// Some clients vanish without closing their connection, as a phone does when it changes
     /// networks. The node notices seconds later, when the client may already be back.
@@ -215,6 +217,7 @@ public struct Options: Equatable, Sendable {
         var storage = Stream.storage.prng(seed)
         options.drawStorage(from: &storage)
         options.drawCombinations(from: &focus)
+        options.drawSources(from: &focus)
         options.shorten()
         return options
     }
@@ -527,7 +530,7 @@ extension Options: CustomStringConvertible {
         if limits.inactivityTimeout.milliseconds != 0 {
             parts.append("inactivityMilliseconds=\(limits.inactivityTimeout.milliseconds)")
         }
-        add("rate", "short-history", "hot-spot", "combined", "lag")
+        add("rate", "short-history", "hot-spot", "sources", "combined", "lag")
         for fault in Fault.allCases where self[fault] > .zero {
             parts.append("\(fault)=\(self[fault].milliseconds)ms")
         }

@@ -45,7 +45,25 @@ public enum Workload {
         if options.load.lagPeriod > .zero, clients.count < maxClients {
             clients.append(BallastWorkload.client(clients.count, options.load, nodes, prng.split()))
         }
+        if options.load.usesSources {
+            clients += sourceAndKeyClients(from: clients.count, options.load, nodes, seed)
+        }
         return clients
+    }
+
+    /// Two clients of each of the two workloads, as far as `maxClients` allows.
+    private static func sourceAndKeyClients(
+        from first: Int, _ load: Load, _ nodes: [NodeID], _ seed: UInt64
+    ) -> [SimClient] {
+        let simulations = sourceAndKeySimulations(combining: load.combinesRequests)
+        return zip(first..<max(first, maxClients), simulations + simulations).map { number, kind in
+            var prng = Stream.client(number).prng(seed)
+            var options = workloadOptions(.milliseconds(400) * load.stretch, load, &prng)
+            options.speaksHTTP = load.speaksHTTP && !options.usesSession
+            return .service(
+                ServiceClient(
+                    kind, id: ClientID(number), nodes: nodes, options: options, prng: prng.split()))
+        }
     }
 
     /// A client that only follows orders. It chats in these rooms or, if there are none, uses a

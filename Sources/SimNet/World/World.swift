@@ -182,7 +182,7 @@ public struct World: Sendable {
         checkers.chat.limits = options.state
         let clientCount = clients.count
         connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))
-        if !options.slicesEntries, !options.sealsJobs {
+        if !options.slicesEntries, !options.sealsJobs, !options.load.usesSources {
             checkers.enableModelChecker(options.state, connectionNames)
         }
         hosts = environment.hosts.enumerated().map { number, host in

@@ -28,7 +28,14 @@ struct JobRoutesTests {
         (definition.options, definition.missed, definition.priority) = (message.options, .skip, 3)
         (definition.startAt, definition.endAt) = (wall(1_001), wall(2_000))
         (definition.isPaused, definition.skipsOverlap) = (false, true)
+        var named = NewMessage(message.body)
+        (named.name, named.replaces, named.at) = ("ticket/7", true, wall(1_001))
+        var source = SourceDefinition(rooms: "ticket/")
+        (source.events, source.limit) = ([.edited, .roomDeleted], 7)
+        source.options.backoff = .seconds(2)
         let commands: [QueueCommand] = [
+            .send(named), .cancelNamed("ticket/7"), .putSource("a/b", source), .deleteSource("s"),
+            .putSource("s", SourceDefinition(rooms: "")),
             .complete(receipt, result: nil),
             .send(message), .complete(receipt, result: [0x31]), .giveBack(receipt, delay: .zero),
             .fail(receipt, JobFailure(delay: .zero)), .fail(receipt, JobFailure(error: "a\n\"")),
@@ -41,7 +48,7 @@ struct JobRoutesTests {
         ]
         let queries: [QueueQuery] = [
             .job(8), .jobs(.done, after: 7, limit: 3), .settings, .schedule("s"),
-            .schedules(after: "r"),
+            .schedules(after: "r"), .named("ticket/7"), .source("s"), .sources(after: "r"),
         ]
         let messages: [ServiceMessage] =
             commands.map { .queue("a", $0) } + queries.map { .queues($0, "a") }

@@ -44,7 +44,12 @@ extension QueueEdge {
             }
             return HTTPRequest(.put, "queue", name, "schedules", id, body: body)
         case .unschedule(let id): return HTTPRequest(.delete, "queue", name, "schedules", id)
-        case .runSchedule: return nil
+        case .cancelNamed(let job): return HTTPRequest(.delete, "queue", name, "keys", job)
+        case .putSource(let id, let definition, _, _):
+            let body = JSONWriter.object { $0.fields(of: definition) }
+            return HTTPRequest(.put, "queue", name, "sources", id, body: body)
+        case .deleteSource(let id, _): return HTTPRequest(.delete, "queue", name, "sources", id)
+        case .runSchedule, .runSource, .releaseJobs: return nil
         }
     }
 
@@ -52,12 +57,14 @@ extension QueueEdge {
         HTTPRequest(
             .post, "queue", name,
             query: [
-                "delay": secondsText(new.delay), "priority": "\(new.priority)",
+                "delay": new.at == nil ? secondsText(new.delay) : nil,
+                "at": new.at.map { CivilTime($0).text }, "priority": "\(new.priority)",
                 "dedup": new.key.unlessEmpty, "attempts": "\(new.attempts)",
                 "limit": "\(new.limit)", "keep": new.options.keep.unlessZero.map(secondsText),
                 "time_limit": new.options.timeLimit.unlessZero.map(secondsText),
                 "backoff": new.options.backoff.unlessZero.map(secondsText),
-                "group": new.options.group.unlessEmpty,
+                "group": new.options.group.unlessEmpty, "key": new.name.unlessEmpty,
+                "replace": new.replaces ? "true" : nil,
             ], body: new.body)
     }
 
@@ -117,6 +124,10 @@ extension QueueEdge {
         case .schedule(let id): HTTPRequest(.get, "queue", name, "schedules", id)
         case .schedules(let after):
             HTTPRequest(.get, "queue", name, "schedules", query: ["after": after.unlessEmpty])
+        case .named(let job): HTTPRequest(.get, "queue", name, "keys", job)
+        case .source(let id): HTTPRequest(.get, "queue", name, "sources", id)
+        case .sources(let after):
+            HTTPRequest(.get, "queue", name, "sources", query: ["after": after.unlessEmpty])
         }
     }
 }

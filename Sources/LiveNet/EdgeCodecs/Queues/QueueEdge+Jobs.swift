@@ -44,9 +44,28 @@ extension QueueEdge {
             try request.expectNoBody()
             return .queue(request.key, .retryJob(try jobID(request)))
         },
+        HTTPRoute(
+            "queue.jobByKey", .get, "/queue/{name}/keys/{key}",
+            "Look up the unfinished job with a key, or its successor if it has one",
+            responses: [HTTPResponseSpec(200, "the job", jobExample), unknownKey]
+        ) { .queues(.named($0.item), $0.key) },
+        HTTPRoute(
+            "queue.cancelByKey", .delete, "/queue/{name}/keys/{key}",
+            "Cancel the unfinished job with a key, and its successor",
+            responses: [
+                HTTPResponseSpec(
+                    200, "the job is gone; state is the one it had",
+                    #"{"status": "message canceled", "key": "ticket/7", "state": "delayed", "#
+                        + #""queue": "jobs"}"#), unknownKey,
+            ]
+        ) { request throws(HTTPProblem) in
+            try request.expectNoBody()
+            return .queue(request.key, .cancelNamed(request.item))
+        },
     ]
 
     private static let unknownJob = HTTPResponseSpec(404, "there is no such job, or it is gone")
+    private static let unknownKey = HTTPResponseSpec(404, "no unfinished job has this key")
     private static let jobExample = """
         {"id": "8", "queue": "jobs", "state": "delayed", "message": {"file": "cat.png"}, \
         "deliveries": 1, "attempts": 5, "priority": 0, "group": null, "schedule": null, \
@@ -98,6 +117,25 @@ extension QueueEdge {
         return options
     }
 
+    static func readKeyAndTime(_ request: RouteRequest, into message: inout NewMessage)
+        throws(HTTPProblem)
+    {
+        if let name = request["key"] {
+            guard TextRules.hasValidNameLength(name) else {
+                throw .invalid("key", "key has 1 to 255 bytes. Leave it out for no key.")
+            }
+            message.name = name
+        }
+        message.replaces = try request.flag("replace")
+        guard !message.replaces || !message.name.isEmpty else {
+            throw .invalid("replace", "replace needs a key.")
+        }
+        message.at = try time("at", request)
+        guard message.at == nil || request["delay"] == nil else {
+            throw .invalid("at", "Send at or delay, not both.")
+        }
+    }
+
     // MARK: Reports of workers
 
     /// A result that cannot be stored is dropped, so that it never fails the acknowledgment.
@@ -141,7 +179,7 @@ extension QueueEdge {
     }
 
     static func giveBack(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        let delay = try request.seconds("delay", .zero, .zero...Queues.maxDelay)
+        let delay = try request.seconds("delay", .zero, .zero...Queues.maxJobDelay)
         let receipt = try receipt(request)
         let reader = request.reader
         let isFinal = try reader.flag("final")
@@ -250,6 +288,8 @@ extension JSONWriter {
         field("attempts", job.attempts)
         field("priority", job.priority)
         field("group", job.group.unlessEmpty)
+        if !job.name.isEmpty { field("key", job.name) }
+        if let at = job.at { field("at", time: at) }
         field("schedule", job.origin?.schedule)
         field("scheduled_at", time: job.origin?.due)
         field("age", seconds: ago(job.sentAt))
@@ -279,6 +319,7 @@ extension JSONWriter {
         let options = details.options
         field("attempts", details.attempts)
         if !options.group.isEmpty { field("group", options.group) }
+        if !details.name.isEmpty { field("key", details.name) }
         if options.timeLimit > .zero { field("time_limit", seconds: options.timeLimit) }
         if options.backoff > .zero { field("backoff", seconds: options.backoff) }
         guard let origin = details.origin else { return }

@@ -114,7 +114,7 @@ extension QueueEdge {
         return .queue(request.key, .schedule(request.item, definition))
     }
 
-    private static func time(_ name: String, _ request: RouteRequest) throws(HTTPProblem)
+    static func time(_ name: String, _ request: RouteRequest) throws(HTTPProblem)
         -> WallTime?
     {
         guard let text = request[name]?.withoutSurroundingSpace else { return nil }
@@ -203,7 +203,7 @@ extension QueueEdge {
 
 extension RouteRequest {
     /// Parses the body, and makes its members available as parameters. Null counts as missing.
-    fileprivate func withBodyAsParameters(_ form: String) throws(HTTPProblem) -> RouteRequest {
+    func withBodyAsParameters(_ form: String) throws(HTTPProblem) -> RouteRequest {
         try parseObject(form)
         var request = self
         for member in RequestParameter.all(in: http.body) ?? [] where !member.isNull {

@@ -9,13 +9,14 @@ public enum QueueEdge: ServiceEdge {
     public static var service: UInt8 { Queues.number }
     public static var name: String { "queue" }
 
-    public static let routes = messageRoutes + jobRoutes + scheduleRoutes
+    public static let routes = messageRoutes + jobRoutes + scheduleRoutes + sourceRoutes
 
     private static let messageRoutes = [
         HTTPRoute(
             "queue.send", .post, "/queue/{name}", "Send a message, any JSON object",
             [
                 "delay": "nobody can receive it for so many seconds; 0 if missing",
+                "at": "instead of delay: a time (RFC 3339), up to ten years ahead",
                 "priority": "0 to 9; the highest are delivered first; 0 if missing",
                 "dedup": "a second message with the same text here is not put in for 5 minutes",
                 "attempts": "after so many deliveries it is a dead letter; 5 if missing",
@@ -25,6 +26,10 @@ public enum QueueEdge: ServiceEdge {
                 "backoff":
                     "seconds to wait after the first failure, doubled after each further one",
                 "group": "the messages of a group are delivered one at a time, in order",
+                "key":
+                    "names the job until it is done, dead or canceled; another send is a duplicate",
+                "replace":
+                    "true: replaces the waiting job with this key, or follows the running one in its group",
             ], body: .data(#"{"data": "hello"}"#),
             responses: [
                 HTTPResponseSpec(
@@ -142,7 +147,7 @@ public enum QueueEdge: ServiceEdge {
             throw HTTPProblem(HTTPStatus(413), "Too large", "A message has at most 1 MiB.")
         }
         var message = NewMessage(request.http.body)
-        message.delay = try request.seconds("delay", .zero, .zero...Queues.maxDelay)
+        message.delay = try request.seconds("delay", .zero, .zero...Queues.maxJobDelay)
         message.priority = try request.number("priority", 0, Queues.priorities)
         message.attempts = try request.number("attempts", message.attempts, Queues.attempts)
         message.limit = try request.number("limit", message.limit, 1...Queues.maxLimit)
@@ -153,7 +158,10 @@ public enum QueueEdge: ServiceEdge {
             }
             message.key = key
         }
-        if !request.parameters.isEmpty { message.options = try jobOptions(request) }
+        if !request.parameters.isEmpty {
+            message.options = try jobOptions(request)
+            try readKeyAndTime(request, into: &message)
+        }
         return .queue(request.key, .send(message))
     }
 
@@ -215,6 +223,11 @@ public enum QueueEdge: ServiceEdge {
                 $0.field("id", "\(message)")
                 if isRepeated { $0.field("duplicate", true) }
             }
+        case .replaced(let message, let previous)?:
+            return done("message produced") {
+                $0.field("id", "\(message)")
+                $0.field("replaced", "\(previous)")
+            }
         case .full(let count)?:
             return HTTPProblem(
                 HTTPStatus(429), "Queue is full", "\(name) has \(count) messages already."
@@ -266,15 +279,16 @@ public enum QueueEdge: ServiceEdge {
         }
     }
 
-    /// The responses about single jobs, schedules and settings.
+    /// The responses about single jobs, schedules, sources and settings.
     private static func jobResponse(
         _ answer: QueueAnswer, in name: String, to request: ServiceMessage
     ) -> HTTPResponse {
         let (kind, id) = request.queueItem
+        let isKey = kind == "key"
         func done(_ status: String, _ state: JobState? = nil) -> HTTPResponse {
             .json {
                 $0.field("status", status)
-                $0.field("id", id)
+                $0.field(isKey ? "key" : "id", id)
                 if let state { $0.field("state", state.name) }
                 $0.field("queue", name)
             }
@@ -288,8 +302,8 @@ public enum QueueEdge: ServiceEdge {
                 $0.field("next", next.map { "\($0)" })
             }
         case .notFound:
-            return HTTPProblem(.notFound, "No such \(kind)", "\(name) has no \(kind) \(id).")
-                .response
+            let detail = "\(name) has no \(isKey ? "unfinished job with the key" : kind) \(id)."
+            return HTTPProblem(.notFound, "No such \(isKey ? "job" : kind)", detail).response
         case .canceled(let state): return done("message canceled", state)
         case .retried: return done("message sent again")
         case .notDead(let state):
@@ -308,6 +322,9 @@ public enum QueueEdge: ServiceEdge {
                 $0.field("next", next)
             }
         case .unscheduled: return done("schedule deleted")
+        case .source, .sources, .notModerator: return sourceResponse(answer, in: name)
+        case .sourceDeleted: return done("source deleted")
+        case .tooMany where kind == "source": return tooManySources.response
         case .tooMany where kind == "job":
             let detail = "\(Queues.maxWatchersPerJob) requests already wait for job \(id)."
             return HTTPProblem(HTTPStatus(429), "Too many waits", detail).response
@@ -321,7 +338,7 @@ public enum QueueEdge: ServiceEdge {
 }
 
 extension ServiceMessage {
-    /// The job or schedule that a command or query names.
+    /// The job, schedule or source that a command or query names.
     fileprivate var queueItem: (kind: String, id: String) {
         switch (command(to: Queues.self), isQuery ? try? QueueQuery(decoding: body) : nil) {
         case (.cancelJob(let id)?, _), (.retryJob(let id)?, _), (.awaitJob(let id, _)?, _),
@@ -329,6 +346,10 @@ extension ServiceMessage {
             ("job", "\(id)")
         case (.schedule(let id, _, _, _)?, _), (.unschedule(let id)?, _), (_, .schedule(let id)?):
             ("schedule", id)
+        case (.cancelNamed(let name)?, _), (_, .named(let name)?): ("key", name)
+        case (.putSource(let id, _, _, _)?, _), (.deleteSource(let id, _)?, _),
+            (_, .source(let id)?):
+            ("source", id)
         default: ("", "")
         }
     }
@@ -388,6 +409,7 @@ extension JSONWriter {
         field("done", view.done)
         fields(of: view.settings)
         field("schedules", view.schedules)
+        field("sources", view.sources)
         field("sent_total", view.totals.sent)
         field("completed_total", view.totals.completed)
         field("failed_total", view.totals.failed)

@@ -139,6 +139,7 @@ public struct Scope: Equatable, Sendable {
         if kind == "*" { return true }
         guard kind == permission.kind else { return false }
         guard let requested = permission.name else { return isPrefix && name.isEmpty }
+        guard isPrefix || !permission.isPrefix else { return false }
         // Compare bytes: canonically equivalent names are different names.
         return isPrefix
             ? requested.utf8.starts(with: name.utf8) : requested.utf8.elementsEqual(name.utf8)

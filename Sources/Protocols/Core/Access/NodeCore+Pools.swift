@@ -59,6 +59,17 @@ extension NodeCore {
         return .stateFull
     }
 
+    /// Whether the state may grow for a caller without a request of its own, as through a source.
+    ///
+    /// Such growth stops a twentieth of the limit before that of requests, so that it does not cause
+    /// their refusal. Without a known caller, it gets nothing of the reserve.
+    package mutating func admitsBackgroundGrowth(of caller: TextKey?) -> Bool {
+        let (limit, owner) = (stateLimit, configuration.access == .closed ? caller : nil)
+        let used = state.byteCount + limit / 20
+        let held = owner.map { ledger.holdings(of: $0).bytes } ?? used
+        return Reserve.admits(Self.commandOverhead, held: held, used: used, limit: limit)
+    }
+
     // MARK: Pending requests
 
     /// The number of requests that count against `WaitingCommands.limit`.

@@ -123,7 +123,7 @@ extension ServiceTable {
     /// Estimates the work of a query from its answer. An item of a page has at least 16 bytes.
     func work(of query: ServiceMessage, answerBytes: Int) -> Int {
         // Even a short page of rooms may have examined thousands.
-        if case .rooms(name: nil, _, _)? = query.chatQuery?.subject {
+        if query.chatQuery?.scansRooms == true {
             return Work.operation + chat.count / 4 + answerBytes / 64
         }
         guard answerBytes > 256 else { return Work.operation }

@@ -55,6 +55,7 @@ extension ServiceTable {
         let effects = entry.effects.count
         let settled = entry.settled.count
         let stateChanges = entry.stateChanges.count
+        let roomChanges = entry.roomChanges.count
         var answers: [ServiceMessage] = []
         for (index, command) in commands.enumerated() {
             var failure: BatchAnswer?
@@ -77,6 +78,7 @@ extension ServiceTable {
             entry.effects.removeSubrange(effects...)
             entry.settled.removeSubrange(settled...)
             entry.stateChanges.removeSubrange(stateChanges...)
+            entry.roomChanges.removeSubrange(roomChanges...)
             return failure
         }
         return .done(answers)

@@ -125,6 +125,7 @@ public struct ReplicatedState: Equatable, Sendable {
             effects: [],
             firstEffect: effects.count)
         entry.isMetered = isMetered
+        entry.reportsAllRoomChanges = services.followsRooms
         swap(&entry.effects, &effects)
         switch logged.kind {
         case .noop: break
@@ -244,12 +245,14 @@ public struct ReplicatedState: Equatable, Sendable {
     private mutating func run(
         _ header: RequestNumbering, _ operation: Operation?, _ entry: inout AppliedEntry
     ) {
-        let (sessionBytes, position, work) = (sessions.byteCount, entry.effects.count, entry.work)
+        let (sessionBytes, position) = (sessions.byteCount, entry.effects.count)
+        let workBefore = entry.work - entry.delegatedWork
         // The outcome precedes the events that the command causes, so reserve its position.
         entry.effects.append(.outcome(session: header.session, sequence: header.sequence, .done))
         let outcome = executeOnce(header, operation, &entry)
-        if entry.work - work > Work.ordinary, let caller = entry.caller {
-            entry.charges.append(Work.Charge(caller: caller, work: entry.work - work))
+        let work = entry.work - entry.delegatedWork - workBefore
+        if work > Work.ordinary, let caller = entry.caller {
+            entry.charges.append(Work.Charge(caller: caller, work: work))
         }
         if entry.isMetered { meterSession(header.session, outcome, since: sessionBytes, &entry) }
         entry.effects[position] = .outcome(
@@ -317,6 +320,7 @@ public struct ReplicatedState: Equatable, Sendable {
             let since = batch.map { services.since($0) } ?? services.since(command.service)
             // All members must decide alike, including those that do not know the service yet.
             guard since <= effectiveVersion else { return .refused(.malformed) }
+            defer { if !entry.roomChanges.isEmpty { services.reactToRoomChanges(&entry) } }
             if let batch {
                 let answer = services.apply(batch, &entry)
                 if case .done = answer {

@@ -16,6 +16,8 @@ public struct ServiceTable: Sendable {
     package private(set) var payloadSizes = BlockSizes()
     /// Which of `others` has payloads; nil while there are none.
     private var payloadOwner: Int?
+    /// True if any of `others` follows rooms.
+    package private(set) var followsRooms = false
 
     private struct Summary {
         let number: UInt8
@@ -23,6 +25,7 @@ public struct ServiceTable: Sendable {
         var byteCount = 0
         var nominalByteCount = 0
         var nextExpiry: ClusterTime?
+        var followsRooms = false
     }
 
     /// Creates the state before the first command. Entries and snapshots visit the services in this
@@ -133,7 +136,14 @@ public struct ServiceTable: Sendable {
     public mutating func apply(
         _ command: ServiceMessage, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply {
-        if command.service == Chat.number { return try chat.apply(encoded: command, &entry) }
+        if command.service == Chat.number {
+            // An earlier command of the entry may have changed this.
+            entry.reportsAllRoomChanges = followsRooms
+            return try chat.apply(encoded: command, &entry)
+        }
+        if command.service == Images.number, let reply = refusal(ofAttachment: command, entry) {
+            return reply
+        }
         guard let index = index(of: command.service) else { throw .malformed }
         defer { summarize(index) }
         return try others[index].apply(encoded: command, &entry)
@@ -181,7 +191,28 @@ public struct ServiceTable: Sendable {
     }
 
     /// Called at the end of every entry.
-    mutating func finish(_ entry: inout AppliedEntry) { meteringChat(&entry) { $0.finish(&$1) } }
+    mutating func finish(_ entry: inout AppliedEntry) {
+        meteringChat(&entry) { $0.finish(&$1) }
+        if !entry.roomChanges.isEmpty { reactToRoomChanges(&entry) }
+    }
+
+    /// Passes on the changes that chat has reported. Within a batch, this would invalidate what
+    /// `cannotFail` has promised about its later commands.
+    mutating func reactToRoomChanges(_ entry: inout AppliedEntry) {
+        if followsRooms, let revocations = state(of: Revocations.self), revocations.count > 0 {
+            let never = WallTime(milliseconds: .max)
+            entry.isRevoked = {
+                revocations.isRevoked(Access(issuer: $0, user: $1, issued: $2, expires: never))
+            }
+        }
+        for change in exchange(&entry.roomChanges, with: []) {
+            for index in others.indices
+            where summaries[index].followsRooms || change.kind == .roomDeleted {
+                metering(index, &entry) { $0.react(to: change, &$1) }
+            }
+        }
+        entry.isRevoked = nil
+    }
 
     /// Restores the next part of a service from a snapshot.
     mutating func restore(
@@ -194,17 +225,19 @@ public struct ServiceTable: Sendable {
     }
 
     /// Modifies a service and meters the change in size under `key`, or else under the keys that
-    /// the service reports as changed.
+    /// the service reports as changed. What the service has metered itself is left out.
     private mutating func metering(
         _ index: Int, _ entry: inout AppliedEntry, key: String? = nil,
         _ change: (inout any Service, inout AppliedEntry) -> Void
     ) {
         let (before, known) = (summaries[index], entry.changed.count)
+        let metered = entry.stateChanges.count
         change(&others[index], &entry)
         summarize(index)
         guard entry.isMetered else { return }
         let keys = key.map { [TextKey($0)] } ?? entry.changed[known...].map(\.key)
-        entry.meter(summaries[index].byteCount - before.byteCount, of: before.number, keys: keys)
+        let expected = entry.stateChanges[metered...].reduce(before.byteCount) { $0 + $1.bytes }
+        entry.meter(summaries[index].byteCount - expected, of: before.number, keys: keys)
     }
 
     @inline(__always)
@@ -226,6 +259,10 @@ public struct ServiceTable: Sendable {
         if payloadOwner ?? index == index {
             payloadSizes = others[index].payloads.sizes
             payloadOwner = payloadSizes == BlockSizes() ? nil : index
+        }
+        if others[index].followsRooms != summaries[index].followsRooms {
+            summaries[index].followsRooms.toggle()
+            followsRooms = summaries.contains { $0.followsRooms }
         }
         let known = summaries[index]
         guard bytes != known.byteCount || expiry != known.nextExpiry else { return }

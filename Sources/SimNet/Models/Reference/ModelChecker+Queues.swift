@@ -93,10 +93,11 @@ extension QueueCommand {
         switch self {
         case .receive(let options): options.wait == .zero
         case .acknowledge, .complete, .giveBack, .fail, .refund, .extend, .report, .revive, .purge,
-            .purgeDead, .cancelJob, .retryJob, .unschedule:
+            .purgeDead, .cancelJob, .retryJob, .unschedule, .cancelNamed, .releaseJobs,
+            .deleteSource:
             true
         case .configure(let change): !RequestRules.storesSettings(change)
-        case .send, .awaitJob, .schedule, .runSchedule: false
+        case .send, .awaitJob, .schedule, .runSchedule, .putSource, .runSource: false
         }
     }
 }

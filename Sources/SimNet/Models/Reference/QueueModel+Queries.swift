@@ -40,6 +40,8 @@ extension QueueModel {
             let page = Self.page(of: jobs, limit: max(limit, 1), size: \.nominalBytes).map(\.view)
             return .jobs(page, next: page.count < jobs.count ? page.last?.id : nil, at: now)
         case .settings: return .settings(queue.settings)
+        case .named, .source: return .notFound
+        case .sources: return .sources([], next: nil)
         case .schedule(let id):
             return queue.schedules[TextKey(id)].map { .schedule($0) } ?? .notFound
         case .schedules(let after):

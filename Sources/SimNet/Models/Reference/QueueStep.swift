@@ -31,6 +31,9 @@ struct QueueStep {
             queue.schedules[TextKey(id)] = nil
             return movesTimers ? .done(.unscheduled) : .refused(.notFound)
         case .runSchedule(let id, let run): return runSchedule(id, run)
+        // The runs that use these have no reference model.
+        case .cancelNamed, .releaseJobs, .putSource, .deleteSource, .runSource:
+            return .refused(.notFound)
         case .send(let new): outcome = send(new, origin: nil)
         case .acknowledge(let receipts): outcome = work(command, on: receipts, by: commandID)
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),

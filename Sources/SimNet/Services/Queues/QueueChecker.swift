@@ -99,7 +99,9 @@ struct QueueChecker: QueueHistoryChecker {
     ) throws(Violation) {
         exercised += 1
         let (number, queue) = (delivery.receipt.message, request.queue)
-        guard let body = delivery.body, bodies.contains(Self.digest(body)) else {
+        guard let body = delivery.body,
+            queue == SourceWorkload.queue || bodies.contains(Self.digest(body))
+        else {
             throw Violation(Self.name, "message \(number) of \(queue) has a body that nobody sent")
         }
         let done = messages.update(number, default: Message(queue: queue)) { $0.acknowledgedBy }

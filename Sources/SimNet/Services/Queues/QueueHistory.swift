@@ -15,6 +15,8 @@ struct QueueRequest: Sendable {
 /// A checker of what the clients of queues send and receive. It sees the commands of a batch one by
 /// one, and needs no access to the nodes.
 protocol QueueHistoryChecker: RequestChecker where PendingRequest == [QueueRequest] {
+    /// By default, all queues but that of `KeyWorkload`, whose jobs may be replaced.
+    static func covers(_ queue: String) -> Bool
     /// The request may take effect at any time from now on.
     mutating func began(_ request: QueueRequest)
     /// `answer` is nil if the request had no effect.
@@ -24,13 +26,17 @@ protocol QueueHistoryChecker: RequestChecker where PendingRequest == [QueueReque
 }
 
 extension QueueHistoryChecker {
+    static func covers(_ queue: String) -> Bool { queue != KeyWorkload.queue }
+
     mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> [QueueRequest]? {
         guard request.service == Queues.number || request.service == 0 else { return nil }
         let batch = request.batch
         var requests: [QueueRequest] = []
         // `ModelChecker` covers the queues of `BatchWorkload`, which may predate the run.
         for (position, part) in (batch?.commands ?? [request]).enumerated()
-        where part.service == Queues.number && !BatchWorkload.sharedNames.contains(part.key) {
+        where part.service == Queues.number && !BatchWorkload.sharedNames.contains(part.key)
+            && Self.covers(part.key)
+        {
             requests.append(
                 QueueRequest(
                     queue: part.key, command: part.command(to: Queues.self),
@@ -165,7 +171,8 @@ extension QueueCommand {
             .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _):
             [receipt]
         case .send, .receive, .revive, .purge, .purgeDead, .cancelJob, .retryJob, .awaitJob,
-            .configure, .schedule, .unschedule, .runSchedule:
+            .configure, .schedule, .unschedule, .runSchedule, .cancelNamed, .releaseJobs,
+            .putSource, .deleteSource, .runSource:
             []
         }
     }

@@ -143,7 +143,9 @@ extension QueueWorkload {
                 .configure(QueueSettingsChange(rate: prng.pick([-1, 1_000_001]))),
                 .configure(QueueSettingsChange(per: RequestRules.ratePeriods.outlier(&prng))),
                 .awaitJob(1, wait: prng.pick([.zero, wait])), .runSchedule("shared", run),
-                .unschedule(""),
+                .unschedule(""), .cancelNamed(""), .runSource("a", .active),
+                .releaseJobs(through: time),
+                .putSource("", SourceDefinition(rooms: "")),
             ])
         default:
             receive.wait = prng.pick([.zero, .seconds(1)])
@@ -168,14 +170,14 @@ extension QueueWorkload {
         case 5: message.options.timeLimit = RequestRules.queueDelays.outlier(&prng)
         case 6: message.options.backoff = RequestRules.queueDelays.outlier(&prng)
         case 7: message.limit = prng.pick([0, 100_000_001])
-        case 8: message.delay = RequestRules.queueDelays.outlier(&prng)
+        case 8: message.delay = RequestRules.jobDelays.outlier(&prng)
         default: message.key = long
         }
         return message
     }
 
     private func invalidWork(_ receipt: QueueReceipt, _ prng: inout Prng) -> QueueCommand {
-        let delay = RequestRules.queueDelays.outlier(&prng)
+        let delay = RequestRules.jobDelays.outlier(&prng)
         let visibility = RequestRules.visibilities.outlier(&prng)
         let malformed = prng.pick(RequestRules.malformedJSON)
         switch prng.below(10) {

@@ -184,6 +184,7 @@ public struct OptionField: Sendable {
         OptionField("more-rooms", \.load.extraRooms),
         OptionField("stretch", \.load.stretch, in: 1...10_000),
         OptionField("bursts", \.load.hasBursts),
+        OptionField("sources", \.load.usesSources),
         OptionField("hot-spot", \.load.hasHotSpot),
         OptionField("combined", \.load.combinesRequests),
         OptionField("lag", \.load.lagPeriod),

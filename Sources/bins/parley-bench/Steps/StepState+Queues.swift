@@ -63,6 +63,8 @@ extension StepState {
                 ]
             },
             StepState("queue-schedules", 800, schedules),
+            StepState("queue-keys", 10_000, keys),
+            StepState("queue-sources", 880, sources),
         ]
     }
 
@@ -97,6 +99,62 @@ extension StepState {
             .ask("look up") { .queues(.schedule("s\($0)"), "q") },
             .ask("list") { _ in .queues(.schedules(after: ""), "q") },
             .event("all are due") { $0.run(for: TimedNode.life) },
+        ]
+    }
+
+    private static func keys(_ node: inout TimedNode, _ size: Int) -> [StepRow] {
+        let due = WallTime(milliseconds: TimedNode.start.milliseconds + 3_600_000)
+        func named(_ number: Int) -> ServiceMessage {
+            var message = NewMessage(Array("{}".utf8))
+            (message.name, message.replaces) = ("k\(number)", true)
+            (message.at, message.delay) = (due, .seconds(3_600))
+            return queue(.send(message))
+        }
+        node.fill(size, named)
+        return [
+            .ask("replace", named),
+            .ask("look up") { .queues(.named("k\($0)"), "q") },
+            .ask("cancel") { queue(.cancelNamed("k\($0)")) },
+            .submit("all are due", queue(.releaseJobs(through: due))),
+        ]
+    }
+
+    /// The most sources match the rooms `r...`, and each of the others has a prefix of its own. The
+    /// source `full` owes a gap for every room.
+    private static func sources(_ node: inout TimedNode, _ size: Int) -> [StepRow] {
+        func put(_ id: String, _ prefix: String, limit: Int = Queues.maxLength) -> ServiceMessage {
+            var definition = SourceDefinition(rooms: prefix)
+            definition.limit = limit
+            return queue(.putSource(id, definition))
+        }
+        func create(_ name: String) -> String {
+            let command = RoomCommand(.create(description: "", users: nil), by: "ann")
+            guard case .room(let room)? = node.ask(.room(name, command))?.roomAnswer else {
+                preconditionFailure("the room must be created")
+            }
+            return room.creation.id.description
+        }
+        func publish(_ room: String) -> ServiceMessage {
+            .room(
+                room,
+                RoomCommand(.publish(content: "a", data: nil, clientMessageID: nil), by: "ann"))
+        }
+        node.fill(size) { put("s\($0)", "s\($0)/") }
+        node.ask(put("full", "r", limit: 1))
+        let rooms = (0...size / 10).map { create("r\($0)") }
+        node.fill(Queues.maxSourcesPerRoom - 1) { put("r\($0)", "r") }
+        let other = create("s0/a")
+        return [
+            .ask("publish to one") { _ in publish(other) },
+            .ask("publish to the most") { publish(rooms[$0 % rooms.count]) },
+            .ask("define above all others", fails: true) { put("n\($0)", "s") },
+            .ask("delete") { queue(.deleteSource("s\($0)")) },
+            .ask("look up") { .queues(.source("s\($0)"), "q") },
+            .ask("list") { _ in .queues(.sources(after: ""), "q") },
+            .event("catch up") {
+                $0.ask(put("full", "r"))
+                $0.submit(queue(.runSource("full", .active)))
+            },
         ]
     }
 

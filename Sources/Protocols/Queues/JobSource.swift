@@ -1,0 +1,190 @@
+/// A queue's subscription to the events of rooms, as a client defines it.
+public struct SourceDefinition: Wire {
+    /// The prefix of the rooms' names; empty for all rooms.
+    public var rooms: String
+    /// The kinds of events that get a job, in ascending order.
+    public var events = RoomChange.Kind.allCases
+    public var priority = 0
+    public var attempts = 5
+    /// Events are skipped while the queue holds this many messages.
+    public var limit = Queues.maxLength
+    /// Without a group: that of each job is its room.
+    public var options = JobOptions()
+
+    public init(rooms: String) { self.rooms = rooms }
+
+    func message(_ body: [UInt8], group: String) -> NewMessage {
+        var message = NewMessage(body)
+        (message.priority, message.attempts, message.limit) = (priority, attempts, limit)
+        message.options = options
+        message.options.group = group
+        return message
+    }
+
+    var isValid: Bool {
+        rooms.utf8.count <= TextRules.maximumName && options.group.isEmpty && !events.isEmpty
+            && events == RoomChange.Kind.allCases.filter(events.contains)
+            && message([], group: "").isValid
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: rooms, events, priority, attempts, limit, options)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        rooms = try reader.read()
+        events = try reader.values(limit: RoomChange.Kind.allCases.count)
+        priority = try reader.read()
+        attempts = try reader.read()
+        limit = try reader.read()
+        options = try reader.read()
+    }
+}
+
+/// A source: its definition and its progress.
+public struct JobSource: Wire {
+    /// Whether the source may send jobs, apart from the length of its queue.
+    public enum Status: UInt8, WireCase {
+        case active = 0
+        /// The leader has found the state too full for its creator.
+        case stateFull = 1
+        /// Its creator is revoked.
+        case suspended = 2
+    }
+
+    public var id: String
+    public var definition: SourceDefinition
+    /// Nil if it was defined without a token.
+    public var creator: ScheduleCreator?
+    public var status = Status.active
+    /// How many jobs it has sent, including gaps.
+    public var jobs = 0
+    /// How many events got no job of their own.
+    public var skipped = 0
+    /// How many rooms it has to catch up with.
+    public var gaps = 0
+    /// The rooms take turns, so that none waits forever in a queue that is nearly always full.
+    var lastGap = UniqueID(high: 0, low: 0)
+
+    public init(id: String, definition: SourceDefinition) {
+        self.id = id
+        self.definition = definition
+    }
+
+    /// Whether a token that may moderate these prefixes may replace or delete the source.
+    func isCovered(by prefixes: [String]?) -> Bool {
+        prefixes?.contains { definition.rooms.utf8.starts(with: $0.utf8) } ?? true
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: id, definition, creator, status, jobs, skipped, gaps, lastGap)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        id = try reader.read()
+        definition = try reader.read()
+        creator = try reader.read()
+        status = try reader.read()
+        jobs = try reader.read()
+        skipped = try reader.read()
+        gaps = try reader.read()
+        lastGap = try reader.read()
+    }
+}
+
+/// The events of one room that a source has skipped.
+struct RoomGap: Wire {
+    let roomName: String
+    /// The earliest message that they affect, or else the one after the room's last.
+    var sequence: UInt64
+    /// The room's revision before them.
+    let revision: UInt64
+    /// Zero if the gap only remembers `isRoomNew`.
+    var skipped = 0
+    /// The room was created during the gap, so no job has mentioned it.
+    let isRoomNew: Bool
+    var isRoomDeleted = false
+
+    var byteCount: Int { 120 + roomName.utf8.count }
+
+    init(before event: RoomChange) {
+        roomName = event.roomName
+        sequence = .max
+        let isRevised = event.kind == .edited || event.kind == .deleted
+        revision = isRevised ? max(event.revision, 1) - 1 : event.revision
+        isRoomNew = event.kind == .roomCreated
+    }
+
+    mutating func add(_ event: RoomChange) {
+        skipped &+= 1
+        switch event.kind {
+        case .message, .edited, .deleted: sequence = min(sequence, event.sequence)
+        case .users, .roomCreated, .roomDeleted: sequence = min(sequence, event.sequence &+ 1)
+        }
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.write(fields: roomName, sequence, revision, skipped, isRoomNew, isRoomDeleted)
+    }
+
+    init(from reader: inout ByteReader) throws(DecodeError) {
+        roomName = try reader.read()
+        sequence = try reader.read()
+        revision = try reader.read()
+        skipped = try reader.read()
+        isRoomNew = try reader.read()
+        isRoomDeleted = try reader.read()
+    }
+}
+
+// MARK: - The data of jobs
+
+extension RoomChange.Kind {
+    /// The name in a job, and in the definition of a source.
+    public var name: String {
+        switch self {
+        case .message: "message"
+        case .edited: "edited"
+        case .deleted: "deleted"
+        case .users: "users"
+        case .roomCreated: "room_created"
+        case .roomDeleted: "room_deleted"
+        }
+    }
+}
+
+/// These bytes are part of the state, so they may change only with the cluster version.
+extension JobSource {
+    func data(of event: RoomChange) -> [UInt8] {
+        data(event.kind.name, event.room, event.sequence, event.revision) {
+            $0.field("room_name", event.roomName)
+            $0.field("username", event.user)
+        }
+    }
+
+    func data(of gap: RoomGap, in room: UniqueID) -> [UInt8] {
+        data("gap", room, gap.sequence, gap.revision) {
+            $0.field("skipped", gap.skipped)
+            $0.field("room_deleted", gap.isRoomDeleted)
+            $0.field("room_name", gap.roomName)
+            $0.field("username", String?.none)
+        }
+    }
+
+    private func data(
+        _ kind: String, _ room: UniqueID, _ sequence: UInt64, _ revision: UInt64,
+        _ rest: (inout JSONWriter) -> Void
+    ) -> [UInt8] {
+        // See `AppliedEntry.nextNumber`.
+        let (epoch, number) = sequence.quotientAndRemainder(dividingBy: 1 << 40)
+        return JSONWriter.object {
+            $0.field("kind", kind)
+            $0.field("source", id)
+            $0.field("room_id", room.description)
+            $0.field("sequence_number", number)
+            if epoch > 0 { $0.field("epoch", epoch) }
+            $0.field("revision", revision)
+            rest(&$0)
+        }
+    }
+}

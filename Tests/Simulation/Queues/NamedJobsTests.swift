@@ -1,0 +1,130 @@
+import Protocols
+import Testing
+
+private func job(
+    _ name: String = "k", replaces: Bool = false, _ change: (inout NewMessage) -> Void = { _ in }
+) -> QueueCommand {
+    var message = NewMessage(Array("{}".utf8))
+    (message.name, message.replaces) = (name, replaces)
+    change(&message)
+    return .send(message)
+}
+
+extension ServiceLog<Queues> {
+    fileprivate mutating func takeOne() -> QueueReceipt? {
+        guard case .received(let found)? = apply(.receive(ReceiveOptions())) else { return nil }
+        return found[0].receipt
+    }
+
+    fileprivate func named(_ name: String = "k") -> JobView? {
+        guard case .job(let job, _) = service.answer(.named(name), of: "a", at: .zero) else {
+            return nil
+        }
+        return job
+    }
+}
+
+@Suite("Jobs with names")
+struct NamedJobsTests {
+    @Test("a name is in use until its job has ended")
+    func duplicates() throws {
+        var log = ServiceLog<Queues>()
+        #expect(log.apply(job { $0.options.keep = .seconds(9) }) == .sent(1, isRepeated: false))
+        #expect(log.apply(job()) == .sent(1, isRepeated: true))
+        let receipt = log.takeOne()
+        #expect(log.apply(job()) == .sent(1, isRepeated: true))
+        _ = log.apply(.acknowledge([try #require(receipt)]))
+        #expect(log.named() == nil && log.apply(.cancelNamed("k")) == .notFound)
+        #expect(log.apply(job()) == .sent(3, isRepeated: false))
+    }
+
+    @Test("a waiting job is replaced even in a full queue, and stays if the send fails")
+    func replacing() {
+        var log = ServiceLog<Queues>()
+        _ = log.apply(job { $0.delay = .seconds(5) })
+        #expect(log.apply(job(replaces: true) { $0.limit = 1 }) == .replaced(2, previous: 1))
+        _ = log.apply(job("other"))
+        #expect(log.apply(job(replaces: true) { $0.limit = 1 }) == .full(2))
+        #expect(log.named()?.id == 2)
+    }
+
+    @Test("a running job has one successor, which waits for it", arguments: ["", "g"])
+    func successor(group: String) throws {
+        var log = ServiceLog<Queues>()
+        _ = log.apply(job())
+        let receipt = log.takeOne()
+        let next = job(replaces: true) { $0.options.group = group }
+        #expect(log.apply(next) == .sent(3, isRepeated: false))
+        #expect(log.apply(next) == .replaced(4, previous: 3))
+        #expect(log.takeOne() == nil && log.named()?.id == 4)
+        #expect(try log.service.restored().named("k") == 4)
+        _ = log.apply(.acknowledge([try #require(receipt)]))
+        #expect(log.takeOne()?.message == 4)
+    }
+
+    @Test("canceling removes both jobs, and the next one waits until the worker has stopped")
+    func canceling() throws {
+        var log = ServiceLog<Queues>()
+        _ = log.apply(job())
+        let receipt = log.takeOne()
+        _ = log.apply(job(replaces: true))
+        #expect(log.apply(.cancelNamed("k")) == .canceled(.active) && log.named() == nil)
+        _ = log.apply(job())
+        #expect(log.takeOne() == nil)
+        #expect(log.apply(.acknowledge([try #require(receipt)])) == .stale)
+        #expect(log.takeOne() != nil)
+    }
+
+    @Test(
+        "a retried dead letter gets its name back only if that is free", arguments: [false, true])
+    func deadLetter(isTaken: Bool) throws {
+        var log = ServiceLog<Queues>()
+        _ = log.apply(job())
+        let receipt = log.takeOne()
+        _ = log.apply(.fail(try #require(receipt), JobFailure(isFinal: true)))
+        #expect(log.named() == nil)
+        if isTaken { _ = log.apply(job()) }
+        #expect(log.apply(.retryJob(1)) == .retried)
+        #expect(log.apply(.cancelNamed("k")) == .canceled(.ready))
+        #expect(log.service.contains(1, in: "a") == isTaken)
+    }
+
+    @Test("names, times and long delays need their cluster version")
+    func olderVersion() {
+        let year = job("") { $0.delay = .seconds(366 * 24 * 3_600) }
+        for command in [job(), job("") { $0.at = wall(1) }, year] {
+            var log = ServiceLog<Queues>()
+            log.version = Queues.sourcesSince - 1
+            #expect(log.apply(command) == nil)
+            log.version = Queues.sourcesSince
+            #expect(log.apply(command) == .sent(1, isRepeated: false))
+        }
+    }
+
+    @Test("an absolute time follows the wall clock, and can be sent again with an idempotency key")
+    func absoluteTime() throws {
+        var net = NodeNet.newest()
+        let client = net.connectClient(1)
+        let at = wall(net.wall.milliseconds + 3_600_000)
+        let batch = ServiceMessage(Batch([.queue("a", job { $0.at = at })], key: "once"))
+        func state() -> JobState? {
+            let answer = net[1].answer(.queues(.named("k"), "a"), at: net.now)
+            guard case .job(let job, _)? = answer?.answer(of: Queues.self) else { return nil }
+            return job.state
+        }
+        let first = try net.result(of: batch, client).get()
+        net.run(1_000)
+        #expect(try net.result(of: batch, client).get() == first && state() == .delayed)
+        net.step(net.leader, .wallClock(at))
+        net.run(500)
+        #expect(state() == .ready && !net.hasSpun)
+        let far = job("far") { $0.at = ScheduleTiming.times.upperBound }
+        #expect(net.error(of: .queue("a", far), client) == .invalidRequest)
+    }
+}
+
+extension Queues {
+    fileprivate func named(_ name: String) -> UInt64? {
+        if case .job(let job, _) = answer(.named(name), of: "a", at: .zero) { job.id } else { nil }
+    }
+}
