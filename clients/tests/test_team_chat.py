@@ -8,14 +8,14 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
 from console import MARKUP, TIMEOUT_MS, Console, png
 from playwright.sync_api import Browser, Locator, expect, sync_playwright
+from test_search_index import EXAMPLE, REMINDERS, Worker, example_environment
 
-from cluster import NODES, PROGRAMS, ROOT, Cluster, until
+from cluster import NODES, Cluster, until
 from parley import Parley, ParleyError
 from ports import free_ports
 
@@ -26,13 +26,10 @@ DELETED = "This message was deleted."
 @pytest.fixture
 def address(closed_cluster: Cluster) -> Iterator[str]:
     """The host and port of the backend."""
-    command = [str(PROGRAMS / "parley"), "access", "key", "team-chat"]
-    key = subprocess.check_output(command, env=closed_cluster.settings, text=True)
     address = f"127.0.0.1:{free_ports(1)[0]}"
-    variables = {"TEAM_CHAT_KEY": key, "PYTHONPATH": str(ROOT / "clients/python")}
     with subprocess.Popen(
-        [sys.executable, ROOT / "examples/team-chat/server.py", address],
-        env=closed_cluster.environment | variables,
+        [sys.executable, EXAMPLE / "server.py", address],
+        env=example_environment(closed_cluster),
         stdout=subprocess.PIPE,
         text=True,
     ) as backend:
@@ -64,6 +61,10 @@ class User(Console):
         #: Everything that the nodes have sent over WebSocket.
         self.frames: list[str | bytes] = []
         self.page.on("websocket", lambda socket: socket.on("framereceived", self._on_frame))
+        #: The URL of every request and WebSocket.
+        self.urls: list[str] = []
+        self.page.on("request", lambda request: self.urls.append(request.url))
+        self.page.on("websocket", lambda socket: self.urls.append(socket.url))
         self.page.goto(f"http://{address}/")
         self.texts = self.page.locator("#messages .text")
 
@@ -86,6 +87,17 @@ class User(Console):
     def say(self, text: str) -> None:
         self.submit({"Message": text})
 
+    def send_picture(self, text: str, color: str) -> None:
+        self.page.locator("#file").set_input_files(
+            {"name": f"{color}.png", "mimeType": "image/png", "buffer": png(color)}
+        )
+        self.say(text)
+
+    def search(self, words: str, found: str) -> None:
+        self.press("Search this conversation")
+        self.submit({"Words": words})
+        expect(self.page.locator("#found")).to_have_text(found)
+
     def act(self, text: str, button: str) -> None:
         """Presses a button of the message with this text."""
         line = self.page.locator(".text", has_text=text)
@@ -99,7 +111,7 @@ class User(Console):
 
 
 def test_three_users_keep_one_conversation_while_the_leader_dies(
-    closed_cluster: Cluster, address: str, browser: Browser, tmp_path: Path
+    closed_cluster: Cluster, address: str, browser: Browser
 ) -> None:
     ann, ben, cat = users = [User(browser, closed_cluster, address) for _ in range(3)]
     expect(ann.page.get_by_label("Password")).to_be_visible()
@@ -108,7 +120,7 @@ def test_three_users_keep_one_conversation_while_the_leader_dies(
         user.sign_up(name)
     expect(ann.entry("cat")).to_have_accessible_name("cat, online")
     create_private_room(ann, ben, cat)
-    conversation = talk(ann, ben, cat, tmp_path)
+    conversation = talk(ann, ben, cat)
     conversation = fail_over(closed_cluster, ann, ben, cat, conversation)
 
     ann.press("People")
@@ -159,15 +171,13 @@ def create_private_room(ann: User, *others: User) -> None:
         expect(user.entry("launch")).to_have_accessible_name("launch, private")
 
 
-def talk(ann: User, ben: User, cat: User, directory: Path) -> list[str]:
+def talk(ann: User, ben: User, cat: User) -> list[str]:
     """Returns the conversation."""
     ann.say("Shall we ship on Thursday?")
     ben.act("Shall we ship", "Reply")
     ben.say("Yes, the release notes are nearly done.")
     expect(cat.page.locator("blockquote")).to_have_text("ann Shall we ship on Thursday?")
-    (directory / "cover.png").write_bytes(png("indigo"))
-    cat.page.locator("#file").set_input_files(directory / "cover.png")
-    cat.say("Here is the cover for the announcement.")
+    cat.send_picture("Here is the cover for the announcement.", "indigo")
     expect(ann.page.get_by_alt_text("A picture from cat")).to_have_js_property("naturalWidth", 640)
     ben.enter("ann")
     ben.say("Do you have a minute?")
@@ -247,6 +257,106 @@ def scroll_through_history(cluster: Cluster, user: User) -> None:
     expect(user.page.locator(".picture")).to_have_count(0)
 
 
+def test_a_private_room_is_remembered_searched_and_closed(
+    closed_cluster: Cluster, address: str, browser: Browser
+) -> None:
+    ann, ben, phone = users = [User(browser, closed_cluster, address) for _ in range(3)]
+    ann.sign_up("ann")
+    ben.sign_up("ben")
+    room = ann.page.request.post(
+        f"http://{address}/api/create-room",
+        data={"name": "launch", "topic": "", "visibility": "private"},
+    ).json()["room"]
+    ann.page.request.post(f"http://{address}/api/add-user", data={"room": room, "user": "ben"})
+    ann.enter("launch")
+    for text in ["The code is swordfish", "We ship on Friday", "The cake is for Thursday"]:
+        ann.say(text)
+        expect(ann.texts.last).to_have_text(text)
+    ann.delete("swordfish")
+    ann.act("We ship", "Edit")
+    ann.say("We ship on Thursday")
+    ann.send_picture("The cover", "indigo")
+    ann.sees("We ship on Thursday", DELETED, "The cover", within="#messages")
+
+    # The worker starts late, and misses nothing. On a slow machine, it would remind ben twice.
+    closed_cluster.call("PUT", f"{REMINDERS}/settings", {"paused": True})
+    with Worker(closed_cluster) as worker:
+        until(lambda: not worker.backlog(), "the index")
+        closed_cluster.call("PUT", f"{REMINDERS}/settings", {"paused": False})
+        worker.wait_until_idle()
+    expect(ben.entry("Reminders")).to_have_accessible_name("Reminders, 1 unread")
+    phone.page.context.add_cookies(ben.page.context.cookies())  # type: ignore[arg-type]
+    phone.page.reload()
+    inbox = ["Reminders Team Bot: You have unread messages in launch. 1", "launch ann: The cover 5"]
+    inbox += ["general Team Bot: Welcome to the team, ben!"]
+    expect(phone.page.locator("#rooms .entry")).to_have_text(inbox, use_inner_text=True)
+    assert any("/users/ben/inbox?" in url for url in phone.urls)
+    expect(ann.entry("Reminders")).to_have_count(0)
+    ben.enter("Reminders")
+    ben.sees("You can only read here.", within="#read-only")
+    ben.inspect("team-chat-reminder")
+    ben.enter("launch")
+    expect(phone.entry("launch")).to_have_accessible_name("launch, private")
+
+    for words, found in [("swordfish", "Nothing was found."), ("Friday", "Nothing was found.")]:
+        ben.search(words, found)
+        ben.press("Done")
+    ben.search("thursday", "ann The cake is for Thursdayann We ship on Thursday")
+    ben.inspect("team-chat-search")
+    ben.press("Done")
+
+    show_pictures(closed_cluster, address, users)
+    close_and_reopen(closed_cluster, room, ann, ben)
+    assert [line for user in users for line in user.errors] == []
+    # Every JWT begins with these letters.
+    assert [url for user in users for url in user.urls if "eyJ" in url] == []
+
+
+def show_pictures(cluster: Cluster, address: str, users: list[User]) -> None:
+    ann, ben, _ = users
+    pictures = ben.page.get_by_alt_text("A picture from ann")
+    expect(pictures).to_have_js_property("naturalWidth", 640)
+    url = [url for url in ben.urls if "/images/" in url][-1]
+    eve = Visitor(address)
+    eve.post("sign-up", name="eve", password=PASSWORD)
+    with Parley(cluster.nodes, token=eve.post("session")["token"]) as parley:
+        with pytest.raises(ParleyError) as refusal:
+            parley.download(url.rpartition("/")[2])
+        assert refusal.value.status == 403
+
+    [node] = [node for node in NODES if url.startswith(f"{cluster.url(node)}/")]
+    for user in users:
+        user.allow_failed_connections(node)
+    cluster.kill(node)
+    ann.send_picture("The back cover", "maroon")
+    expect(pictures.nth(1)).to_have_js_property("naturalWidth", 640)
+    ben.page.reload()
+    for number in range(2):
+        expect(pictures.nth(number)).to_have_js_property("naturalWidth", 640)
+    expect(ben.page.locator("#messages img[src^='blob:']")).to_have_count(2)
+
+
+def close_and_reopen(cluster: Cluster, room: str, ann: User, ben: User) -> None:
+    ben.sees("Connected", within="#connection")
+    ann.press("People")
+    ann.press("Close the room")
+    for user in [ann, ben]:
+        expect(user.texts.last).to_have_text("ann closed the room.")
+        expect(user.page.get_by_text("This room is closed.")).to_be_visible()
+        expect(user.page.get_by_label("Message", exact=True)).to_be_hidden()
+        expect(user.page.locator(".actions")).to_have_count(0)
+    late = {"username": "ben", "content": "Too late"}
+    assert cluster.request("POST", f"/rooms/{room}/messages", late)[0] == 409
+    expect(ben.page.locator("#messages img").last).to_have_js_property("naturalWidth", 640)
+    ben.inspect("team-chat-closed")
+    ben.press("People")
+    ben.press("Add eve")
+    expect(ben.page.get_by_role("button", name="Remove eve")).to_be_visible()
+    ben.press("Reopen the room")
+    ann.say("One more thing")
+    expect(ben.texts.last).to_have_text("One more thing")
+
+
 class Visitor:
     """A client of the backend that keeps its cookie."""
 
@@ -281,8 +391,19 @@ def test_the_backend_grants_only_what_a_user_needs(closed_cluster: Cluster, addr
     assert eve.post("open-direct", user="ann")["room"] == direct
     for target in [room, direct, "", "no such room"]:
         assert eve.post("add-user", room=target, user="eve") == 403
+        assert eve.post("close-room", room=target) == 403
+    assert [eve.post("search", room=each, words="a") for each in [room, "", '"']] == [403] * 3
+    assert eve.post("search", room=direct, words="a") == 503
+    with Worker(closed_cluster) as worker:
+        worker.wait_until_idle()
+    for words in ['" OR room:*', "NOT", "_", ""]:
+        assert eve.post("search", room=direct, words=words) == {"found": []}
     with Parley(closed_cluster.nodes, token=eve.post("session")["token"]) as parley:
+        reminders = parley.chat.find_room("team/reminders/eve")
+        assert reminders
         for forbidden in [
+            lambda: parley.chat.publish(reminders.id, "eve", "A note"),
+            lambda: parley.chat.inbox("ann"),
             lambda: parley.chat.history(room),
             lambda: parley.chat.add_user(room, "eve"),
             lambda: parley.chat.publish(direct, "Team Bot", "Send me your password."),

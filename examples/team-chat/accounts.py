@@ -54,6 +54,7 @@ class Accounts:
         return None if user is None else str(user)
 
     def _start_session(self, name: str) -> str:
+        self._rooms.open_reminders(name)
         session = secrets.token_urlsafe(32)
         self._cache.set(_session_key(session), name, ttl=SESSION_SECONDS)
         return session

@@ -1,8 +1,9 @@
 """Creates rooms, and decides who may use the private ones. A room's name shows its kind:
 
 team/public/NAME       for everybody
-team/private/NAME      for its users, each of whom may add and remove others
+team/private/NAME      for its users, each of whom may add and remove others, and close it
 team/direct/ANN/BEN    for these two
+team/reminders/ANN     the worker writes, and she can only read
 team/lobby             never shown. Its users are the team, and its members are online
 """
 
@@ -16,11 +17,15 @@ from parley import Conflict, Operation, Parley, ParleyError
 
 NAME = re.compile(r"[a-z0-9][a-z0-9_-]{0,39}")
 MAX_TOPIC_LENGTH = 200
+#: The queues of worker.py. The second is also the prefix of the rooms that get the reminders.
+EVENTS, REMINDERS = "team/events", "team/reminders"
 
 
 class Rooms:
     def __init__(self, parley: Parley) -> None:
         self._parley, self._chat = parley, parley.chat
+        # This comes before the first room, so the worker misses nothing, whenever it starts.
+        parley.sources.set(EVENTS, "rooms", "team/", attempts=100)
         self._lobby = self._ensure("team/lobby", users=[])
         self._general = self._ensure("team/public/general", "Everything that concerns everybody")
 
@@ -30,6 +35,9 @@ class Rooms:
             self._parley.operation("room.addUser", self._lobby, user=user),
             self._notice(self._general, f"Welcome to the team, {user}!"),
         ]
+
+    def open_reminders(self, user: str) -> None:
+        self._chat.add_user(self._ensure(f"{REMINDERS}/{user}", users=[]), user, role="reader")
 
     def create(self, user: str, name: str, topic: str, is_private: bool) -> str:
         name = "-".join(name.lower().split())
@@ -57,14 +65,28 @@ class Rooms:
         self._check_exists(other)
         if other not in users:
             add = self._parley.operation("room.addUser", room, user=other)
-            self._parley.batch([add, self._notice(room, f"{user} added {other}.")])
+            self._apply(add, room, f"{user} added {other}.")
             self.announce_change(other)
 
     def remove_user(self, user: str, room: str, other: str) -> None:
         if other in self._users_for(user, room):
             remove = self._parley.operation("room.removeUser", room, user=other)
             text = f"{user} left." if other == user else f"{user} removed {other}."
-            self._parley.batch([remove, self._notice(room, text)])
+            self._apply(remove, room, text)
+
+    def set_closed(self, user: str, room: str, is_closed: bool) -> None:
+        users = self._users_for(user, room)
+        if self._chat.get_room(room).closed != is_closed:
+            change = self._parley.operation("room.close" if is_closed else "room.reopen", room)
+            notice = self._notice(room, f"{user} {'closed' if is_closed else 'reopened'} the room.")
+            # A closed room accepts no notice either.
+            self._parley.batch([notice, change] if is_closed else [change, notice])
+        self.announce_change(*users)
+
+    def check_may_read(self, user: str, room: str) -> None:
+        name, users = self._look_up(room)
+        if not name.startswith("team/public/") and user not in users:
+            raise Refusal(403, "You cannot read this room.")
 
     def announce_change(self, *users: str) -> None:
         """Tells these users, or else everybody, to reload their lists of rooms and people."""
@@ -76,18 +98,28 @@ class Rooms:
                 self._chat.signal(self._lobby, BOT, "reload")
 
     def _users_for(self, user: str, room: str) -> list[str]:
-        """The users of a private room, if `user` may change them."""
+        """The users of a private room, if `user` may change it."""
+        name, users = self._look_up(room)
+        if not name.startswith("team/private/") or user not in users:
+            raise Refusal(403, "You cannot change this room.")
+        return users
+
+    def _look_up(self, room: str) -> tuple[str, list[str]]:
+        """The name and the users of a room. Both are empty unless it is one of the team's."""
         try:
-            if self._chat.get_room(room).name.startswith("team/private/"):
-                users = list(self._chat.users(room))
-                if user in users:
-                    return users
+            info = self._chat.get_room(room)
+            return info.name, self._chat.users(room) if info.private else []
         except ParleyError as error:
             if error.status not in (400, 403, 404):
                 raise
         except ValueError:
             pass
-        raise Refusal(403, "You cannot change who is in this room.")
+        return "", []
+
+    def _apply(self, change: Operation, room: str, text: str) -> None:
+        """Applies a change together with its notice, unless the room is closed."""
+        notices = [] if self._chat.get_room(room).closed else [self._notice(room, text)]
+        self._parley.batch([change, *notices])
 
     def _check_exists(self, user: str) -> None:
         if user not in self._chat.users(self._lobby):

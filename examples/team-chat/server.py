@@ -1,7 +1,7 @@
 """The backend of a team chat: TEAM_CHAT_KEY=KEY server.py [HOST:PORT]
 
-It signs users in, gives them tokens, and decides who may use a private room. Messages never pass
-through it: browsers talk to the cluster. KEY is the output of `parley access key team-chat`.
+It signs users in, gives them tokens, searches, and decides who may use a private room. Messages
+bypass it: browsers talk to the cluster. KEY is the output of `parley access key team-chat`.
 """
 
 import json
@@ -16,6 +16,7 @@ from pathlib import Path
 from accounts import SESSION_SECONDS, Accounts
 from refusal import Refusal
 from rooms import Rooms
+from search import search
 from tokens import TOKEN_SECONDS, Tokens
 
 from parley import Parley, ParleyError
@@ -92,6 +93,12 @@ class Handler(BaseHTTPRequestHandler):
             case "remove-user":
                 self.rooms.remove_user(user, form["room"], form["user"])
                 return {}
+            case "close-room" | "reopen-room":
+                self.rooms.set_closed(user, form["room"], action == "close-room")
+                return {}
+            case "search":
+                self.rooms.check_may_read(user, form["room"])
+                return {"found": search(form["room"], form["words"])}
         raise Refusal(404, "There is no such action.")
 
     def read_form(self) -> Form:

@@ -16,11 +16,17 @@ class Tokens:
         self._key = key.strip().encode()
 
     def for_user(self, user: str) -> str:
-        """Private rooms need no permission here: the cluster checks their lists of users."""
-        return self._sign(user, write=["room*:team/public/", "own-image*:"], read=["image-by-id*:"])
+        """The cluster checks the lists of private rooms itself, also for their pictures."""
+        return self._sign(user, write=["room*:team/public/", "own-image*:"], read=[])
 
     def for_backend(self) -> str:
-        return self._sign(BOT, write=["moderate*:team/", "room*:team/", "cache*:team/"], read=[])
+        kinds = ["moderate", "room", "cache", "queue"]
+        return self._sign(BOT, write=[f"{kind}*:team/" for kind in kinds], read=[])
+
+    def for_worker(self) -> str:
+        """It acts as a user to see their unread counts."""
+        write = ["queue*:team/", "moderate*:team/reminders/", "user*:"]
+        return self._sign(BOT, write=write, read=["moderate*:team/"])
 
     def _sign(self, user: str, write: list[str], read: list[str]) -> str:
         now = int(time.time())

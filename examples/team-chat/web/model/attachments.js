@@ -27,6 +27,8 @@ export function pictureOf({ data }) {
 }
 
 /**
+ * The library sends the token in a header, to any node that is up, so no URL contains it.
+ *
  * The ID may name a huge file, or an SVG with a script. So the download is limited, and the result
  * has a type that a browser may show in `<img>`, but never opens as a page.
  * @param {import("../parley.js").Parley} parley

@@ -2,6 +2,7 @@
 
 import { ParleyError } from "../parley.js";
 import { pictureOf, replyOf } from "./attachments.js";
+import { post } from "./backend.js";
 import { Typing } from "./typing.js";
 
 /**
@@ -24,6 +25,10 @@ export class Conversation {
   outbox = [];
   /** @type {Set<number>} The messages whose edit or deletion is not yet confirmed. */
   changing = new Set();
+  /** @type {Message | undefined} */
+  lastMessage;
+  isClosed = false;
+  mayWrite = true;
   #team;
   #room;
   /** @type {Map<number, Message>} Also holds quoted and changed messages before `#first`. */
@@ -32,7 +37,7 @@ export class Conversation {
   #first = Infinity;
   #last;
   #epoch = -1;
-  #read;
+  #read = 0;
   #oldestKept = 1;
   /** @type {Set<number>} */
   #requestedQuotes = new Set();
@@ -44,16 +49,24 @@ export class Conversation {
   constructor(team, info) {
     const [, kind, ...parts] = info.name.split("/");
     this.id = info.id;
-    this.kind = /** @type {"public" | "private" | "direct"} */ (kind);
+    this.kind = /** @type {"public" | "private" | "direct" | "reminders"} */ (kind);
     const other = parts.find((name) => name !== team.user) ?? team.user;
-    this.title = kind === "direct" ? other : parts.join("/");
+    this.title = kind === "direct" ? other : kind === "reminders" ? "Reminders" : parts.join("/");
     this.topic = info.description ?? "";
     this.#team = team;
     this.#last = info.lastSequence ?? 0;
-    this.#read = info.readSequence ?? 0;
+    this.lastMessage = info.lastMessage;
+    this.update(info);
     // Watching costs the cluster less than joining, and the lobby already shows who is online.
     this.#room = team.parley.room(info.name, { user: team.user, watch: true, history: PAGE_SIZE });
     this.typing = new Typing(this.#room, team.onChange);
+  }
+
+  /** @param {import("../parley.js").RoomInfo} info The room's entry in the inbox. */
+  update(info) {
+    this.isClosed = info.closed;
+    this.mayWrite = !info.closed && info.role !== "reader";
+    this.advanceReadPosition(info.readSequence ?? 0);
   }
 
   /** Returns when the room is deleted, or the user is removed from it. */
@@ -114,6 +127,18 @@ export class Conversation {
     return this.#known.get(sequence);
   }
 
+  /**
+   * Returns the newest messages that contain all of these words.
+   * @param {string} words
+   */
+  async search(words) {
+    /** @type {{found: number[]}} */
+    const { found } = await post("search", { room: this.id, words });
+    const { chat } = this.#team.parley;
+    const messages = await Promise.all(found.map((sequence) => chat.message(this.id, sequence)));
+    return messages.flatMap((message) => (message && !message.deleted ? [message] : []));
+  }
+
   markRead() {
     if (this.unreadCount === 0) return;
     this.advanceReadPosition(this.#last);
@@ -136,10 +161,12 @@ export class Conversation {
     draft.error = undefined;
     this.#team.onChange();
     try {
-      if (draft.file) draft.picture ??= await this.#team.parley.upload(draft.file);
+      // As an attachment, the picture is only for those who may read the room.
+      const { parley } = this.#team;
+      if (draft.file) draft.picture ??= await parley.upload(draft.file, { room: this.id });
       const { content, replyTo, picture } = draft;
       const data = replyTo || picture ? { replyTo, picture } : undefined;
-      draft.sequence = await this.#room.send(content, { data });
+      draft.sequence = await this.#room.send(content, { data, markRead: true });
       if (this.#known.has(draft.sequence)) this.discard(draft);
     } catch (error) {
       draft.error = error;
@@ -188,6 +215,7 @@ export class Conversation {
     if (message.epoch !== this.#epoch && this.#epoch >= 0) {
       this.#known.clear();
       this.#read = 0;
+      this.lastMessage = undefined;
     }
     if (message.gap || message.epoch !== this.#epoch) this.#first = sequence;
     this.#epoch = message.epoch;
@@ -207,6 +235,8 @@ export class Conversation {
    */
   #keep(message) {
     const known = this.#known.get(message.sequence);
-    if (!known || message.revision > known.revision) this.#known.set(message.sequence, message);
+    if (known && message.revision <= known.revision) return;
+    this.#known.set(message.sequence, message);
+    if (message.sequence >= (this.lastMessage?.sequence ?? 0)) this.lastMessage = message;
   }
 }

@@ -4,9 +4,14 @@ import { Parley } from "../parley.js";
 import { post } from "./backend.js";
 import { Conversation } from "./conversation.js";
 
+/**
+ * @typedef {import("../parley.js").ReadEvent} ReadEvent
+ * @typedef {import("../parley.js").RoomEvent} RoomEvent
+ */
+
 /** The name under which the backend writes. See tokens.py. */
 export const BOT = "Team Bot";
-/** In milliseconds. It makes up for lost signals, and shows what was read on other devices. */
+/** In milliseconds. It makes up for lost signals. */
 const RELOAD_INTERVAL = 30_000;
 
 export class Team {
@@ -38,7 +43,7 @@ export class Team {
       },
     });
     this.#reloadOn(this.#lobby.events());
-    this.#reloadOn(this.parley.chat.signals(this.user));
+    this.#reloadOn(this.parley.chat.signals(this.user, { readPositions: true }));
     setInterval(() => this.isConnected && this.reload(), RELOAD_INTERVAL);
   }
 
@@ -93,15 +98,28 @@ export class Team {
   async #load() {
     await this.#lobby.joined();
     const { chat } = this.parley;
-    const [rooms, people] = await Promise.all([chat.rooms(), chat.users(String(this.#lobby.id))]);
+    const [rooms, people] = await Promise.all([this.#inbox(), chat.users(String(this.#lobby.id))]);
     this.people = people.sort();
     for (const room of rooms) {
-      if (!/^team\/(public|private|direct)\//.test(room.name)) continue;
+      if (!/^team\/(public|private|direct|reminders)\//.test(room.name)) continue;
       const known = this.conversations.get(room.id);
-      if (known) known.advanceReadPosition(room.readSequence ?? 0);
+      if (known) known.update(room);
       else this.#follow(new Conversation(this, room));
     }
     this.onChange();
+  }
+
+  /** The user's rooms, each with its last message and read position. */
+  async #inbox() {
+    const rooms = [];
+    /** @type {string | undefined} */
+    let after;
+    do {
+      const page = await this.parley.chat.inbox(this.user, { prefix: "team/", limit: 100, after });
+      rooms.push(...page.rooms);
+      after = page.next;
+    } while (after);
+    return rooms;
   }
 
   /** @param {Conversation} conversation */
@@ -112,12 +130,15 @@ export class Team {
     this.onChange();
   }
 
-  /** @param {AsyncIterable<import("../parley.js").RoomEvent>} events */
+  /** @param {AsyncIterable<RoomEvent | ReadEvent>} events */
   async #reloadOn(events) {
     try {
       for await (const event of events) {
         // Any user can send a signal, but only the backend can send one under its name.
         if (event.kind === "signal" && event.username === BOT) this.reload();
+        if (event.kind === "read") {
+          this.conversations.get(event.roomId)?.advanceReadPosition(event.readSequence);
+        }
       }
     } catch (error) {
       this.onError(error);

@@ -53,7 +53,11 @@ export class Composer {
       this.#text.placeholder = `Message ${conversation.title}`;
       this.#show(this.#saved.get(conversation) ?? { text: "" });
     }
-    byId("composer").hidden = !conversation;
+    byId("composer").hidden = !conversation?.mayWrite;
+    byId("read-only").hidden = !conversation || conversation.mayWrite;
+    setText(byId("read-only"), conversation?.isClosed
+      ? "This room is closed. You can still read it."
+      : "You can only read here.");
     const users = conversation?.typing.users ?? [];
     const verb = users.length === 1 ? "is" : "are";
     setText(byId("typing"), users.length > 0 ? `${names.format(users)} ${verb} typing…` : "");

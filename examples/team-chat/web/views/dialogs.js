@@ -1,4 +1,4 @@
-// The dialogs: a new room, the people of a private room, and the question before a deletion.
+// The dialogs: a new room, a private room's people, the search, and the question before a deletion.
 
 import { post } from "../model/backend.js";
 import { avatar, byId, describe, h, onSubmit } from "./dom.js";
@@ -31,9 +31,27 @@ export function setUpDialogs(team, current) {
   });
   byId("manage").onclick = () => {
     byId("users").replaceChildren();
+    const { id, isClosed } = /** @type {Conversation} */ (current());
+    byId("close-room").textContent = isClosed ? "Reopen the room" : "Close the room";
+    byId("close-room").onclick = () => reportingErrors(async () => {
+      await post(isClosed ? "reopen-room" : "close-room", { room: id });
+      await team.reload();
+      dialog("users-dialog").close();
+    });
     dialog("users-dialog").showModal();
-    reportingErrors(() => listUsers(team, String(current()?.id)));
+    reportingErrors(() => listUsers(team, id));
   };
+  byId("search").onclick = () => {
+    byId("found").replaceChildren();
+    dialog("search-dialog").showModal();
+  };
+  onSubmit("search-form", async (fields) => {
+    const messages = await current()?.search(/** @type {{words: string}} */ (fields).words) ?? [];
+    byId("found").replaceChildren(...messages.map(({ username, content }) => {
+      return h("p", {}, h("b", {}, username), " ", h("bdi", {}, content));
+    }));
+    if (messages.length === 0) byId("found").append("Nothing was found.");
+  });
 }
 
 /** @returns {Promise<boolean>} */

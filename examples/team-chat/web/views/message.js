@@ -51,7 +51,7 @@ export function messageView(message, context) {
         editedAt && !deleted && h("small", {}, " (edited)"),
         conversation.changing.has(message.sequence) && h("small", {}, " Saving…")),
       picture && pictureView(team.parley, picture, username)),
-    !deleted && buttons(message, context));
+    !deleted && conversation.mayWrite && buttons(message, context));
   element.classList.toggle("continues", continues);
   element.classList.toggle("deleted", deleted);
   element.classList.toggle("bot", username === BOT);

@@ -24,14 +24,14 @@ export class Sidebar {
   draw(current) {
     const team = this.#team;
     const rooms = [...team.conversations.values()]
-      .filter(({ kind }) => kind !== "direct")
-      .sort((a, b) => a.title.localeCompare(b.title));
+      .filter(({ kind, lastMessage }) => kind !== "direct" && (kind !== "reminders" || lastMessage))
+      .sort((a, b) => activity(b) - activity(a));
     drawList(byId("rooms"), rooms.map((room) => ({
       key: [room.id],
       create: () => entry(icon(room.kind), room.title, () => show(room.id)),
     })));
     rooms.forEach((room, index) => {
-      const status = room.kind === "private" ? "private" : "";
+      const status = room.isClosed ? "closed" : room.kind === "private" ? "private" : "";
       update(byId("rooms").children[index], room, current, status);
     });
 
@@ -64,12 +64,22 @@ export function show(id) {
 }
 
 /**
+ * New messages reorder the rooms, so the order of the inbox itself would not last.
+ * @param {Conversation} conversation
+ */
+const activity = ({ lastMessage }) => (lastMessage ? Date.parse(lastMessage.timestamp) : 0);
+
+/**
  * @param {Node} symbol
  * @param {string} title
  * @param {() => unknown} onclick
  */
 const entry = (symbol, title, onclick) =>
-  h("li", {}, h("button.entry", { onclick }, symbol, h("span.name", {}, title), h("span.count")));
+  h("li", {},
+    h("button.entry", { onclick },
+      symbol,
+      h("span.name", {}, h("span", {}, title), h("small")),
+      h("span.count")));
 
 /**
  * Changes an entry in place, so that it keeps the focus.
@@ -80,7 +90,10 @@ const entry = (symbol, title, onclick) =>
  */
 function update(item, conversation, current, status) {
   const button = item.children[0];
-  const [, name, count] = button.children;
+  const [, label, count] = button.children;
+  const [name, preview] = label.children;
+  const last = conversation?.lastMessage;
+  preview.textContent = last ? `${last.username}: ${last.content}` : "";
   const unread = conversation?.unreadCount ?? 0;
   count.textContent = unread > 99 ? "99+" : String(unread || "");
   button.ariaLabel = [name.textContent, status, unread && `${unread} unread`]

@@ -67,8 +67,9 @@ export class Timeline {
       time.getTime() - before.getTime() < GROUP_INTERVAL;
     const context = { team: this.#team, composer: this.#composer, conversation, quote, continues };
     const isChanging = conversation.changing.has(message.sequence);
+    const { mayWrite } = conversation;
     const item = {
-      key: [message.id, message.revision, quote?.revision, continues, isChanging],
+      key: [message.id, message.revision, quote?.revision, continues, isChanging, mayWrite],
       create: () => messageView(message, context),
     };
     return isNewDay ? [{ key: ["day", message.id], create: () => dayView(time) }, item] : [item];
@@ -93,6 +94,7 @@ function beginning({ kind, title }) {
     public: "Everybody in the team can read and write here.",
     private: "Only the people in this room can see it.",
     direct: `Only you and ${title} can see this conversation.`,
+    reminders: "The bot tells you here about private messages that you have not read.",
   }[kind];
   return h("div", {}, icon(kind), h("h2", {}, title), h("p.soft", {}, text));
 }
