@@ -7,12 +7,16 @@ extension ImageView {
         if let known, known == "*" || known.contains(tag) {
             return (HTTPResponse(HTTPStatus(304), fields: ["ETag": tag], body: []), 0..<0)
         }
+        let name = fileName
+        let type = Self.mediaType(of: name)
+        let disposition =
+            (type.isInline ? "inline" : "attachment") + Self.dispositionParameters(name)
         var head = HTTPResponse(
             .ok,
             fields: [
-                "Content-Type": type, "Accept-Ranges": "bytes", "ETag": tag,
+                "Content-Type": type.name, "Accept-Ranges": "bytes", "ETag": tag,
                 // An uploaded file must never be shown as a page of this server.
-                "X-Content-Type-Options": "nosniff", "Content-Disposition": "inline",
+                "X-Content-Type-Options": "nosniff", "Content-Disposition": disposition,
             ])
         var range = 0..<length
         if let text, text.hasPrefix("bytes="), !text.contains(",") {
@@ -39,14 +43,61 @@ extension ImageView {
         return (head, range)
     }
 
-    private var type: String {
+    /// The name without directories, and without characters that control a terminal or the
+    /// direction of text, which can disguise an extension (RFC 6266, 4.3).
+    private var fileName: String {
+        let scalars = name.unicodeScalars
+        let base = scalars.split(omittingEmptySubsequences: false) { $0 == "/" || $0 == "\\" }.last
+        var clean = String.UnicodeScalarView()
+        for scalar in base ?? scalars[...] {
+            switch scalar.value {
+            case 0..<0x20, 0x7F...0x9F, 0x61C, 0x200E, 0x200F, 0x202A...0x202E, 0x2066...0x2069:
+                break
+            default: clean.append(scalar)
+            }
+        }
+        return clean.allSatisfy { $0 == "." || $0 == " " } ? "" : String(clean)
+    }
+
+    /// The parameters of `Content-Disposition`, as RFC 6266 advises in appendix D: `filename` in
+    /// ASCII, followed by `filename*` (RFC 8187, 3.2) if that has changed the name.
+    private static func dispositionParameters(_ name: String) -> String {
+        guard !name.isEmpty else { return "" }
+        let fallback = name.unicodeScalars.map { scalar -> UInt8 in
+            scalar.isASCII && scalar != "\"" && scalar != "%" ? UInt8(scalar.value) : 0x5F
+        }
+        let plain = "; filename=\"\(String(decoding: fallback, as: UTF8.self))\""
+        guard !fallback.elementsEqual(name.utf8) else { return plain }
+        let encoded = name.utf8.map { byte -> String in
+            switch Unicode.Scalar(byte) {
+            case "0"..."9", "A"..."Z", "a"..."z", "-", ".", "_", "~": String(Unicode.Scalar(byte))
+            default: "%" + String(byte, radix: 16, uppercase: true)
+            }
+        }
+        return plain + "; filename*=UTF-8''" + encoded.joined()
+    }
+
+    /// Lists only types that cannot run a script in the origin that shows them. The disposition
+    /// would not be enough: a page that fetches the image into a blob URL keeps only its type.
+    private static func mediaType(of name: String) -> (name: String, isInline: Bool) {
         switch name.split(separator: ".").last?.lowercased() {
-        case "png": "image/png"
-        case "jpg", "jpeg": "image/jpeg"
-        case "gif": "image/gif"
-        case "bmp": "image/bmp"
-        case "webp": "image/webp"
-        default: "application/octet-stream"
+        case "png": ("image/png", true)
+        case "jpg", "jpeg": ("image/jpeg", true)
+        case "gif": ("image/gif", true)
+        case "bmp": ("image/bmp", true)
+        case "webp": ("image/webp", true)
+        case "avif": ("image/avif", true)
+        case "pdf": ("application/pdf", true)
+        case "txt", "log": ("text/plain; charset=utf-8", true)
+        case "mp3": ("audio/mpeg", true)
+        case "m4a": ("audio/mp4", true)
+        case "ogg": ("audio/ogg", true)
+        case "wav": ("audio/wav", true)
+        case "mp4": ("video/mp4", true)
+        case "webm": ("video/webm", true)
+        case "csv": ("text/csv", false)
+        case "zip": ("application/zip", false)
+        default: ("application/octet-stream", false)
         }
     }
 }

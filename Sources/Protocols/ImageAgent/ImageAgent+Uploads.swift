@@ -29,6 +29,9 @@ extension ImageAgent {
             advanceUpload(connection, &node)
         case .discard: uploads.removeValue(forKey: connection)
         case .read(let id, let offset, let count):
+            guard node.roomAllows(.read, ofImage: id, for: connection) else {
+                return reply(.failed(.forbidden), to: connection, &node)
+            }
             let reader = Reader(
                 connection: connection, id: id, offset: offset, count: count, since: node.now)
             read(reader, &node)
@@ -67,6 +70,9 @@ extension ImageAgent {
         if let owner = upload.requiredOwner,
             node.state.images[upload.id]?.isOwned(by: owner) == false
         {
+            return end(connection, .failed(.forbidden), &node)
+        }
+        guard node.roomAllows(.write, ofImage: upload.id, for: connection) else {
             return end(connection, .failed(.forbidden), &node)
         }
         switch answer {
@@ -126,6 +132,9 @@ extension ImageAgent {
         }
         // No member stores a piece of an image that has been removed or has expired.
         guard node.state.images[upload.id] != nil else { return end(connection, .notFound, &node) }
+        guard node.roomAllows(.write, ofImage: upload.id, for: connection) else {
+            return end(connection, .failed(.forbidden), &node)
+        }
         uploads.update(connection) {
             // Time spent waiting for the client does not count as a stall.
             if $0.bufferedCount == 0 { $0.lastProgressAt = node.now }

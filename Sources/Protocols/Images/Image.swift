@@ -17,6 +17,8 @@ public struct Image: ExpiringValue {
     package var expiresAt: ClusterTime?
     /// The caller that began the upload, if it had a token. Snapshots store it as a separate part.
     var owner: String?
+    /// The room that the image is attached to. Snapshots store it as a separate part.
+    package internal(set) var room: UniqueID?
 
     /// All bytes are safe.
     public var isComplete: Bool { offset == length }
@@ -24,7 +26,7 @@ public struct Image: ExpiringValue {
     /// Estimated memory use. The content itself is in files.
     public var weight: Int {
         400 + name.utf8.count + metadata.utf8.count + pieces.count * 80 + holders.count * 16
-            + (owner?.utf8.count ?? 0)
+            + (owner?.utf8.count ?? 0) + (room == nil ? 0 : 64)
     }
     /// A digest of the pieces' hashes, for the `ETag`; 0 until the image is complete.
     private(set) var tag: UInt64 = 0
@@ -62,7 +64,7 @@ public struct Image: ExpiringValue {
         members.count { holders[$0] ?? 0 >= offset } > members.count / 2
     }
 
-    /// Writes all fields except the owner.
+    /// Writes all fields except the owner and the room.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: length, name, metadata, at, Array(pieces), lease, expiresAt)
         writer.write(count: holders.count)

@@ -72,6 +72,24 @@ public struct NewImage: Wire {
         self.at = at
     }
 
+    /// The name in `Upload-Metadata` of the room that an image is attached to.
+    public static let roomKey = "parley-room"
+
+    /// The room that the metadata names, if any.
+    public var room: UniqueID? { roomText.flatMap { UniqueID($0) } }
+
+    /// The metadata names a room by something that is not an ID.
+    package var hasInvalidRoom: Bool { roomText.map { UniqueID($0) == nil } ?? false }
+
+    /// Decodes only one pair, because every node does this and there may be 2,000 of them.
+    private var roomText: String? {
+        let pair = metadata.utf8.split(separator: UInt8(ascii: ",")).last {
+            $0.drop { $0 == 0x20 }.prefix { $0 != 0x20 }.elementsEqual(Self.roomKey.utf8)
+        }
+        guard let pair else { return nil }
+        return Self.values(inMetadata: String(decoding: pair, as: UTF8.self))?[Self.roomKey]
+    }
+
     /// Parses an `Upload-Metadata` field (tus 1.0, Creation); nil if it is malformed.
     public static func values(inMetadata metadata: String) -> [String: String]? {
         guard !TextRules.hasASCIIControl(metadata) else { return nil }
@@ -189,12 +207,16 @@ public enum ImageAnswer: Wire {
     case appointed(Coordinator)
     /// The progress of the image.
     case state(ImageView)
-    /// Complete images, ordered by id. `next` is the first that did not fit.
+    /// Complete images, or all images of an owner, ordered by id. `next` is the first that did not fit.
     case list([NamedImage], next: String?)
     /// Unfinished uploads, ordered by id. `next` is the first that did not fit.
     case uploads([NamedUpload], next: String?)
     /// The upload was rejected because it would exceed the quota or the caller's share of it.
     case overQuota
+    /// The upload was rejected because this cluster does not host its room.
+    case roomNotFound
+    /// The upload was rejected because its room is closed.
+    case roomClosed
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -212,6 +234,8 @@ public enum ImageAnswer: Wire {
         case .list(let images, let next): writer.write(kind: 11, images, next)
         case .uploads(let uploads, let next): writer.write(kind: 12, uploads, next)
         case .overQuota: writer.write(byte: 13)
+        case .roomNotFound: writer.write(byte: 14)
+        case .roomClosed: writer.write(byte: 15)
         }
     }
 
@@ -231,6 +255,8 @@ public enum ImageAnswer: Wire {
         case 11: self = .list(try reader.read(), next: try reader.read())
         case 12: self = .uploads(try reader.read(), next: try reader.read())
         case 13: self = .overQuota
+        case 14: self = .roomNotFound
+        case 15: self = .roomClosed
         default: throw .malformed
         }
     }
@@ -342,57 +368,6 @@ public struct ImageView: Wire {
     }
 }
 
-/// An image in a list.
-public struct NamedImage {
-    public var id: String
-    /// The file name that the client gave.
-    public var name: String
-    /// The length in bytes.
-    public var length: UInt64
-    /// When the upload began.
-    public var at: WallTime
-
-    package init(id: String, name: String, length: UInt64, at: WallTime) {
-        self.id = id
-        self.name = name
-        self.length = length
-        self.at = at
-    }
-}
-
-extension NamedImage: Wire {
-    public func write(to writer: inout ByteWriter) { writer.write(fields: id, name, length, at) }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            id: try reader.read(), name: try reader.read(), length: try reader.read(),
-            at: try reader.read())
-    }
-}
-
-/// An unfinished upload in a list.
-public struct NamedUpload {
-    public var id: String
-    /// Its properties and progress.
-    public var view: ImageView
-    /// The nodes that have all of its safe bytes, according to the log.
-    public var holders: [NodeID]
-
-    package init(id: String, view: ImageView, holders: [NodeID]) {
-        self.id = id
-        self.view = view
-        self.holders = holders
-    }
-}
-
-extension NamedUpload: Wire {
-    public func write(to writer: inout ByteWriter) { writer.write(fields: id, view, holders) }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(id: try reader.read(), view: try reader.read(), holders: try reader.read())
-    }
-}
-
 extension ServiceMessage {
     public static func image(_ id: String, _ command: ImageCommand) -> ServiceMessage {
         ServiceMessage(Images.self, id, command: command)
@@ -400,6 +375,14 @@ extension ServiceMessage {
 
     /// A query about the image with this id, or a list that starts at this id.
     public static func images(_ query: ImageQuery, _ id: String) -> ServiceMessage {
-        ServiceMessage(Images.self, id, query: query)
+        ServiceMessage(Images.self, id, query: ImageLookup(query))
+    }
+
+    /// A list of one caller's images that starts at this id.
+    public static func images(of owner: String, onlyUnfinished: Bool = false, from id: String)
+        -> ServiceMessage
+    {
+        let lookup = ImageLookup(onlyUnfinished ? .uploads : .list, owner: owner)
+        return ServiceMessage(Images.self, id, query: lookup)
     }
 }

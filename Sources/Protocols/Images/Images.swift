@@ -10,6 +10,9 @@
 /// A piece is *safe* when a majority has it on disk and an `add` entry in the log records that.
 /// Each such entry carries the coordinator's epoch. If another coordinator has been appointed
 /// since, the entry is rejected and the node retries.
+///
+/// An image may be attached to a room. The entry that deletes the room only marks it, which hides
+/// all of its images; they are then removed in slices, like expired uploads.
 public struct Images: Service {
     package private(set) var table = ExpiringTable<Image>()
     /// The coordinator appointed by the log.
@@ -28,11 +31,18 @@ public struct Images: Service {
     private var unfinished = OrderedMap<TextKey, Nothing>()
     /// The ids of the other images, so that a list need not skip the uploads.
     private var complete = OrderedMap<TextKey, Nothing>()
+    /// The ids of each caller's images, and of each room's.
+    private var byOwner = OrderedMap<Pair<TextKey, TextKey>, Nothing>()
+    private var byRoom = OrderedMap<Pair<UniqueID, TextKey>, Nothing>()
+    /// The deleted rooms that still have images in `table`, and when they were deleted.
+    private var deletedRooms = OrderedMap<UniqueID, ClusterTime>()
     private var listLimit = StateLimits().imagesPerPage
 
     public static let number: UInt8 = 7
     public static let name = "image"
     public static let since: UInt32 = 4
+    /// The first cluster version in which an image can be attached to a room.
+    public static let roomsSince = RoomChange.since
     /// The maximum length of an image: 64 GiB.
     public static let maxLength: UInt64 = 1 << 36
     public static let maxPiecesPerEntry = 64
@@ -47,7 +57,10 @@ public struct Images: Service {
     public var count: Int { table.count }
     /// Estimated memory use.
     public var byteCount: Int { table.byteCount }
-    public subscript(id: String) -> Image? { table[TextKey(id)] }
+    /// Nil as soon as the image's room is deleted.
+    public subscript(id: String) -> Image? {
+        table[TextKey(id)].flatMap { isInDeletedRoom($0) ? nil : $0 }
+    }
     /// How many bytes of an image are safe.
     public func offset(of id: String) -> UInt64 { self[id]?.offset ?? 0 }
     /// The images, starting at an id.
@@ -74,7 +87,7 @@ public struct Images: Service {
     /// must be well formed, because it is returned in a header.
     public static func isAdmissible(_ command: ImageCommand, for id: String) -> Bool {
         guard let new = command.newImage else { return command == .remove }
-        return NewImage.values(inMetadata: new.metadata) != nil
+        return NewImage.values(inMetadata: new.metadata) != nil && !new.hasInvalidRoom
     }
 
     /// The id becomes part of a file name, so it may contain only letters, digits and hyphens.
@@ -91,19 +104,22 @@ public struct Images: Service {
     public static func isSuccess(_ answer: ImageAnswer) -> Bool {
         switch answer {
         case .made, .taken, .added, .noted, .removed, .appointed: true
-        case .absent, .exists, .superseded, .otherEpoch, .state, .list, .uploads, .overQuota: false
+        case .absent, .exists, .superseded, .otherEpoch, .state, .list, .uploads: false
+        case .overQuota, .roomNotFound, .roomClosed: false
         }
     }
 
     /// Images can be finished and removed even when the state is full.
     public static func traits(of command: ImageCommand) -> CommandTraits {
+        if command.newImage?.room != nil { return CommandTraits(since: roomsSince) }
         if case .makeWithin = command { return CommandTraits(since: CommandLimits.callerSince) }
         return CommandTraits(growsState: command.newImage != nil)
     }
 
     // MARK: - Commands
 
-    /// Changes one image, or appoints the coordinator.
+    /// Changes one image, or appoints the coordinator. `ServiceTable` has checked the room of a new
+    /// image.
     public mutating func apply(
         _ command: ImageCommand, to id: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ImageAnswer> {
@@ -124,10 +140,12 @@ public struct Images: Service {
             var image = Image(
                 new, expiresAt: new.length == 0 ? nil : entry.stamp + entry.limits.uploadExpiry)
             image.owner = entry.caller
+            if entry.version >= Images.roomsSince { image.room = new.room }
             set(key, image)
             return .done(.made)
         }
-        if case .remove = command, table[key] != nil {
+        guard self[id] != nil else { return .done(.absent) }
+        if case .remove = command {
             set(key, nil)
             return .done(.removed)
         }
@@ -191,8 +209,13 @@ public struct Images: Service {
     }
 
     private mutating func set(_ key: TextKey, _ image: Image?) {
-        if let old = table[key] { release(old) }
+        if let old = table[key] {
+            release(old)
+            if image == nil { removeFromIndexes(key, old) }
+        }
         if let image {
+            if let owner = image.owner { byOwner[Pair(TextKey(owner), key)] = Nothing() }
+            if let room = image.room { byRoom[Pair(room, key)] = Nothing() }
             totalLength += image.length
             lengthByOwner.add(Int(image.length), to: image.owner)
         }
@@ -205,6 +228,13 @@ public struct Images: Service {
     private mutating func release(_ image: Image) {
         totalLength -= image.length
         lengthByOwner.add(-Int(image.length), to: image.owner)
+    }
+
+    private mutating func removeFromIndexes(_ key: TextKey, _ image: Image) {
+        if let owner = image.owner { byOwner[Pair(TextKey(owner), key)] = nil }
+        guard let room = image.room else { return }
+        byRoom[Pair(room, key)] = nil
+        if firstImage(of: room) == nil { deletedRooms[room] = nil }
     }
 
     /// Updates the counts of complete and unfinished images. Call with -1 before and 1 after each
@@ -227,20 +257,48 @@ public struct Images: Service {
         }
     }
 
-    /// When the next stalled upload is removed.
-    public var nextExpiry: ClusterTime? { table.nextExpiry }
+    // MARK: - Rooms and expiry
 
-    /// Removes stalled uploads.
+    /// Hides the images of a deleted room.
+    public mutating func react(to change: RoomChange, _ entry: inout AppliedEntry) {
+        guard change.kind == .roomDeleted, firstImage(of: change.room) != nil else { return }
+        deletedRooms[change.room] = entry.stamp
+        entry.work += Work.item
+    }
+
+    private func isInDeletedRoom(_ image: Image) -> Bool {
+        image.room.map(deletedRooms.contains) ?? false
+    }
+
+    private func firstImage(of room: UniqueID) -> TextKey? {
+        var images = byRoom.elements(from: Pair(room, TextKey("")))
+        return images.next().flatMap { $0.key.first == room ? $0.key.second : nil }
+    }
+
+    /// When the next stalled upload, or the next image of a deleted room, is removed.
+    public var nextExpiry: ClusterTime? { earliest(table.nextExpiry, deletedRooms.first?.value) }
+
+    /// Removes stalled uploads, then images of deleted rooms.
     public mutating func expire(_ entry: inout AppliedEntry) {
-        for (key, image) in table.expire(through: entry.stamp, limit: entry.limits.expiriesPerEntry)
-        {
+        let limit = entry.limits.expiriesPerEntry
+        let stalled = table.expire(through: entry.stamp, limit: limit)
+        for (key, image) in stalled {
             release(image)
+            removeFromIndexes(key, image)
             storedLength -= Int(image.offset)
             unfinished.removeValue(forKey: key)
             entry.work += Work.item
             entry.changed.append(ServiceKey(Images.number, key))
         }
+        for _ in stalled.count..<limit {
+            guard let room = deletedRooms.first?.key, let key = firstImage(of: room) else { break }
+            set(key, nil)
+            entry.work += Work.item
+            entry.changed.append(ServiceKey(Images.number, key))
+        }
     }
+
+    // MARK: - Members
 
     /// The images that the other members must fetch before `member` may leave: it has all their
     /// safe bytes, but a majority of the others does not.
@@ -259,7 +317,7 @@ public struct Images: Service {
             image.holders[member] ?? 0 >= image.offset && !image.isHeld(by: others)
         }
         return areComplete
-            ? unfinished.contains { self[$0.key.text].map(isNeeded) ?? false }
+            ? unfinished.contains { table[$0.key].map(isNeeded) ?? false }
             : table.values.contains { isNeeded($0.value) }
     }
 
@@ -287,7 +345,7 @@ public struct Images: Service {
     /// How many images each member has to fetch: complete images, and uploads whose safe bytes are
     /// not on a majority.
     package func missingCounts(among members: [NodeID]) -> [(id: NodeID, count: Int)] {
-        let underReplicated = unfinished.compactMap { self[$0.key.text] }
+        let underReplicated = unfinished.compactMap { table[$0.key] }
             .filter { !$0.isHeld(by: members) }
         return members.map { member in
             let uploads = underReplicated.count { $0.holders[member] ?? 0 < $0.offset }
@@ -305,7 +363,7 @@ public struct Images: Service {
     package mutating func keep(_ ids: Set<String>, at nodes: [NodeID]) {
         coordinator = nil
         for (key, image) in table.values {
-            guard ids.contains(key.text) else {
+            guard ids.contains(key.text), !isInDeletedRoom(image) else {
                 set(key, nil)
                 continue
             }
@@ -318,52 +376,73 @@ public struct Images: Service {
 
     // MARK: - Queries
 
-    public static func isList(_ query: ImageQuery) -> Bool { query != .state }
+    public static func isList(_ lookup: ImageLookup) -> Bool { lookup.query != .state }
 
-    public func answer(_ query: ImageQuery, of id: String, at time: ClusterTime) -> ImageAnswer {
-        switch query {
+    public func answer(_ lookup: ImageLookup, of id: String, at time: ClusterTime) -> ImageAnswer {
+        switch lookup.query {
         case .state: return self[id].map { .state(ImageView($0, at: time)) } ?? .absent
         case .list:
-            var list: [NamedImage] = []
-            for (key, _) in complete.elements(from: TextKey(id)) {
-                guard let image = table[key] else { continue }
-                guard list.count < listLimit else { return .list(list, next: key.text) }
-                list.append(
-                    NamedImage(id: key.text, name: image.name, length: image.length, at: image.at))
+            let (images, next) = page(of: lookup, from: TextKey(id))
+            let list = images.map { id, image in
+                NamedImage(
+                    id: id, name: image.name, length: image.length, at: image.at,
+                    isComplete: image.isComplete, owner: image.owner, room: image.room)
             }
-            return .list(list, next: nil)
+            return .list(list, next: next)
         case .uploads:
-            var list: [NamedUpload] = []
-            for (key, _) in uploads(from: TextKey(id)) {
-                guard list.count < listLimit else { return .uploads(list, next: key.text) }
-                guard let image = table[key] else { continue }
-                list.append(
-                    NamedUpload(
-                        id: key.text, view: ImageView(image, at: time),
-                        holders: image.holders(of: image.offset)))
+            let (images, next) = page(of: lookup, from: TextKey(id))
+            let list = images.filter { !$0.image.isComplete }.map { id, image in
+                NamedUpload(
+                    id: id, view: ImageView(image, at: time),
+                    holders: image.holders(of: image.offset), owner: image.owner, room: image.room)
             }
-            return .uploads(list, next: nil)
+            return .uploads(list, next: next)
         }
+    }
+
+    /// Images that are left out count toward the size of the page, which bounds its cost.
+    private func page(of lookup: ImageLookup, from start: TextKey)
+        -> (images: [(id: String, image: Image)], next: String?)
+    {
+        var ids: [String] = []
+        if let owner = lookup.owner.map({ TextKey($0) }) {
+            for (key, _) in byOwner.elements(from: Pair(owner, start)) {
+                guard key.first == owner, ids.count <= listLimit else { break }
+                ids.append(key.second.text)
+            }
+        } else {
+            for (key, _) in (lookup.query == .list ? complete : unfinished).elements(from: start) {
+                guard ids.count <= listLimit else { break }
+                ids.append(key.text)
+            }
+        }
+        let next = ids.count > listLimit ? ids.removeLast() : nil
+        return (ids.compactMap { id in self[id].map { (id, $0) } }, next)
     }
 
     // MARK: - Snapshots
 
-    /// Writes the coordinator, then one image at a time.
+    /// Writes the coordinator, then one image at a time, then the deleted rooms.
     public struct Parts: SnapshotParts {
         fileprivate var coordinator: Coordinator?
         fileprivate var images: OrderedMap<TextKey, Image>.Iterator
+        fileprivate var deletedRooms: OrderedMap<UniqueID, ClusterTime>.Iterator
         /// The owner of the image that was written last. Images have owners from cluster version 11 on.
         fileprivate var pendingOwner: String?
+        fileprivate var pendingRoom: UniqueID?
 
-        /// Writes the coordinator, the next image, or its owner.
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             if let first = coordinator.take() {
                 writer.item { $0.write(kind: 2, first) }
             } else if let owner = pendingOwner.take() {
                 writer.item { $0.write(kind: 3, owner) }
+            } else if let room = pendingRoom.take() {
+                writer.item { $0.write(kind: 4, room) }
             } else if let (key, image) = images.next() {
                 writer.item { $0.write(kind: 1, key.text, image) }
-                pendingOwner = image.owner
+                (pendingOwner, pendingRoom) = (image.owner, image.room)
+            } else if let (room, stamp) = deletedRooms.next() {
+                writer.item { $0.write(kind: 5, room, stamp) }
             } else {
                 return false
             }
@@ -372,10 +451,13 @@ public struct Images: Service {
     }
 
     public func makeParts() -> Parts {
-        Parts(coordinator: coordinator, images: table.values.makeIterator())
+        Parts(
+            coordinator: coordinator, images: table.values.makeIterator(),
+            deletedRooms: deletedRooms.makeIterator())
     }
 
-    /// Restores the coordinator, the next image, or the owner of the previous image.
+    /// Restores the coordinator, the next image, the owner or room of the previous image, or a
+    /// deleted room.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {
@@ -388,6 +470,17 @@ public struct Images: Service {
             else { throw .malformed }
             image.owner = try reader.stream.string()
             set(key, image)
+        } else if kind == 4 {
+            guard case (let key, var image)? = table.values.last, image.room == nil,
+                image.length <= Images.maxLength
+            else { throw .malformed }
+            image.room = try UniqueID(from: &reader.stream)
+            set(key, image)
+        } else if kind == 5 {
+            let room: UniqueID = try reader.stream.read()
+            let deletedAt: ClusterTime = try reader.stream.read()
+            guard firstImage(of: room) != nil else { throw .malformed }
+            deletedRooms[room] = deletedAt
         } else {
             try table.restore(kind, from: &reader)
             guard let (key, image) = table.values.last else { return }

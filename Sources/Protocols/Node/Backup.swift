@@ -342,7 +342,7 @@ extension ReplicatedState {
     }
 
     public var completeImages: [(id: String, name: String, length: UInt64)] {
-        images.table.values.filter { $0.value.isComplete }
+        images.table.values.filter { images[$0.key.text]?.isComplete == true }
             .map { ($0.key.text, $0.value.name, $0.value.length) }
     }
 }

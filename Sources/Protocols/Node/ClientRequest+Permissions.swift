@@ -3,7 +3,8 @@ extension ClientRequest {
     /// them.
     struct Requirements: Equatable, Sendable {
         var permissions: [Permission] = []
-        /// The room or image is unknown here, possibly because the node is behind.
+        /// The room or image is unknown here, possibly because the node is behind; or the decision
+        /// depends on the current users of an image's room.
         var hasUnknownRoom = false
     }
 
@@ -28,7 +29,7 @@ extension ClientRequest {
         else {
             return requirements
         }
-        var permissions = ImagePermissions(access, state.images, isCaughtUp: isCaughtUp)
+        var permissions = ImagePermissions(access, state, isCaughtUp: isCaughtUp)
         if case .images(.append(let id, _, _)) = self {
             return Requirements(permissions: [permissions.permission(toAppendTo: id)])
         }
@@ -36,7 +37,7 @@ extension ClientRequest {
             requirements.permissions[index] = permissions.permission(
                 for: message, general: requirements.permissions[index])
         }
-        requirements.hasUnknownRoom = permissions.hasUnknownImage
+        requirements.hasUnknownRoom = permissions.hasUnknownRoom
         return requirements
     }
 
@@ -81,13 +82,13 @@ extension ClientRequest {
 }
 
 extension RequestInfo {
-    /// One permission for each service message.
+    /// One permission for each service message, then those for the rooms of sources.
     var permissions: [Permission] {
         messages.map {
             Permission(
                 Services.scope(of: $0.service), isList ? nil : $0.key,
                 isWrite: !$0.isQuery || requiresWriteAccess)
-        }
+        } + messages.compactMap(\.sourcePermission)
     }
 }
 
@@ -98,8 +99,10 @@ extension ServiceMessage {
         return zip(info.messages, info.permissions).map { message, permission in
             message.service == Chat.number
                 ? "`room` or `moderate` for the room's name, and `user` for another user"
-                : "`\(permission)`"
+                : message.command(to: Images.self)?.newImage?.room != nil
+                    ? "`write own-image*:` and permission to post in the room" : "`\(permission)`"
         }.joined(separator: " and ")
+            + info.permissions.dropFirst(info.messages.count).map { " and `\($0)`" }.joined()
     }
 }
 

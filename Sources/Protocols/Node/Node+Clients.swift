@@ -36,6 +36,10 @@ extension Node {
         }
         switch request {
         case .openSession: core.submit(.openClientSession, for: connection)
+        // An image must be read from the state in which its room was checked.
+        case .service(let query, _)
+        where isCaughtUp && query.isQuery && query.service == Images.number:
+            core.answer(query, to: connection)
         case .service(let query, _) where query.isQuery:
             core.read(query, for: connection)
         case .service(let command, let numbering):

@@ -31,7 +31,7 @@ package struct AccessFuzzer {
     static let issuers = ["web", "web", "https://id.example/"]
     static let users = [nil, "ann", "ann", "\u{E9}", "e\u{301}"]
 
-    /// Runs this fuzzer and the `PoolFuzzer`.
+    /// Runs this fuzzer, the `PoolFuzzer` and the `AttachmentFuzzer`.
     package static func run(steps: Int, _ prng: inout Prng) throws(Violation) {
         var fuzzer = try AccessFuzzer(prng.split())
         for _ in 0..<3 { try fuzzer.createRoom() }
@@ -41,6 +41,7 @@ package struct AccessFuzzer {
             try fuzzer.checkWaits()
         }
         try PoolFuzzer.run(prng.split())
+        try AttachmentFuzzer.run(steps: steps / 4, prng.split())
     }
 
     init(_ seeded: Prng) throws(Violation) {

@@ -9,6 +9,8 @@ package enum PermissionModel {
         var isWrite: Bool
         /// If set, the right counts only in a token of this user.
         var subject: String?
+        /// It covers all names that start with `name`.
+        var isPrefix = false
 
         /// Every token that has a user grants this, and no entry does.
         static let anyUser = Right("sub", nil)
@@ -18,7 +20,9 @@ package enum PermissionModel {
         }
 
         /// The narrowest entry of a token that grants it.
-        var entry: String { kind == "*" ? kind : name.map { "\(kind):\($0)" } ?? "\(kind)*:" }
+        var entry: String {
+            kind == "*" ? kind : kind + (isPrefix || name == nil ? "*:" : ":") + (name ?? "")
+        }
     }
 
     /// The rights for one request.
@@ -49,7 +53,9 @@ package enum PermissionModel {
         if right.subject != nil, !isSame(right.subject, token.user) { return false }
         if right.kind == "user", let name = right.name, isSame(token.user, name) { return true }
         func covers(_ scope: Scope) -> Bool {
-            includes(scope, kind: right.kind, name: right.name ?? "", isPrefix: right.name == nil)
+            includes(
+                scope, kind: right.kind, name: right.name ?? "",
+                isPrefix: right.isPrefix || right.name == nil)
         }
         return token.write.contains(where: covers)
             || !right.isWrite && token.read.contains(where: covers)
@@ -119,7 +125,12 @@ package enum PermissionModel {
                     let right = requiredRight(for: part)
                 else { return nil }
                 needs.alternatives.append([right])
-                if part.service == Images.number { addOwnImages(part, caller, node, to: &needs) }
+                if case .putSource(_, let source, _, _)? = part.command(to: Queues.self) {
+                    var rooms = Right("moderate", source.rooms, isWrite: false)
+                    rooms.isPrefix = true
+                    needs.alternatives.append([rooms])
+                }
+                if part.service == Images.number { addImages(part, caller, node, to: &needs) }
             }
             guard case .service(_, let numbering?) = request else { break }
             guard numbering.sequence > 0 else { return nil }
@@ -147,7 +158,11 @@ package enum PermissionModel {
         case Registers.number: return right("register", lists: [Nothing]())
         case Locks.number: return right("lock", lists: [LockQuery.list])
         case Cache.number: return right("cache", lists: [CacheQuery.list])
-        case Images.number: return right("image", lists: [ImageQuery.list, .uploads])
+        case Images.number:
+            guard message.isQuery else { return Right("image", message.key) }
+            return (try? ImageLookup(decoding: message.body)).map {
+                Right("image", $0.query == .state ? message.key : nil, isWrite: false)
+            }
         case Members.number, Revocations.number: return right("node", lists: [Nothing()])
         case Queues.number:
             guard message.isQuery else { return Right("queue", message.key) }
@@ -155,26 +170,11 @@ package enum PermissionModel {
             case .state?, .dead?, .settings?: return Right("queue", message.key, isWrite: false)
             case .list?: return Right("queue", nil, isWrite: false)
             // These show what workers and senders have stored.
-            case .job?, .jobs?, .schedule?, .schedules?: return Right("queue", message.key)
+            case .job?, .jobs?, .schedule?, .schedules?, .named?, .source?, .sources?:
+                return Right("queue", message.key)
             case nil: return nil
             }
         default: return Right("*", nil, isWrite: !message.isQuery)
         }
-    }
-
-    /// Adds the narrower alternatives to the last need, which is about an image.
-    private static func addOwnImages(
-        _ message: ServiceMessage, _ caller: String, _ node: UnsafePointer<Node>,
-        to needs: inout Needs
-    ) {
-        let last = needs.alternatives.count - 1
-        guard let id = needs.alternatives[last][0].name else { return }
-        if message.isQuery {
-            needs.alternatives[last].append(Right("image-by-id", nil, isWrite: false))
-        }
-        let isOwned = node.pointee.state.images[id]?.isOwned(by: TextKey(caller))
-        let isNew = message.command(to: Images.self)?.newImage != nil
-        if isNew || isOwned != false { needs.alternatives[last].append(Right("own-image", nil)) }
-        if !isNew, isOwned == nil { needs.isUncertain = true }
     }
 }

@@ -40,10 +40,16 @@ extension ImageClient {
         case (7, let index?): begin(.removing, images.remove(at: index))
         case (8..<11, _): phase = .probing(drawQuery())
         case (11..<13, _): phase = .probing(settings.speaksHTTP ? drawQuery() : drawOddRequest())
+        // Over HTTP, another caller's request may be pipelined after this one, which HEAD cannot follow.
+        case (13..<16, _) where !settings.speaksHTTP && (room == nil || prng.chance(1, in: 3)):
+            let query = ChatQuery(.rooms(name: nil, Paging()), by: nil)
+            phase = .probing(Probe(.room("", query: query)))
         default:
-            let isShared = settings.hasRivals && prng.chance(1, in: 2)
+            let isAttached = room != nil && prng.chance(2, in: 3)
+            let isShared = isAttached || settings.hasRivals && prng.chance(1, in: 2)
             let length = prng.chance(1, in: 20) ? 0 : drawLength(upTo: 600)
             begin(.creating, newImage(length, suffix: isShared ? "s" : ""))
+            if isAttached { current.room = room }
         }
     }
 
@@ -87,9 +93,11 @@ extension ImageClient {
 
     mutating func drawProperties() -> NewImage {
         let name = prng.pick(["", "cat.png", "Käse.JPG", "../x"])
+        let pairs = [("filename", name), (NewImage.roomKey, current.room?.description ?? "")]
+        let metadata = pairs.filter { !$0.1.isEmpty }
+            .map { "\($0.0) \(Base64.encode(Array($0.1.utf8)))" }
         return NewImage(
-            length: current.length, name: name,
-            metadata: name.isEmpty ? "" : "filename \(Base64.encode(Array(name.utf8)))",
+            length: current.length, name: name, metadata: metadata.joined(separator: ","),
             at: WallTime(milliseconds: now.nanoseconds / 1_000_000))
     }
 
@@ -97,10 +105,15 @@ extension ImageClient {
 
     private mutating func drawQuery() -> Probe {
         let known = images.isEmpty ? "unknown" : prng.pick(images).id
-        switch prng.int(in: 0..<6) {
+        switch prng.int(in: 0..<8) {
         case 0: return Probe(.images(.state, known))
         case 1: return Probe(.images(.list, prng.chance(1, in: 2) ? "" : known))
         case 2: return Probe(.image("unknown", .remove))
+        case 3, 4:
+            return Probe(
+                .images(
+                    of: "web/uploader\(prng.below(2))", onlyUnfinished: prng.chance(1, in: 3),
+                    from: prng.chance(1, in: 2) ? "" : known))
         default: return Probe(.images(.uploads, prng.chance(3, in: 4) ? "" : known))
         }
     }
@@ -167,6 +180,12 @@ extension ImageClient {
             reportUnexpected(message)
         }
         finishTask(keeps: false)
+        // The newest room is the most likely one to be deleted soon.
+        if case .answered(let answer) = message, case .rooms(let rooms, _)? = answer.roomAnswer {
+            room =
+                (prng.chance(1, in: 2) || rooms.isEmpty ? rooms.last : prng.pick(rooms))?.creation
+                .id
+        }
         // Race with another client for its upload.
         guard case .answered(let answer) = message, !isQuiescing,
             case .uploads(let uploads, _)? = answer.answer(of: Images.self)

@@ -2,8 +2,8 @@
 ///
 /// After a failure, it queries the upload's offset and resumes there, on another node if necessary.
 /// It also pauses uploads, sends wrong bytes and discards them, continues the uploads of other
-/// clients, and makes invalid requests. It verifies the replies to transfers itself; the reference
-/// model verifies the answers to commands and queries.
+/// clients, attaches images to their rooms, and makes invalid requests. It verifies the replies to
+/// transfers itself; the reference model verifies the answers to commands and queries.
 public struct ImageClient: ClientMachine, Equatable, Sendable {
     /// What a client must know about its run.
     package struct Settings: Equatable, Sendable {
@@ -34,6 +34,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         /// How many bytes are safe according to the last answer; nil before the first one.
         var safeOffset: UInt64?
         var completedAt: Instant?
+        /// The room to attach it to. Such an image counts as shared, because the room may be deleted.
+        var room: UniqueID?
 
         package var isComplete: Bool { completedAt != nil }
         /// Other clients may append to it and remove it.
@@ -75,6 +77,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     package internal(set) var images: [KnownImage] = []
     /// Images that may exist and must be removed.
     var unwanted: [KnownImage] = []
+    /// A room from the last list of rooms.
+    var room: UniqueID?
     var taskCount = 0
     var nextActionAt: Instant
     /// When the pending request was sent, or nil if there is none.
@@ -236,6 +240,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
             onAnswer(answer.answer(of: Images.self))
         case (.creating, .serviceFailed(_, _, .stateFull)): onAnswer(.overQuota)
         case (_, .serviceFailed(_, _, .invalidRequest)): reportUnexpected(message)
+        // The cluster version may never support attachments.
+        case (.creating, .serviceFailed) where current.room != nil: onImageGone()
         case (_, .serviceFailed): onRefusal()
         default: reportUnexpected(message)
         }
@@ -256,7 +262,9 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
             onRefusal()
         case (.queryingOffset, .state(let view)?) where view.length == current.length:
             onOffset(view.offset)
-        case (.queryingOffset, .absent?): onImageGone()
+        case (.queryingOffset, .absent?), (.creating, .roomNotFound?), (.creating, .roomClosed?):
+            room = nil
+            onImageGone()
         case (.removing, .removed?), (.removing, .absent?): finishTask(keeps: false)
         default: reportUnexpected(answer as Any)
         }

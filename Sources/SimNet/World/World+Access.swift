@@ -45,7 +45,7 @@ extension World {
             switch clients[client] {
             case .service: ["*"]
             case _ where clientLinks[client].prng.chance(1, in: 3): ["*"]
-            case .images: ["image*:"]
+            case .images: ["image*:", "moderate*:"]
             case .chat where clientLinks[client].prng.chance(1, in: 6):
                 ["room*:\(rooms)", "room*:last words", "moderate*:backend"]
             case .chat: ["room*:\(rooms)", "room*:last words"]

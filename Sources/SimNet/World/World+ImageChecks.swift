@@ -26,7 +26,8 @@ extension World {
     mutating func inspectImages() {
         guard now >= imageChecks.nextInspection, let images = latestImages else { return }
         imageChecks.nextInspection = now + Interval.seconds(1).nanoseconds
-        for (key, image) in images.table.values where isSimulatedImage(key.text) {
+        for (key, image) in images.table.values
+        where isSimulatedImage(key.text) && images[key.text] != nil {
             for host in hosts.indices { checkCopy(of: image, key, host) }
         }
         rotImage()
@@ -148,6 +149,9 @@ extension World {
             let (id, disk, images) = (hosts[host].id, hosts[host].images, nodes[host].state.images)
             for (key, _) in disk.files where images[key.text] == nil {
                 work.append("\(id) keeps the file of the removed image \(key.text)")
+            }
+            for (key, _) in images.table.values where images[key.text] == nil {
+                work.append("\(id) keeps \(key.text), whose room is deleted")
             }
             for (key, image) in images.table.values
             where isSimulatedImage(key.text) && image.length > 0

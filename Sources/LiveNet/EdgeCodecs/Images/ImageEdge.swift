@@ -23,13 +23,17 @@ public enum ImageEdge: ServiceEdge {
             "Begin a tus 1.0 upload; the first bytes may come with it",
             fields: [
                 "Upload-Length": "how many bytes the image has",
-                "Upload-Metadata": "filename and its value in Base64",
+                "Upload-Metadata": "filename and parley-room, with values in Base64. parley-room "
+                    + "is the ID of a room whose readers may download the image, and with which it "
+                    + "is deleted",
                 "Upload-Checksum": "of the bytes in the body: sha256 and the checksum in Base64",
             ], body: .bytes(bytesType),
             responses: [
                 HTTPResponseSpec(
                     201, "the upload is begun",
                     fields: ["Location", "Upload-Offset", "Upload-Expires"], type: nil),
+                HTTPResponseSpec(404, "this cluster has no such room"),
+                HTTPResponseSpec(409, "the room is closed"),
                 HTTPResponseSpec(413, "the image is too large"),
                 HTTPResponseSpec(415, "the body has another type"),
             ], request: create),
@@ -55,10 +59,12 @@ public enum ImageEdge: ServiceEdge {
         ) { .image($0.key, .remove) },
         HTTPRoute(
             "image.list", .get, "/images", "All complete images, or all unfinished uploads",
-            ["after": "begin with this id", "unfinished": "true for unfinished uploads"]
-        ) { request throws(HTTPProblem) in
-            .images(try request.flag("unfinished") ? .uploads : .list, request["after"] ?? "")
-        },
+            [
+                "after": "begin with this id; only a next of null ends the list",
+                "unfinished": "true for unfinished uploads",
+                "owner":
+                    "only those of this caller, such as web/ann, including its unfinished uploads",
+            ], request: list),
     ]
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
@@ -73,14 +79,14 @@ public enum ImageEdge: ServiceEdge {
         case .some: return nil
         case nil: break
         }
-        switch try? ImageQuery(decoding: message.body) {
-        case .state?: return HTTPRequest(.head, "images", id)
-        case .list?: return HTTPRequest(.get, "images", query: ["after": id.unlessEmpty])
-        case .uploads?:
-            return HTTPRequest(
-                .get, "images", query: ["after": id.unlessEmpty, "unfinished": "true"])
-        case nil: return nil
-        }
+        guard let lookup = try? ImageLookup(decoding: message.body) else { return nil }
+        guard lookup.query != .state else { return HTTPRequest(.head, "images", id) }
+        return HTTPRequest(
+            .get, "images",
+            query: [
+                "after": id.unlessEmpty, "unfinished": lookup.query == .uploads ? "true" : nil,
+                "owner": lookup.owner,
+            ])
     }
 
     /// The content type of image bytes in an upload.
@@ -133,11 +139,24 @@ public enum ImageEdge: ServiceEdge {
                 "It has pairs of a name and a value in Base64, separated by commas, 4,096 bytes.")
         }
         let name = values["filename"] ?? values["name"] ?? ""
-        return .image(
-            hexString(randomBytes(16)),
-            .make(
-                NewImage(
-                    length: length, name: String(name.prefix(200)), metadata: metadata, at: .now)))
+        let new = NewImage(
+            length: length, name: String(name.prefix(200)), metadata: metadata, at: .now)
+        guard !new.hasInvalidRoom else {
+            throw .invalid(
+                "Upload-Metadata", "\(NewImage.roomKey) must be the ID of a room, in Base64.")
+        }
+        return .image(hexString(randomBytes(16)), .make(new))
+    }
+
+    private static func list(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        let (isUnfinished, start) = (try request.flag("unfinished"), request["after"] ?? "")
+        guard let owner = request["owner"] else {
+            return .images(isUnfinished ? .uploads : .list, start)
+        }
+        guard TextRules.hasValidNameLength(owner) else {
+            throw .invalid("owner", "It names a token's issuer and user, as in web/ann.")
+        }
+        return .images(of: owner, onlyUnfinished: isUnfinished, from: start)
     }
 
     public static func response(
@@ -170,6 +189,9 @@ public enum ImageEdge: ServiceEdge {
             return HTTPProblem(.stateFull).explained(
                 by: "The space for images is used up; parley doctor shows what limits it."
             ).response
+        case .roomNotFound?: return HTTPProblem(.roomNotFound).response
+        case .roomClosed?:
+            return HTTPProblem(.invalidState).explained(by: "The room is closed.").response
         case .removed?: return HTTPResponse(HTTPStatus(204))
         case .absent?:
             return HTTPProblem(.notFound, "No such image", "There is no image \(id).").response
@@ -179,6 +201,9 @@ public enum ImageEdge: ServiceEdge {
                     $0.field("id", $1.id)
                     $0.field("name", $1.name)
                     $0.field("length", $1.length)
+                    $0.field("complete", $1.isComplete)
+                    $0.field("owner", $1.owner)
+                    $0.field("room_id", $1.room?.description)
                 }
                 $0.field("next", next)
             }
@@ -190,6 +215,8 @@ public enum ImageEdge: ServiceEdge {
                     $0.field("length", $1.view.length)
                     $0.field("offset", $1.view.offset)
                     $0.field("nodes", $1.holders.map(\.description))
+                    $0.field("owner", $1.owner)
+                    $0.field("room_id", $1.room?.description)
                 }
                 $0.field("next", next)
             }
@@ -226,7 +253,8 @@ public enum ImageEdge: ServiceEdge {
         "Tus-Resumable": version, "Tus-Version": version, "Access-Control-Allow-Origin": "*",
         "Access-Control-Expose-Headers": "Location, ETag, Upload-Offset, Upload-Length, "
             + "Upload-Metadata, Upload-Expires, Tus-Resumable, Tus-Version, Tus-Extension, "
-            + "Tus-Max-Size, Tus-Checksum-Algorithm, Age, Retry-After, WWW-Authenticate",
+            + "Tus-Max-Size, Tus-Checksum-Algorithm, Age, Retry-After, WWW-Authenticate, "
+            + "Content-Disposition, Content-Range, Accept-Ranges",
     ]
 
     /// The server's capabilities, for OPTIONS.

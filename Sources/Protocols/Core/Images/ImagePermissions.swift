@@ -1,46 +1,97 @@
 extension Images {
     /// With `write own-image*:` a caller may upload images, and read and delete those that it uploaded.
     public static let ownScope = "own-image"
-    /// With `read image-by-id*:` a caller may read every image whose id it knows, but not list them.
+    /// With `read image-by-id*:` a caller may read every image whose id it knows, unless that
+    /// is attached to a room. It may not list them.
     public static let byIDScope = "image-by-id"
 }
 
 /// Decides which permission an image request requires: the general one, or a narrower one that the
 /// caller has.
+///
+/// The users of a room change, so a node relies on them only once it has caught up. Until then it
+/// names a permission that needs no list, and a caller who lacks that one waits.
 package struct ImagePermissions {
     let access: Access
     let images: Images
+    let rooms: Rooms
     /// The node has applied everything that was committed when the request arrived.
     let isCaughtUp: Bool
-    /// A decision depends on the owner of an image that this node may not know yet.
-    package private(set) var hasUnknownImage = false
+    /// A decision depends on something that this node may not know yet, or on a missing room.
+    package private(set) var hasUnknownRoom = false
 
     static let ownImages = Permission(Images.ownScope, nil, isWrite: true)
     private static let byID = Permission(Images.byIDScope, nil, isWrite: false)
 
-    package init(_ access: Access, _ images: Images, isCaughtUp: Bool) {
+    package init(_ access: Access, _ state: ReplicatedState, isCaughtUp: Bool) {
         self.access = access
-        self.images = images
+        (images, rooms) = (state.images, state.rooms)
         self.isCaughtUp = isCaughtUp
     }
 
-    /// The permission for a command or query to `Images`. `general` is always sufficient.
+    /// The permission for a command or query to `Images`. `general` is sufficient, except to attach
+    /// an image to a room.
     package mutating func permission(for message: ServiceMessage, general: Permission) -> Permission
     {
-        guard let id = general.name, !access.allows(general) else { return general }
-        if message.isQuery, access.allows(Self.byID) { return Self.byID }
-        guard access.allows(Self.ownImages) else { return general }
-        if message.command(to: Images.self)?.newImage != nil { return Self.ownImages }
-        guard let image = images[id] else {
-            // The caller may learn that there is no such image.
-            if !isCaughtUp { hasUnknownImage = true }
-            return isCaughtUp ? Self.ownImages : general
+        guard let id = general.name else { return general }
+        let hasOwnImages = access.allows(Self.ownImages)
+        if let new = message.command(to: Images.self)?.newImage {
+            let upload = hasOwnImages && !access.allows(general) ? Self.ownImages : general
+            guard let room = new.room, access.allows(upload) else { return upload }
+            return permission(toAttachTo: room)
         }
-        return image.isOwned(by: access.callerKey) ? Self.ownImages : general
+        guard !access.allows(general), message.isQuery || hasOwnImages else { return general }
+        let image = images[id]
+        guard isCaughtUp || image != nil && image?.room == nil else {
+            hasUnknownRoom = true
+            return general
+        }
+        if let image, let room = image.room {
+            if message.isQuery { return permission(to: .read, in: room) ?? general }
+            let mayDelete = !image.isComplete || mayDeleteOwn(in: room)
+            return image.isOwned(by: access.callerKey) && mayDelete ? Self.ownImages : general
+        }
+        if message.isQuery, access.allows(Self.byID) { return Self.byID }
+        // The caller may learn that there is no such image.
+        let isOwner = image?.isOwned(by: access.callerKey) ?? true
+        return hasOwnImages && isOwner ? Self.ownImages : general
+    }
+
+    private mutating func permission(toAttachTo room: UniqueID) -> Permission {
+        if isCaughtUp, let granted = permission(to: .write, in: room) { return granted }
+        let name = rooms.table.read(room) { $0.name }
+        if !isCaughtUp || name == nil { hasUnknownRoom = true }
+        return Permission(ChatRequest.moderationScope, name, isWrite: true)
+    }
+
+    /// A permission of the caller with which it may read the room or post in it; nil if it may not.
+    fileprivate func permission(to use: RoomAuthorizer.Use, in room: UniqueID) -> Permission? {
+        let decision = decide(use, in: room)
+        let requester = decision.requester
+        let isAllowed =
+            use == .read ? rooms.mayRead(room, as: requester) : rooms.mayPost(room, as: requester)
+        guard isAllowed || requester.role == .moderator,
+            decision.permissions.allSatisfy(access.allows)
+        else { return nil }
+        // Being on the list of a private room takes only the token's own user.
+        return decision.permissions.first ?? Permission(Permission.user, access.user, isWrite: true)
+    }
+
+    /// The rule for a user's own messages.
+    private func mayDeleteOwn(in room: UniqueID) -> Bool {
+        guard permission(to: .write, in: room) != nil else { return false }
+        return decide(.write, in: room).requester.role == .moderator
+            || rooms.table.read(room) { $0.role(of: access.user) } == .editor
+    }
+
+    private func decide(_ use: RoomAuthorizer.Use, in room: UniqueID) -> RoomAuthorizer.Decision {
+        RoomAuthorizer(access, mode: .closed, isCaughtUp: true)
+            .decide(use, of: room, as: nil, in: rooms)
     }
 
     /// The permission to upload bytes. If the image is not known here yet, `ImageAgent` checks its
     /// owner when the lease is granted: the bytes follow immediately, so the request cannot wait.
+    /// It always checks the room then.
     package func permission(toAppendTo id: String) -> Permission {
         let general = Permission(Images.scope, id, isWrite: true)
         guard !access.allows(general), access.allows(Self.ownImages) else { return general }
@@ -55,6 +106,36 @@ extension NodeCore {
             !access.allows(Permission(Images.scope, id, isWrite: true))
         else { return nil }
         return access.callerKey
+    }
+
+    /// False if the image is attached to a room that does not let the client transfer its bytes.
+    /// The node has caught up when the transfer began.
+    package func roomAllows(
+        _ use: RoomAuthorizer.Use, ofImage id: String, for connection: ConnectionID
+    ) -> Bool {
+        guard configuration.access == .closed, let room = state.images[id]?.room,
+            let access = clients.access(of: connection)
+        else { return true }
+        if use == .read, access.allows(Permission(Images.scope, id, isWrite: false)) { return true }
+        return ImagePermissions(access, state, isCaughtUp: true).permission(to: use, in: room)
+            != nil
+    }
+}
+
+extension ServiceTable {
+    /// The answer to a command that would attach an image to a room that takes none. The entry
+    /// decides this, so that no image outlives a room that is deleted while it is being created.
+    func refusal(ofAttachment command: ServiceMessage, _ entry: borrowing AppliedEntry)
+        -> ServiceReply?
+    {
+        guard entry.version >= Images.roomsSince,
+            let room = command.command(to: Images.self)?.newImage?.room
+        else { return nil }
+        let moderator = RoomRequester(nil, role: .moderator)
+        guard !chat.rooms.mayPost(room, as: moderator) else { return nil }
+        let answer: ImageAnswer =
+            chat.rooms.mayRead(room, as: moderator) ? .roomClosed : .roomNotFound
+        return .done(answer.encoded(), isSuccess: false)
     }
 }
 

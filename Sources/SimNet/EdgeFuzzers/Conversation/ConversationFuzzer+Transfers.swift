@@ -172,9 +172,16 @@ extension ConversationFuzzer {
     }
 
     private static let mediaTypes = [
-        ("a.b.PNG", "image/png"), ("a.jpg", "image/jpeg"), ("a.jpeg", "image/jpeg"),
-        ("a.gif", "image/gif"), ("a.bmp", "image/bmp"), ("a.webp", "image/webp"),
-        ("a.html", "application/octet-stream"),
+        ("a.b.PNG", "image/png", #"inline; filename="a.b.PNG""#),
+        ("../a.jpg", "image/jpeg", #"inline; filename="a.jpg""#),
+        ("a\r\n.gif", "image/gif", #"inline; filename="a.gif""#),
+        (
+            "\u{E4}\".pdf", "application/pdf",
+            #"inline; filename="__.pdf"; filename*=UTF-8''%C3%A4%22.pdf"#
+        ),
+        ("a.html", "application/octet-stream", #"attachment; filename="a.html""#),
+        ("a.svg", "application/octet-stream", #"attachment; filename="a.svg""#),
+        ("", "application/octet-stream", "attachment"),
     ]
 
     mutating func download() throws(Violation) {
@@ -185,7 +192,7 @@ extension ConversationFuzzer {
         let (event, first) = try begin(.download(id: "a", range: range.text, ifNoneMatch: known))
         try step(event, first + nodeRequest(.service(.images(.state, "a"), request: nil)))
         if prng.oneIn(12) { return try step(.close(.noAccess), disconnection(aborts: true)) }
-        let (name, type) = prng.oneOf(Self.mediaTypes)
+        let (name, type, disposition) = prng.oneOf(Self.mediaTypes)
         let isComplete = !prng.oneIn(10)
         var writer = ByteWriter(capacity: 32)
         writer.write(
@@ -205,7 +212,7 @@ extension ConversationFuzzer {
             status: range.bytes == nil ? 200 : 206,
             fields: [
                 "Content-Type: \(type)", "Accept-Ranges: bytes", "ETag: \"1f\"",
-                "X-Content-Type-Options: nosniff", "Content-Disposition: inline",
+                "X-Content-Type-Options: nosniff", "Content-Disposition: \(disposition)",
             ], length: bytes.count)
         if range.bytes?.isEmpty == true {
             head = Response(status: 416, fields: ["Content-Range: bytes */\(length)"])

@@ -3,6 +3,9 @@ struct ImageModel: Sendable {
     struct Image: Sendable {
         let properties: NewImage
         let owner: String?
+        var room: UniqueID?
+        /// When its room was deleted. Clients no longer see it.
+        var hiddenAt: ClusterTime?
         var pieces: [ImagePiece] = []
         var lease: UInt64 = 0
         /// How many bytes each node has.
@@ -36,9 +39,11 @@ struct ImageModel: Sendable {
         case (.makeWithin(let new, let quota), nil) where !fits(new.length, in: quota):
             return .refused(.overQuota)
         case (.make(let new), nil), (.makeWithin(let new, _), nil):
-            images[id] = Image(properties: new, owner: caller, progressAt: entry.stamp)
+            images[id] = Image(
+                properties: new, owner: caller, room: new.room, progressAt: entry.stamp)
             return .done(.made)
         case (_, nil): return .refused(.absent)
+        case (_, let image?) where image.hiddenAt != nil: return .refused(.absent)
         case (.remove, _?):
             images[id] = nil
             return .done(.removed)
@@ -106,31 +111,59 @@ struct ImageModel: Sendable {
     /// When each unfinished upload is removed.
     var expiries: [(ClusterTime?, TextKey)] { images.map { (expiry(of: $0.value), $0.key) } }
 
-    var nextExpiry: ClusterTime? { images.values.compactMap(expiry).min() }
+    var nextExpiry: ClusterTime? {
+        earliest(
+            images.values.compactMap(expiry).min(), hidden.first.flatMap { images[$0]?.hiddenAt })
+    }
 
-    mutating func remove(_ id: TextKey) { images[id] = nil }
+    /// The images of deleted rooms, in the order of their removal.
+    private var hidden: [TextKey] {
+        images.compactMap { id, image in
+            image.hiddenAt == nil ? nil : image.room.map { Pair($0, id) }
+        }.sorted().map(\.second)
+    }
+
+    mutating func expire(stalled: [TextKey]) {
+        for id in stalled { images[id] = nil }
+        for id in hidden.prefix(limits.expiriesPerEntry - stalled.count) { images[id] = nil }
+    }
+
+    /// Hides and returns the images whose room has just been deleted.
+    mutating func hide(at stamp: ClusterTime, unless exists: (UniqueID) -> Bool) -> [TextKey] {
+        let ids = images.filter { $0.value.hiddenAt == nil && $0.value.room.map(exists) == false }
+            .map(\.key)
+        for id in ids { images[id]?.hiddenAt = stamp }
+        return ids
+    }
 
     // MARK: Queries
 
-    func answer(_ query: ImageQuery, of id: TextKey, at now: ClusterTime) -> ImageAnswer {
+    func answer(_ lookup: ImageLookup, of id: TextKey, at now: ClusterTime) -> ImageAnswer {
+        let query = lookup.query
         guard query != .state else {
-            return images[id].map { .state(view($0, at: now)) } ?? .absent
+            guard let image = images[id], image.hiddenAt == nil else { return .absent }
+            return .state(view(image, at: now))
         }
-        let listed = images.filter { $0.key >= id && $0.value.isComplete == (query == .list) }
-        let page = listed.prefix(limits.imagesPerPage)
-        let next = listed.dropFirst(page.count).first?.key.text
+        let listed = images.filter { key, image in
+            key >= id
+                && (lookup.owner.map { image.owner == $0 } ?? (image.isComplete == (query == .list)))
+        }
+        let page = listed.prefix(limits.imagesPerPage).filter { $0.value.hiddenAt == nil }
+        let next = listed.dropFirst(limits.imagesPerPage).first?.key.text
         guard query == .uploads else {
             let named = page.map { id, image in
                 NamedImage(
                     id: id.text, name: image.properties.name, length: image.properties.length,
-                    at: image.properties.at)
+                    at: image.properties.at, isComplete: image.isComplete, owner: image.owner,
+                    room: image.room)
             }
             return .list(named, next: next)
         }
-        let uploads = page.map { id, image in
+        let uploads = page.filter { !$0.value.isComplete }.map { id, image in
             NamedUpload(
                 id: id.text, view: view(image, at: now),
-                holders: image.held.filter { $0.value == image.offset }.map(\.key))
+                holders: image.held.filter { $0.value == image.offset }.map(\.key),
+                owner: image.owner, room: image.room)
         }
         return .uploads(uploads, next: next)
     }
@@ -170,7 +203,7 @@ struct ImageModel: Sendable {
     func difference(from actual: Images) -> String? {
         for (id, image) in images {
             let expected = (image.pieces, image.lease, image.held)
-            guard let found = actual[id.text],
+            guard let found = actual.table[id],
                 (Array(found.pieces), found.lease, found.holders) == expected
             else { return "has \(actual[id.text] as Any) as image \(id.text) instead of \(image)" }
             if let owner = image.owner,

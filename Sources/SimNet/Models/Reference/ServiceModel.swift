@@ -108,6 +108,9 @@ struct ServiceModel: Sendable {
             lateAnswers.keep(answer, to: commandID, key: command.key, entry)
         }
         lateAnswers.expire(at: entry.stamp)
+        for id in images.hide(at: entry.stamp, unless: { [rooms] in rooms.find($0) != nil }) {
+            recordChange(Images.number, id.text)
+        }
     }
 
     /// Executes a command that is not a duplicate.
@@ -161,6 +164,12 @@ struct ServiceModel: Sendable {
             return queues.apply(change, to: command.key, by: commandID, &entry).encoded
         }
         if let change = command.command(to: Images.self) {
+            if let room = change.newImage?.room {
+                guard let number = rooms.find(room), rooms[number].host == nil else {
+                    return .refused(ImageAnswer.roomNotFound.encoded())
+                }
+                if rooms[number].isClosed { return .refused(ImageAnswer.roomClosed.encoded()) }
+            }
             return images.apply(change, to: TextKey(command.key), entry).encoded
         }
         if let change = command.roomCommand {
@@ -356,7 +365,7 @@ struct ServiceModel: Sendable {
         lastExpiry = entry.index
         locks.expire(&entry)
         queues.expire(&entry)
-        for key in due(images.expiries) { images.remove(key) }
+        images.expire(stalled: due(images.expiries))
         for key in due(cache.map { ($0.value.end, $0.key) }) { cache[key] = nil }
         for key in due(keyedBatches.map { ($0.value.expiresAt, $0.key) }) {
             keyedBatches[key] = nil
@@ -436,7 +445,7 @@ struct ServiceModel: Sendable {
             guard let query = try? QueueQuery(decoding: request.body) else { return nil }
             return request.answer(queues.answer(query, of: request.key, at: now).encoded())
         case Images.number:
-            guard let query = try? ImageQuery(decoding: request.body) else { return nil }
+            guard let query = try? ImageLookup(decoding: request.body) else { return nil }
             return request.answer(images.answer(query, of: TextKey(request.key), at: now).encoded())
         case Cache.number where request.isListQuery:
             let keys = cache.filter { $0.key >= TextKey(request.key) }

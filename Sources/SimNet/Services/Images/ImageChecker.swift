@@ -1,5 +1,5 @@
 /// An image grows only through entries from the coordinator that was valid at that point in the
-/// log.
+/// log, and no client learns of an image whose room does not exist.
 ///
 /// The checker reads coordinator appointments and added pieces directly from the log.
 /// `World.checkImages` verifies at the end of a run that the bytes are on a majority of disks.
@@ -51,6 +51,26 @@ package struct ImageChecker: ServiceChecker {
                 offset <= added[key] ?? 0,
                 "\(id) has \(offset) bytes of \(key), and \(added[key] ?? 0) were added under the "
                     + "coordinator that was valid at the time")
+        }
+    }
+
+    package mutating func answered(
+        _ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>
+    ) throws(Violation) {
+        let rooms: [UniqueID]
+        switch answer.answer(of: Images.self) {
+        case .state(let view)?:
+            let new = NewImage(length: 0, name: "", metadata: view.metadata, at: view.at)
+            rooms = new.room.map { [$0] } ?? []
+        case .list(let images, _)?: rooms = images.compactMap(\.room)
+        case .uploads(let uploads, _)?: rooms = uploads.compactMap(\.room)
+        default: return
+        }
+        for room in rooms {
+            exercised += 1
+            try Self.require(
+                node.pointee.state.room(room) != nil,
+                "\(id) answers \(answer), although the room \(room) does not exist")
         }
     }
 }

@@ -59,6 +59,7 @@ extension StepState {
                 ]
             },
             StepState("image-pieces", 100_000, pieces),
+            StepState("image-attachments", 10_000, attachments),
         ]
     }
 
@@ -109,6 +110,35 @@ extension StepState {
                     .ask("lead") { change($0, .lead) },
                     .ask("list") { _ in ServiceMessage(Members.self, "", query: Nothing()) },
                 ]
+            },
+        ]
+    }
+
+    /// One user has attached all images to one room.
+    private static func attachments(_ node: inout TimedNode, _ size: Int) -> [StepRow] {
+        let creation = RoomCommand(.create(description: "", users: ["ann", "ben"]), by: "ann")
+        guard case .room(let info)? = node.ask(.room("r", creation))?.roomAnswer else {
+            preconditionFailure("the room must be created")
+        }
+        let room = info.creation.id.description
+        var new = image(length: 0)
+        new.metadata = NewImage.roomKey + " " + Base64.encode(Array(room.utf8))
+        for start in stride(from: 0, to: size, by: 10) {
+            let commands = (start..<start + 10).map { ServiceMessage.image("i\($0)", .make(new)) }
+            node.ask(ServiceMessage(Batch(commands)))
+        }
+        let user = node.connect(as: "ben", scope: "own-image*:")
+        var long = new
+        long.metadata += String(repeating: ",a", count: min(size, 2_000))
+        return [
+            StepRow(name: "attach") { $0.ask(.image("new", .make(long)), from: user) },
+            StepRow(name: "state") { $0.ask(.images(.state, "i0"), from: user) },
+            .ask("list of an owner") { _ in .images(of: "web/ann", from: "") },
+            .ask("uploads of an owner") { _ in
+                .images(of: "web/ann", onlyUnfinished: true, from: "")
+            },
+            StepRow(name: "delete the room", freesState: true) {
+                $0.ask(.room(room, RoomCommand(.deleteRoom, by: "ann")))
             },
         ]
     }

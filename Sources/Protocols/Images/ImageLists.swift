@@ -1,0 +1,105 @@
+/// An `ImageQuery`, which may be limited to the images of one caller.
+public struct ImageLookup: Wire, CustomStringConvertible {
+    public let query: ImageQuery
+    /// With an owner, `list` includes unfinished uploads, so that a client that erases the owner
+    /// cannot miss one that completes between two lists.
+    public let owner: String?
+
+    package init(_ query: ImageQuery, owner: String? = nil) {
+        self.query = query
+        self.owner = query == .state ? nil : owner
+    }
+
+    public var description: String { owner.map { "\(query)ByOwner(\($0))" } ?? "\(query)" }
+
+    public func write(to writer: inout ByteWriter) {
+        guard let owner else { return query.write(to: &writer) }
+        writer.write(kind: query == .list ? 3 : 4, owner)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 3: self.init(.list, owner: try reader.string())
+        case 4: self.init(.uploads, owner: try reader.string())
+        case let kind:
+            guard let query = ImageQuery(rawValue: kind) else { throw .malformed }
+            self.init(query)
+        }
+    }
+}
+
+/// An image in a list.
+public struct NamedImage {
+    public var id: String
+    /// The file name that the client gave.
+    public var name: String
+    /// The length in bytes.
+    public var length: UInt64
+    /// When the upload began.
+    public var at: WallTime
+    /// False only in the list of an owner.
+    public var isComplete: Bool
+    /// The caller that began the upload, if it had a token.
+    public var owner: String?
+    /// The room that it is attached to.
+    public var room: UniqueID?
+
+    package init(
+        id: String, name: String, length: UInt64, at: WallTime, isComplete: Bool, owner: String?,
+        room: UniqueID?
+    ) {
+        self.id = id
+        self.name = name
+        self.length = length
+        self.at = at
+        self.isComplete = isComplete
+        self.owner = owner
+        self.room = room
+    }
+}
+
+extension NamedImage: Wire {
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: id, name, length, at, isComplete, owner, room)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            id: try reader.read(), name: try reader.read(), length: try reader.read(),
+            at: try reader.read(), isComplete: try reader.read(), owner: try reader.read(),
+            room: try reader.read())
+    }
+}
+
+/// An unfinished upload in a list.
+public struct NamedUpload {
+    public var id: String
+    /// Its properties and progress.
+    public var view: ImageView
+    /// The nodes that have all of its safe bytes, according to the log.
+    public var holders: [NodeID]
+    /// The caller that began the upload, if it had a token.
+    public var owner: String?
+    /// The room that it is attached to.
+    public var room: UniqueID?
+
+    package init(id: String, view: ImageView, holders: [NodeID], owner: String?, room: UniqueID?) {
+        self.id = id
+        self.view = view
+        self.holders = holders
+        self.owner = owner
+        self.room = room
+    }
+}
+
+extension NamedUpload: Wire {
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: id, view, holders, owner, room)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            id: try reader.read(), view: try reader.read(), holders: try reader.read(),
+            owner: try reader.read(), room: try reader.read())
+    }
+}
