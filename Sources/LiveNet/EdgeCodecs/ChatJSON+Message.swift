@@ -32,7 +32,8 @@ extension ChatJSON {
             out.text(#"{"type":"message_sent","data":{"#)
             ChatFields.sent(room, id, sequence, at, name, &out)
         case .messageFailed(let room, let name, let error, let away):
-            messageFailed(room, name, error, cause ?? explanation(of: error, away: away), &out)
+            let text = cause ?? error.explanationOfPost ?? explanation(of: error, away: away)
+            messageFailed(room, name, error, text, &out)
         case .memberJoined(let room, let user, let count, let at):
             out.text(#"{"type":"member_joined","data":{"room_id":"#, room)
             memberEvent(user, count, at, &out)
@@ -84,7 +85,7 @@ extension ChatJSON {
         case .requestFailed(let request, let error): failed(request, error, cause, &out)
         case .answer: preconditionFailure("another cluster is answered over XML-RPC")
         case .watching, .unwatched, .watchEnded, .history, .changeDone, .messageChanged,
-            .readPosition, .signal, .listening, .stoppedListening:
+            .readPosition, .signal, .listening, .stoppedListening, .markedRead:
             encode(requested: reply, &out)
         }
     }
@@ -113,6 +114,9 @@ extension ChatJSON {
             ChatFields.message(message, in: room, &out)
         case .readPosition(let room, let position):
             begin("read_position")
+            ChatFields.position(position, in: room, &out)
+        case .markedRead(let room, let position):
+            begin("marked_read")
             ChatFields.position(position, in: room, &out)
         case .signal(let signal):
             begin("signal")
@@ -187,6 +191,7 @@ extension ChatJSON {
         if let details = reply.room.details, details.isPrivate || reply.revision != nil {
             out.text(#","private":"#, details.isPrivate)
             out.text(#","last_sequence_number":"#, History.numberInEpoch(of: details.lastSequence))
+            ChatFields.restrictions(details, &out)
         }
         out.text(#","revision":"#, ifAny: reply.revision)
     }

@@ -59,7 +59,8 @@ extension ChatJSON {
     private static let schemas: [String: RequestSchema] = {
         var schemas: [String: RequestSchema] = [
             "send_message": RequestSchema(
-                ["room_id", "username", "content", "client_message_id", "data"], "message_"),
+                ["room_id", "username", "content", "client_message_id", "data", "mark_read"],
+                "message_"),
             "join_room": RequestSchema(delivery + ["updates"], "join_room_"),
             "watch_room": RequestSchema(delivery, "watch_room_"),
             "unwatch_room": RequestSchema(["room_id"], "unwatch_room_"),
@@ -69,7 +70,7 @@ extension ChatJSON {
             "delete_message": RequestSchema(oneMessage, "delete_message_"),
             "mark_read": RequestSchema(oneMessage, "read_position"),
             "signal": RequestSchema(["room_id", "to_user", "username", "name", "data"], "signal_"),
-            "listen": RequestSchema(["username"], "listen_"),
+            "listen": RequestSchema(["username", "read_positions"], "listen_"),
             "unlisten": RequestSchema(["username"], "unlisten_"),
             "leave_room": RequestSchema(["room_id", "username"], "leave_room_"),
             "delete_room": RequestSchema(["room_id", "username"], "delete_room_"),

@@ -102,18 +102,7 @@ extension ChatJSON {
         var fields = fields
         switch type {
         case "send_message":
-            let (room, user) = (fields.required("room_id"), fields.required("username"))
-            // Empty content is not a missing field: the node replies INVALID_CONTENT.
-            let content = fields.required("content", mayBeEmpty: true)
-            let name = fields.optional("client_message_id")
-            let id = try id(of: room, fields) { messageFailed($0, name, $1, $2, &$3) }
-            guard let data = fields.reader.nonNullText("data", "data") else {
-                return .chat(
-                    .sendMessage(room: id, user: user, content: content, clientMessageID: name))
-            }
-            return .chat(
-                .sendMessageWithData(
-                    room: id, user: user, content: content, clientMessageID: name, data: data))
+            return .chat(try messageRequest(&fields))
         case "join_room":
             let (room, user) = (fields.required("room_id"), fields.required("username"))
             let (start, wantsUpdates) = (fields.deliveryStart(), fields.flag("updates"))
@@ -154,6 +143,25 @@ extension ChatJSON {
                     "Unknown message type: " + type.prefix(maximumEcho))
             }
         }
+    }
+
+    private static func messageRequest(_ fields: inout Fields) throws(Refusal) -> ChatRequest {
+        let (room, user) = (fields.required("room_id"), fields.required("username"))
+        // Empty content is not a missing field: the node replies INVALID_CONTENT.
+        let content = fields.required("content", mayBeEmpty: true)
+        let name = fields.optional("client_message_id")
+        let marksRead = fields.flag("mark_read")
+        let id = try id(of: room, fields) { messageFailed($0, name, $1, $2, &$3) }
+        let data = fields.reader.nonNullText("data", "data")
+        if marksRead {
+            return .sendAndMarkRead(
+                room: id, user: user, content: content, clientMessageID: name, data: data)
+        }
+        guard let data else {
+            return .sendMessage(room: id, user: user, content: content, clientMessageID: name)
+        }
+        return .sendMessageWithData(
+            room: id, user: user, content: content, clientMessageID: name, data: data)
     }
 
     private static func creationRequest(_ fields: Fields) throws(Refusal) -> ChatRequest {

@@ -14,7 +14,9 @@ struct FailureExplainer {
         current = (connection, request)
         switch request {
         // These are frequent, and their late errors have only one cause.
-        case .chat(.sendMessage), .chat(.sendMessageWithData), .chat(.signal): break
+        case .chat(.sendMessage), .chat(.sendMessageWithData), .chat(.sendAndMarkRead),
+            .chat(.signal):
+            break
         case .chat: pending[connection] = request
         case .service(let message, _)
         where [Chat.number, BatchEdge.service, Bulk.service].contains(message.service):

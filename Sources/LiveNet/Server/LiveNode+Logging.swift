@@ -202,7 +202,7 @@ extension LiveNode {
             .createFailed, .joinFailed, .leaveFailed, .newMessage,
             .memberJoined, .memberLeft, .answer, .watching, .unwatched, .watchEnded, .history,
             .changeDone, .messageChanged, .readPosition, .signal, .listening, .stoppedListening,
-            .requestFailed:
+            .requestFailed, .markedRead:
             break
         }
     }

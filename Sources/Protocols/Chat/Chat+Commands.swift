@@ -9,7 +9,7 @@ extension Chat {
         do throws(RoomFailure) {
             if case .create(let description, let users) = command.action {
                 entry.work += (users?.count ?? 0) * Work.item
-                return try createRoom(named: key, description, users, command, entry)
+                return try createRoom(named: key, description, users, command, &entry)
             }
             return try execute(command, in: try check(command, for: key), &entry)
         } catch {
@@ -17,8 +17,8 @@ extension Chat {
         }
     }
 
-    /// Returns the room of a command other than `create`. A publication can still fail if its
-    /// client message ID is taken.
+    /// Returns the room of a command other than `create`. A publication can still fail, because
+    /// `Room.send` must first find out whether it is a retry.
     private func check(_ command: RoomCommand, for key: String) throws(RoomFailure) -> UniqueID {
         guard let id = UniqueID(key),
             let failure = rooms.table.read(id, { $0.failure(of: command) })
@@ -28,14 +28,19 @@ extension Chat {
     }
 
     /// Within a batch, earlier commands for the same room may add messages and users. Those that
-    /// can remove users or the room count as fallible themselves.
+    /// can remove or restrict users or the room count as fallible themselves.
     public func cannotFail(_ command: ChatCommand, of key: String, isFirst: Bool) -> Bool {
         guard case .room(let command) = command else { return false }
         switch command.action {
-        case .create, .deleteRoom, .removeUser, .publish(_, _, clientMessageID: .some): return false
+        case .create, .deleteRoom, .removeUser, .setRole, .setClosed,
+            .publish(_, _, clientMessageID: .some):
+            return false
         // An earlier publication may trim the history, and an earlier deletion prevents an edit.
         case .edit, .deleteMessage: guard isFirst else { return false }
-        case .publish, .markRead, .addUser: break
+        case .publish:
+            guard let id = try? check(command, for: key) else { return false }
+            return rooms.mayPost(id, as: command.requester)
+        case .markRead, .addUser: break
         }
         return (try? check(command, for: key)) != nil
     }
@@ -51,18 +56,20 @@ extension Chat {
             var submission = MessageSubmission(
                 room: room, user: user, connection: .guest, id: origin.id, content: content,
                 clientMessageID: clientMessageID, at: origin.at)
-            submission.data = data
+            (submission.data, submission.marksRead) = (data, command.marksRead)
             return try publish(submission, &entry)
         case .edit(let sequence, let edit):
             return try changeMessage(sequence, in: room, edit, at: origin.at, &entry)
         case .deleteMessage(let sequence):
             return try changeMessage(sequence, in: room, nil, at: origin.at, &entry)
         case .markRead(let sequence):
-            guard let position = rooms.change(room, { $0.markRead(sequence, by: user) }) else {
+            guard let position = rooms.markRead(sequence, in: room, by: user, &entry) else {
                 throw .roomNotFound
             }
             return .readPosition(position)
-        case .addUser(let name): rooms.addUser(name, to: room)
+        case .addUser(let name): rooms.addUser(name, as: nil, to: room, &entry)
+        case .setRole(let name, let role): rooms.addUser(name, as: role, to: room, &entry)
+        case .setClosed(let isClosed): rooms.setClosed(isClosed, room)
         case .removeUser(let name): rooms.removeUser(name, from: room, at: origin.at, &entry)
         }
         return .done
@@ -70,7 +77,7 @@ extension Chat {
 
     private mutating func createRoom(
         named name: String, _ description: String, _ users: [String]?, _ command: RoomCommand,
-        _ entry: borrowing AppliedEntry
+        _ entry: inout AppliedEntry
     ) throws(RoomFailure) -> RoomAnswer {
         let (requester, origin) = (command.requester, command.origin)
         guard let creator = requester.user else { throw .invalidRequest }
@@ -81,7 +88,7 @@ extension Chat {
         let creation = RoomCreation(
             id: origin.id, name: name, creator: creator, description: description,
             admin: origin.node, at: origin.at)
-        guard (try? rooms.create(creation, at: entry.index, owner: entry.caller)) != nil else {
+        guard (try? rooms.create(creation, &entry)) != nil else {
             throw .invalidRequest
         }
         if users != nil { rooms.makePrivate(origin.id) }
@@ -110,7 +117,12 @@ extension Chat {
         do throws(Refusal) {
             answer = try rooms.append(submission, limits: limits(of: entry), &entry)
         } catch {
-            throw error == .nameTaken ? .messageIDReused : .invalidRequest
+            switch error {
+            case .nameTaken: throw .messageIDReused
+            case .unauthorized: throw .unauthorized
+            case .invalidState: throw .invalidState
+            default: throw .invalidRequest
+            }
         }
         guard case .sent(_, let id, let sequence, let at) = answer else {
             preconditionFailure("\(answer) is not the answer to a message")
@@ -134,6 +146,7 @@ extension Chat {
             entry.work += rooms.table.read(room) { $0.fanOutWork } ?? 0
             rooms.countErasure(entry)
             entry.emit(.messageChanged(room: room, message))
+            rooms.report(edit == nil ? .deleted : .edited, of: message, in: room, &entry)
         }
         return .changed(
             ChangeReceipt(
@@ -154,8 +167,12 @@ extension Room {
         case .create, .publish: return nil
         case .deleteRoom:
             guard isModerator || requester.isUser(creator) else { return .unauthorized }
+            if !isModerator, let failure = failure(ofChangeBy: requester.user) { return failure }
             return deletion == nil ? nil : .invalidState
         case .edit(let sequence, _), .deleteMessage(let sequence):
+            // A moderator may still erase what a closed room contains.
+            if case .edit = command.action, isClosed { return .invalidState }
+            if !isModerator, let failure = failure(ofChangeBy: requester.user) { return failure }
             guard let message = history[history.resolving(sequence)] else {
                 return .messageNotFound
             }
@@ -165,19 +182,10 @@ extension Room {
         case .markRead(let sequence):
             let origin = History.origin(of: history.resolving(sequence))
             return origin == History.origin(of: history.lastSequence) ? nil : .messageNotFound
-        case .addUser, .removeUser:
+        case .setClosed: return isModerator ? nil : .unauthorized
+        case .addUser, .removeUser, .setRole:
             guard isModerator else { return .unauthorized }
             return isPrivate ? nil : .invalidState
         }
-    }
-
-    /// Moves a read position forward, at most to the last message.
-    fileprivate mutating func markRead(_ sequence: UInt64, by name: String) -> ReadPosition {
-        let user = TextKey(name)
-        let last = History.numberInEpoch(of: history.lastSequence)
-        let number = min(History.numberInEpoch(of: sequence), last)
-        if number > readPositions[user] ?? 0 { setReadPosition(number, of: user) }
-        return ReadPosition(
-            user: name, readSequence: readSequence(of: name), lastSequence: history.lastSequence)
     }
 }

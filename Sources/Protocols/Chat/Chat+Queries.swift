@@ -24,9 +24,17 @@ extension Chat {
             return range.isValid
                 ? read { .history($0.history.page(range)) } : .failed(.invalidRequest)
         case .members(let paging): return read { Self.page(of: $0.members, paging) }
-        case .users(let paging):
-            return read { $0.users.map { Self.page(of: $0, paging) } ?? .failed(.invalidState) }
+        case .users(let paging): return read { Self.page(ofUsersIn: $0, paging) }
         case .signal: return .failed(.invalidRequest)
+        case .message(let number):
+            return read { room in
+                let found = Array(room.history.lazyMessages([room.history.resolving(number)]))
+                return found.first.map { .message($0) } ?? .failed(.messageNotFound)
+            }
+        case .changes(let revision, let limit):
+            return read { .history($0.history.page(changedAfter: revision, limit: limit)) }
+        case .inbox(let prefix, let paging, let visibility):
+            return rooms.inbox(prefix, paging, visibility, of: user, admin: admin)
         }
     }
 
@@ -66,12 +74,19 @@ extension Chat {
                 return .rooms(page, next: cursor.description)
             }
             (examined, lastIndex) = (examined + 1, position.first)
-            let isVisible = rooms.table.read(position.second) {
-                visibility.includes($0.name, isPrivate: $0.isPrivate) || $0.lists(user)
-            }
+            let isVisible = rooms.table.read(position.second) { visibility.includes($0, for: user) }
             if isVisible == true, !add(position) { return .rooms(page, next: cursor.description) }
         }
         return .rooms(page, next: nil)
+    }
+
+    private static func page(ofUsersIn room: Room, _ paging: Paging) -> RoomAnswer {
+        guard let users = room.users else { return .failed(.invalidState) }
+        let answer = page(of: users, paging)
+        guard !room.roles.isEmpty, case .names(let names, _, let next) = answer else {
+            return answer
+        }
+        return .roles(names, names.map(room.role), next: next)
     }
 
     private static func page<Value>(
@@ -90,14 +105,16 @@ extension Chat {
 }
 
 extension Room {
-    /// The room's counters, and the read position of `user`.
+    /// The room's counters, and the read position and role of `user`.
     public func details(for user: String?) -> RoomDetails {
-        RoomDetails(
+        var details = RoomDetails(
             isPrivate: isPrivate, lastSequence: history.lastSequence, revision: history.revision,
             readSequence: user.map(readSequence))
+        (details.isClosed, details.role) = (isClosed, role(of: user))
+        return details
     }
 
-    fileprivate func info(for user: String?, admin: NodeID) -> RoomInfo {
+    func info(for user: String?, admin: NodeID) -> RoomInfo {
         RoomInfo(
             creation: RoomCreation(
                 id: id, name: name, creator: creator, description: description, admin: admin,
@@ -111,19 +128,40 @@ extension History {
     /// logarithmically on that of the history.
     public func page(_ range: HistoryRange) -> HistoryPage {
         let bounds = bounds(of: range)
-        let (start, end, stored) = (bounds.lowerBound, bounds.upperBound, UInt64(bounds.count))
-        let count = min(stored, UInt64(range.limit))
+        let (start, end) = (bounds.lowerBound, bounds.upperBound)
+        let count = UInt64(min(bounds.count, range.limit))
         let isForward = range.after != nil
+        var result = page(
+            of: (0..<count).map { isForward ? start + $0 : end - 1 - $0 }, among: bounds.count)
+        if !isForward { result.messages.reverse() }
+        return result
+    }
+
+    func page(changedAfter revision: UInt64, limit: Int) -> HistoryPage {
+        let (sequences, hasMore) = changed(after: revision, limit: limit)
+        return page(of: sequences, among: sequences.count + (hasMore ? 1 : 0))
+    }
+
+    /// The messages that a page of changes has at most. After a restore, the revisions of an
+    /// earlier epoch say nothing, so all changes follow them.
+    func changed(after revision: UInt64, limit: Int) -> (sequences: [UInt64], hasMore: Bool) {
+        let origin = History.origin(of: lastSequence)
+        let limit = min(max(limit, 1), ChatQuery.maximumScatteredItems)
+        let found = sequences(
+            changedAfter: max(resolving(revision), origin) - origin, limit: limit + 1)
+        return (Array(found.prefix(limit)), found.count > limit)
+    }
+
+    private func page(of sequences: [UInt64], among total: Int) -> HistoryPage {
         var page: [ChatMessage] = []
         var bytes = 0
-        for message in lazyMessages((0..<count).map { isForward ? start + $0 : end - 1 - $0 }) {
+        for message in lazyMessages(sequences) {
             bytes += HistoryPage.size(of: message)
             guard bytes <= HistoryPage.maximumBytes else { break }
             page.append(message)
         }
-        if !isForward { page.reverse() }
         return HistoryPage(
-            messages: page, hasMore: UInt64(page.count) < stored, firstSequence: firstSequence,
+            messages: page, hasMore: page.count < total, firstSequence: firstSequence,
             lastSequence: lastSequence, revision: revision)
     }
 

@@ -27,10 +27,10 @@ public struct Chat: Service {
     public static func traits(of command: ChatCommand) -> CommandTraits {
         guard case .room(let command) = command else { return CommandTraits() }
         switch command.action {
-        case .create, .publish, .edit, .markRead, .addUser:
-            return CommandTraits(since: RoomCommand.since)
-        case .deleteRoom, .deleteMessage, .removeUser:
-            return CommandTraits(growsState: false, since: RoomCommand.since)
+        case .create, .publish, .edit, .markRead, .addUser, .setRole:
+            return CommandTraits(since: command.since)
+        case .deleteRoom, .deleteMessage, .removeUser, .setClosed:
+            return CommandTraits(growsState: false, since: command.since)
         }
     }
 
@@ -39,7 +39,10 @@ public struct Chat: Service {
     }
 
     public static func isList(_ query: ChatQuery) -> Bool {
-        if case .rooms = query.subject { true } else { false }
+        switch query.subject {
+        case .rooms, .inbox: true
+        case .room, .history, .members, .users, .signal, .message, .changes: false
+        }
     }
 
     public static func identity(of message: ServiceMessage) -> ServiceMessage {
@@ -80,14 +83,16 @@ public struct Chat: Service {
     public mutating func apply(
         _ command: ChatCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ChatAnswer> {
-        guard entry.version >= RoomCommand.since || command.since == 1 else { throw .malformed }
+        guard entry.version >= UserRole.since || command.since <= max(entry.version, 1) else {
+            throw .malformed
+        }
         let session = entry.ticket.session
         func member(_ connection: ConnectionID) -> MemberConnection {
             MemberConnection(session: session, connection: connection)
         }
         switch command {
         case .createRoom(let creation):
-            return .done(try rooms.create(creation, at: entry.index, owner: entry.caller))
+            return .done(try rooms.create(creation, &entry))
         case .join(let room, let user, _, _)
         where rooms.table.read(room, { $0.isPrivate && !$0.lists(user) }) == true:
             throw .unauthorized

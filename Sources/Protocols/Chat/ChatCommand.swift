@@ -30,8 +30,10 @@ public enum ChatCommand: Wire {
     /// The first cluster version that supports the command.
     var since: UInt32 {
         switch self {
-        case .send(let submission): submission.data == nil ? 1 : RoomCommand.since
-        case .joinAsModerator, .room: RoomCommand.since
+        case .send(let submission):
+            submission.marksRead ? UserRole.since : submission.data == nil ? 1 : RoomCommand.since
+        case .joinAsModerator: RoomCommand.since
+        case .room(let command): command.since
         case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,
             .setHistoryLimits, .federation:
             1
@@ -48,6 +50,7 @@ public enum ChatCommand: Wire {
         case .disconnect(let connection, let reason, let at):
             writer.write(kind: 4, connection, reason, at)
         case .send(let submission):
+            if submission.marksRead { return writer.write(kind: 13, submission, submission.data) }
             guard let data = submission.data else { return writer.write(kind: 5, submission) }
             writer.write(kind: 10, submission, data)
         case .deleteRoom(let deletion): writer.write(kind: 6, deletion)
@@ -57,7 +60,7 @@ public enum ChatCommand: Wire {
         case .federation(let operation): writer.write(kind: 9, operation)
         case .joinAsModerator(let room, let user, let connection, let at):
             writer.write(kind: 11, room, user, connection, at)
-        case .room(let command): writer.write(kind: 12, command)
+        case .room(let command): writer.write(kind: command.marksRead ? 14 : 12, command)
         }
     }
 
@@ -78,6 +81,15 @@ public enum ChatCommand: Wire {
             self = .send(submission)
         case 11: self = try reader.read(Self.joinAsModerator)
         case 12: self = try reader.read(Self.room)
+        case 13:
+            var submission = try MessageSubmission(from: &reader)
+            submission.data = try reader.read()
+            submission.marksRead = true
+            self = .send(submission)
+        case 14:
+            var command = try RoomCommand(from: &reader)
+            command.marksRead = true
+            self = .room(command)
         default: throw .malformed
         }
     }
@@ -133,6 +145,8 @@ public struct MessageSubmission: Wire {
     public var at: WallTime
     /// A JSON value. `ChatCommand` encodes it, because it never crosses between clusters.
     public var data: [UInt8]?
+    /// The sender's read position moves to the message. `ChatCommand` encodes this too.
+    public var marksRead = false
 
     public init(
         room: UniqueID, user: String, connection: ConnectionID, id: UniqueID, content: String,

@@ -12,15 +12,33 @@ public struct ChatQuery: Wire {
         case users(Paging)
         /// Stands for a signal in an HTTP exchange. The agent sends it; the state refuses it.
         case signal(Signal)
+        /// The epoch of the sequence number may be `History.currentEpoch`.
+        case message(UInt64)
+        /// The messages that have changed after a revision, which has an epoch like a sequence
+        /// number.
+        case changes(after: UInt64, limit: Int)
+        /// Like `rooms`, but by latest activity, and with each room's last message.
+        case inbox(prefix: String, Paging, RoomVisibility = RoomVisibility())
     }
 
     public var subject: Subject
     public var requester: RoomRequester
 
+    /// The longest page of changes, or of an inbox. Each item may be in another evicted block.
+    public static let maximumScatteredItems = 100
+
     /// A query as a client sends it. The node fills in the role.
     public init(_ subject: Subject, by user: String?) {
         self.subject = subject
         requester = RoomRequester(user)
+    }
+
+    /// True if even a short page may examine thousands of rooms.
+    package var scansRooms: Bool {
+        switch subject {
+        case .rooms(name: nil, _, _), .inbox: true
+        default: false
+        }
     }
 
     public func write(to writer: inout ByteWriter) {
@@ -32,6 +50,10 @@ public struct ChatQuery: Wire {
         case .members(let paging): writer.write(kind: 4, paging)
         case .users(let paging): writer.write(kind: 5, paging)
         case .signal(let signal): writer.write(kind: 6, signal)
+        case .message(let sequence): writer.write(kind: 7, sequence)
+        case .changes(let revision, let limit): writer.write(kind: 8, revision, limit)
+        case .inbox(let prefix, let paging, let visibility):
+            writer.write(kind: 9, prefix, paging, visibility)
         }
         requester.write(to: &writer)
     }
@@ -44,6 +66,9 @@ public struct ChatQuery: Wire {
         case 4: subject = try reader.read(Subject.members)
         case 5: subject = try reader.read(Subject.users)
         case 6: subject = try reader.read(Subject.signal)
+        case 7: subject = try reader.read(Subject.message)
+        case 8: subject = try reader.read(Subject.changes)
+        case 9: subject = try reader.read(Subject.inbox)
         default: throw .malformed
         }
         requester = try reader.read()

@@ -1,4 +1,4 @@
-/// Writes what a room has gained in cluster version 13, as snapshot parts that follow the room.
+/// Writes what a room has gained since cluster version 13, as snapshot parts that follow the room.
 ///
 /// A room that uses none of it has no such parts, so its snapshot is the same as in earlier
 /// versions. Each item is a part of its own, which keeps the steps of a snapshot short.
@@ -7,6 +7,8 @@ struct RoomSupplement: Sendable {
     enum Part: UInt8 {
         case revision = 5
         case change, privacy, user, readPosition
+        case role = 12
+        case closure
     }
 
     private var revision: UInt64
@@ -14,6 +16,8 @@ struct RoomSupplement: Sendable {
     private var isPrivate: Bool
     private var users: OrderedMap<TextKey, Nothing>.Iterator?
     private var readPositions: OrderedMap<TextKey, UInt64>.Iterator
+    private var roles: OrderedMap<TextKey, UserRole>.Iterator
+    private var isClosed: Bool
 
     init(_ room: Room) {
         revision = room.history.revision
@@ -21,6 +25,8 @@ struct RoomSupplement: Sendable {
         isPrivate = room.isPrivate
         users = room.users?.makeIterator()
         readPositions = room.readPositions.makeIterator()
+        roles = room.roles.makeIterator()
+        isClosed = room.isClosed
     }
 
     /// Returns false if no part is left.
@@ -37,6 +43,11 @@ struct RoomSupplement: Sendable {
             writer.item { $0.write(kind: Part.user.rawValue, user.text) }
         } else if let (user, number) = readPositions.next() {
             writer.item { $0.write(kind: Part.readPosition.rawValue, user.text, number) }
+        } else if let (user, role) = roles.next() {
+            writer.item { $0.write(kind: Part.role.rawValue, user.text, role) }
+        } else if isClosed {
+            writer.item { $0.write(kind: Part.closure.rawValue) }
+            isClosed = false
         } else {
             return false
         }
@@ -72,6 +83,14 @@ extension Rooms {
                     && number <= History.numberInEpoch(of: room.history.lastSequence)
             }
             change(id) { $0.setReadPosition(number, of: user) }
+        case .role:
+            let (user, role) = (TextKey(try reader.string()), try UserRole(from: &reader))
+            isValid = table.read(id) { room in
+                role != .editor && room.lists(user.text)
+                    && room.roles.lastKey.map { $0 < user } != false
+            }
+            change(id) { $0.setRole(role, of: user) }
+        case .closure: return setClosed(true, id)
         }
         guard isValid == true else { throw .malformed }
     }
@@ -80,11 +99,13 @@ extension Rooms {
 extension Room {
     /// False if the part would be out of order after those that were restored.
     fileprivate func canBeFollowed(by part: RoomSupplement.Part) -> Bool {
-        guard host == nil else { return false }
+        guard host == nil, !isClosed, roles.isEmpty || part == .role || part == .closure else {
+            return false
+        }
         switch part {
         case .revision, .change, .privacy: return !isPrivate && readPositions.isEmpty
         case .user: return isPrivate && readPositions.isEmpty
-        case .readPosition: return true
+        case .readPosition, .role, .closure: return true
         }
     }
 }

@@ -33,9 +33,13 @@ public struct Room: Equatable, Sendable {
     package var sweepAt: ClusterTime?
     /// The users who may use a private room; nil for a public room.
     public internal(set) var users: OrderedMap<TextKey, Nothing>?
+    /// The listed users who are no `editor`.
+    package internal(set) var roles = OrderedMap<TextKey, UserRole>()
+    /// Nobody can post in a closed room or edit its messages.
+    public internal(set) var isClosed = false
     /// For each user who has read anything, the number of the last such message, without its epoch.
     public internal(set) var readPositions = OrderedMap<TextKey, UInt64>()
-    /// Estimated memory use of `users` and `readPositions`.
+    /// Estimated memory use of `users`, `roles` and `readPositions`.
     var userBytes = 0
     /// The connections of each member, in a private room or a mirror.
     var userConnections = OrderedMap<Pair<TextKey, MemberConnection>, Nothing>()
@@ -84,11 +88,17 @@ public struct Room: Equatable, Sendable {
 
     static func bytes(ofMember user: TextKey) -> Int { memberBytes + user.text.utf8.count }
     static func bytes(ofListed user: TextKey) -> Int { 96 + user.text.utf8.count }
+    static func bytes(ofRestricted user: TextKey) -> Int { 48 + user.text.utf8.count }
     static func bytes(ofReader user: TextKey) -> Int { 48 + user.text.utf8.count }
 
     /// The sequence number of the last message that the user has read.
     public func readSequence(of user: String) -> UInt64 {
         History.origin(of: history.lastSequence) + (readPositions[TextKey(user)] ?? 0)
+    }
+
+    package func readPosition(of user: String) -> ReadPosition {
+        ReadPosition(
+            user: user, readSequence: readSequence(of: user), lastSequence: history.lastSequence)
     }
 
     mutating func setReadPosition(_ number: UInt64, of user: TextKey) {
@@ -100,6 +110,7 @@ public struct Room: Equatable, Sendable {
         members.shrinkBlocks(to: length)
         keys.shrinkBlocks(to: length)
         users?.shrinkBlocks(to: length)
+        roles.shrinkBlocks(to: length)
         readPositions.shrinkBlocks(to: length)
         userConnections.shrinkBlocks(to: length)
     }
@@ -116,20 +127,20 @@ public struct Room: Equatable, Sendable {
             id: submission.id, sequence: 0, user: submission.user, content: submission.content,
             at: submission.at)
         if let data = submission.data { message.data = data }
-        if let first = lookup?.message {
-            if stamp - first.stamp < limits.messageKeyLife {
-                // Nothing is left of content that was edited or deleted, not even a hash.
-                if version >= 8, let original = history[first.sequence], original.id == first.id,
-                    original.revision == 0,
-                    original.content != message.content || original.data != message.data
-                {
-                    return .failure(.nameTaken)
-                }
-                (message.id, message.sequence, message.at) = (first.id, first.sequence, first.at)
-                return .success(Sent(message: message, isNew: false))
+        if let first = lookup?.message, stamp - first.stamp < limits.messageKeyLife {
+            // Nothing is left of content that was edited or deleted, not even a hash.
+            if version >= 8, let original = history[first.sequence], original.id == first.id,
+                original.revision == 0,
+                original.content != message.content || original.data != message.data
+            {
+                return .failure(.nameTaken)
             }
-            keys.remove(first)
+            (message.id, message.sequence, message.at) = (first.id, first.sequence, first.at)
+            return .success(Sent(message: message, isNew: false))
         }
+        // A retry is answered first: its sender must not be told that the message was refused.
+        if let failure = failure(ofPostBy: submission.user) { return .failure(Refusal(failure)) }
+        if let expired = lookup?.message { keys.remove(expired) }
         guard History.fits(message) else { return .failure(.malformed) }
         let isTrimmed: Bool
         (message.sequence, isTrimmed) = history.append(message, stamp: stamp, limits: limits)

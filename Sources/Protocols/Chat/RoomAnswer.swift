@@ -7,7 +7,7 @@ public enum RoomAnswer: Wire {
     case failed(RoomFailure)
     /// To `create`, and to a query for one room.
     case room(RoomInfo)
-    /// To `deleteRoom`, `addUser`, `removeUser` and a signal.
+    /// To `deleteRoom`, `setClosed`, a change of the list, and a signal.
     case done
     case published(id: UniqueID, sequence: UInt64, at: WallTime)
     /// To `edit` and `deleteMessage`.
@@ -18,6 +18,10 @@ public enum RoomAnswer: Wire {
     case history(HistoryPage)
     /// A page of members or users, and how many there are in all.
     case names([String], total: Int, next: String?)
+    /// A page of users of whom some are no `editor`, with the role of each.
+    case roles([String], [UserRole], next: String?)
+    case message(ChatMessage)
+    case inbox([InboxEntry], next: String?)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -30,6 +34,9 @@ public enum RoomAnswer: Wire {
         case .rooms(let rooms, let next): writer.write(kind: 6, rooms, next)
         case .history(let page): writer.write(kind: 7, page)
         case .names(let names, let total, let next): writer.write(kind: 8, names, total, next)
+        case .roles(let names, let roles, let next): writer.write(kind: 9, names, roles, next)
+        case .message(let message): writer.write(kind: 10, message)
+        case .inbox(let entries, let next): writer.write(kind: 11, entries, next)
         }
     }
 
@@ -44,6 +51,9 @@ public enum RoomAnswer: Wire {
         case 6: self = try reader.read(Self.rooms)
         case 7: self = try reader.read(Self.history)
         case 8: self = try reader.read(Self.names)
+        case 9: self = try reader.read(Self.roles)
+        case 10: self = try reader.read(Self.message)
+        case 11: self = try reader.read(Self.inbox)
         default: throw .malformed
         }
     }
@@ -57,9 +67,11 @@ public enum RoomFailure: Error, Wire {
     case messageNotFound
     /// `room` has the name; nil if the requester must not learn its ID.
     case nameTaken(room: UniqueID?)
-    /// The user is not on the list of a private room, or is not the author or the creator.
+    /// The user is not on the list of a private room, has too low a role, or is not the author or
+    /// the creator.
     case unauthorized
-    /// Another cluster hosts the room, it is being deleted, or it is public and so has no list.
+    /// Another cluster hosts the room, it is closed or being deleted, or it is public and so has no
+    /// list.
     case invalidState
     /// The client message ID belongs to a different message.
     case messageIDReused
@@ -99,6 +111,9 @@ public struct RoomDetails: Wire {
     public var revision: UInt64
     /// The sequence number of the last message that the acting user has read; nil without a user.
     public var readSequence: UInt64?
+    public var isClosed = false
+    /// That of the acting user.
+    public var role = UserRole.editor
 
     public init(
         isPrivate: Bool = false, lastSequence: UInt64 = 0, revision: UInt64 = 0,
@@ -111,11 +126,18 @@ public struct RoomDetails: Wire {
     }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: isPrivate, lastSequence, revision, readSequence)
+        // Sessions have stored answers in which the first byte is only `isPrivate`.
+        let flags: UInt8 = (isPrivate ? 1 : 0) | (isClosed ? 2 : 0)
+        writer.write(kind: flags | role.rawValue << 2, lastSequence, revision, readSequence)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self = try reader.read(Self.init)
+        let flags = try reader.byte()
+        guard let role = UserRole(rawValue: flags >> 2) else { throw .malformed }
+        self.init(
+            isPrivate: flags & 1 != 0, lastSequence: try reader.read(), revision: try reader.read(),
+            readSequence: try reader.read())
+        (isClosed, self.role) = (flags & 2 != 0, role)
     }
 }
 
@@ -191,7 +213,7 @@ public struct ReadPosition: Wire {
     }
 }
 
-/// Consecutive messages of a history.
+/// Consecutive messages of a history, or its changed messages in the order of their revisions.
 public struct HistoryPage: Wire {
     /// Oldest first.
     public var messages: [ChatMessage]

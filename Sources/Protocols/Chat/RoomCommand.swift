@@ -5,7 +5,7 @@ public struct RoomRequester: Wire {
     public enum Role: UInt8, WireCase {
         /// May use a public room, and a private one if the user is on its list.
         case user = 0
-        /// May do everything in the room.
+        /// Needs no place on the list, and may change the messages of others.
         case moderator = 1
         /// The node did not know the room, and so could not check the token against its name. The
         /// room counts as not found. Only a stored answer can still satisfy such a request.
@@ -43,8 +43,12 @@ public struct RoomCommand: Wire {
         case edit(sequence: UInt64, MessageEdit)
         case deleteMessage(sequence: UInt64)
         case markRead(sequence: UInt64)
+        /// A new user is an `editor`; a listed one keeps their role.
         case addUser(String)
         case removeUser(String)
+        /// Also adds a user who is not listed.
+        case setRole(String, UserRole)
+        case setClosed(Bool)
     }
 
     /// What the node that received the command adds to it.
@@ -71,6 +75,8 @@ public struct RoomCommand: Wire {
     public var action: Action
     public var requester: RoomRequester
     public var origin = Origin()
+    /// For `publish`: the sender's read position moves to the message. `ChatCommand` encodes it.
+    public var marksRead = false
 
     /// The first cluster version that supports these commands, data in messages, and signals.
     public static let since: UInt32 = 13
@@ -83,11 +89,19 @@ public struct RoomCommand: Wire {
         requester = RoomRequester(user)
     }
 
+    /// The first cluster version that supports this command.
+    var since: UInt32 {
+        switch action {
+        case .setRole, .setClosed: UserRole.since
+        default: marksRead ? UserRole.since : Self.since
+        }
+    }
+
     /// True if the command is meaningless without an acting user.
     public var needsUser: Bool {
         switch action {
         case .create, .publish, .markRead: true
-        case .deleteRoom, .edit, .deleteMessage, .addUser, .removeUser: false
+        case .deleteRoom, .edit, .deleteMessage, .addUser, .removeUser, .setRole, .setClosed: false
         }
     }
 
@@ -113,6 +127,8 @@ extension RoomCommand.Action: Wire {
         case .markRead(let sequence): writer.write(kind: 6, sequence)
         case .addUser(let user): writer.write(kind: 7, user)
         case .removeUser(let user): writer.write(kind: 8, user)
+        case .setRole(let user, let role): writer.write(kind: 9, user, role)
+        case .setClosed(let isClosed): writer.write(kind: 10, isClosed)
         }
     }
 
@@ -126,6 +142,8 @@ extension RoomCommand.Action: Wire {
         case 6: self = try reader.read(Self.markRead)
         case 7: self = try reader.read(Self.addUser)
         case 8: self = try reader.read(Self.removeUser)
+        case 9: self = try reader.read(Self.setRole)
+        case 10: self = try reader.read(Self.setClosed)
         default: throw .malformed
         }
     }

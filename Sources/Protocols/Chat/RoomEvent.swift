@@ -72,6 +72,8 @@ public enum RoomEvent: Writable {
     /// A user was removed from a private room's list. If the user had joined through
     /// `connections`, the event for the other members follows.
     case userRemoved(room: UniqueID, MemberEvent, connections: [MemberConnection])
+    /// A user's read position has moved.
+    case markedRead(room: UniqueID, ReadPosition)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -98,6 +100,7 @@ public enum RoomEvent: Writable {
         case .messageChanged(let room, let message): writer.write(kind: 10, room, message)
         case .userRemoved(let room, let event, let connections):
             writer.write(kind: 11, room, event, connections)
+        case .markedRead(let room, let position): writer.write(kind: 12, room, position)
         }
     }
 }

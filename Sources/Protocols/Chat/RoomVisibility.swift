@@ -18,6 +18,11 @@ public struct RoomVisibility: Wire {
                 ? other.utf8.starts(with: name.text.utf8) : other.utf8.elementsEqual(name.text.utf8)
         }
 
+        /// The names that match and also begin with `prefix`; nil if there are none.
+        func narrowed(to prefix: Pattern) -> Pattern? {
+            prefix.matches(name.text) ? self : matches(prefix.name.text) ? prefix : nil
+        }
+
         public func write(to writer: inout ByteWriter) { writer.write(fields: name.text, isPrefix) }
         public init(from reader: inout ByteReader) throws(DecodeError) {
             self.init(try reader.read(), isPrefix: try reader.read())
@@ -38,6 +43,11 @@ public struct RoomVisibility: Wire {
     public func includes(_ name: String, isPrivate: Bool = false) -> Bool {
         moderated.contains { $0.matches(name) }
             || !isPrivate && readable.contains { $0.matches(name) }
+    }
+
+    /// True if the room is in the lists of this acting user.
+    package func includes(_ room: Room, for user: String?) -> Bool {
+        includes(room.name, isPrivate: room.isPrivate) || room.lists(user)
     }
 
     public func write(to writer: inout ByteWriter) { writer.write(fields: readable, moderated) }

@@ -49,6 +49,34 @@ extension Rooms {
             of: room, in: range, isForward: page.after != nil, maxBytes: HistoryPage.maximumBytes)
     }
 
+    /// The stored blocks that the answer to a query may read.
+    package func blocks(readBy query: ChatQuery, of key: String) -> [BlockReference] {
+        func holding(_ sequences: (History) -> [UInt64]) -> [BlockReference] {
+            guard let room = UniqueID(key), let history = table.read(room, { $0.history }) else {
+                return []
+            }
+            return blocks(of: room, holding: sequences(history))
+        }
+        switch query.subject {
+        case .history(let range): return UniqueID(key).map { blocks(of: $0, for: range) } ?? []
+        case .message(let number): return holding { [$0.resolving(number)] }
+        case .changes(let revision, let limit):
+            return holding { $0.changed(after: revision, limit: limit).sequences }
+        case .inbox(let prefix, let paging, let visibility):
+            let page = inboxPage(prefix, paging, visibility, of: query.requester.user)
+            return page?.positions.compactMap { blockOfLastMessage(in: $0.room) } ?? []
+        case .rooms, .room, .members, .users, .signal: return []
+        }
+    }
+
+    /// Nil also if the message was appended to an evicted block, and so is not in its copy.
+    private func blockOfLastMessage(in id: UniqueID) -> BlockReference? {
+        guard let block = table.read(id, { $0.history.blocks.last }) ?? nil,
+            block.evictedCount == 0 || block.bytes.isEmpty
+        else { return nil }
+        return block.reference(in: id)
+    }
+
     /// The stored blocks that applying a command may read: that of a message which it changes, or
     /// of which it is a retry.
     package func blocks(readBy command: ChatCommand, of key: String) -> [BlockReference] {
@@ -70,7 +98,8 @@ extension Rooms {
             case .edit(let number, _), .deleteMessage(let number):
                 let sequence = table.read(room) { $0.history.resolving(number) }
                 return sequence.map { blocks(of: room, holding: [$0]) } ?? []
-            case .create, .deleteRoom, .markRead, .addUser, .removeUser: return []
+            case .create, .deleteRoom, .markRead, .addUser, .removeUser, .setRole, .setClosed:
+                return []
             }
         case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,
             .setHistoryLimits, .federation, .joinAsModerator:

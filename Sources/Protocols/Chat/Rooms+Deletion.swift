@@ -63,6 +63,7 @@ extension Rooms {
         guard TextKey(room.creator) == TextKey(request.user),
             !room.isPrivate || room.lists(request.user)
         else { throw .unauthorized }
+        if let failure = room.failure(ofChangeBy: request.user) { throw Refusal(failure) }
         let participants = room.isPrivate ? [] : request.participants
         entry.emit(
             .deletionBegun(
@@ -94,6 +95,7 @@ extension Rooms {
         deleting.removeAll { $0 == id }
         switch verdict {
         case .commit(let without):
+            report(.roomDeleted, in: id, user: deletion.user, &entry)
             let memberships = membershipCount
             remove(id)
             entry.work += (memberships - membershipCount) * Work.item + room.contentBytes >> 12

@@ -22,6 +22,8 @@ extension Rooms {
                 listed += 1
             }
             check(
+                "only listed users have a role", room.roles.allSatisfy { room.lists($0.key.text) })
+            check(
                 "an undecided deletion is tracked", deleting.contains(id) == (room.deletion != nil))
             check("message keys are swept", room.keys.count == 0 || room.sweepAt != nil)
             check("a sweep has a timer", keyExpiry.time(of: id) == room.sweepAt)

@@ -1,4 +1,4 @@
-// Private rooms and their lists of users.
+// Private rooms, their lists of users, and read positions.
 
 extension Room {
     /// True if the room is private and the user is on its list.
@@ -71,7 +71,40 @@ extension Rooms {
         if let position { privateRoomsByUser[Pair(user, position)] = Nothing() }
     }
 
-    /// Removes a user from the list, along with the user's read position and memberships.
+    /// Puts a user on the list. Without `role`, a listed user keeps theirs.
+    mutating func addUser(
+        _ name: String, as role: UserRole?, to id: UniqueID, _ entry: inout AppliedEntry
+    ) {
+        let known: UserRole? = table.read(id) { $0.lists(name) ? $0.role(of: name) : nil } ?? nil
+        guard known == nil || role != nil && role != known else { return }
+        addUser(name, to: id)
+        if let role { change(id) { $0.setRole(role, of: TextKey(name)) } }
+        report(.users, in: id, user: name, &entry)
+    }
+
+    mutating func setClosed(_ isClosed: Bool, _ id: UniqueID) {
+        table.update(id) { $0.isClosed = isClosed }
+    }
+
+    /// Moves a read position forward, at most to the last message.
+    @discardableResult
+    mutating func markRead(
+        _ sequence: UInt64, in id: UniqueID, by name: String, _ entry: inout AppliedEntry
+    ) -> ReadPosition? {
+        let (user, known) = (TextKey(name), table.read(id) { $0.readSequence(of: name) })
+        let position = change(id) { room -> ReadPosition in
+            let last = History.numberInEpoch(of: room.history.lastSequence)
+            let number = min(History.numberInEpoch(of: sequence), last)
+            if number > room.readPositions[user] ?? 0 { room.setReadPosition(number, of: user) }
+            return room.readPosition(of: name)
+        }
+        if let position, position.readSequence != known, entry.version >= UserRole.since {
+            entry.emit(.markedRead(room: id, position))
+        }
+        return position
+    }
+
+    /// Removes a user from the list, along with the user's role, read position and memberships.
     mutating func removeUser(
         _ name: String, from id: UniqueID, at: WallTime, _ entry: inout AppliedEntry
     ) {
@@ -79,6 +112,7 @@ extension Rooms {
         guard table.read(id, { $0.lists(name) }) == true else { return }
         let result = change(id) { room -> (RoomPosition, Int) in
             room.users?[user] = nil
+            room.setRole(.editor, of: user)
             room.userBytes -= Room.bytes(ofListed: user)
             if room.readPositions.removeValue(forKey: user) != nil {
                 room.userBytes -= Room.bytes(ofReader: user)
@@ -87,6 +121,7 @@ extension Rooms {
         }
         guard let (position, memberCount) = result else { return }
         privateRoomsByUser[Pair(user, position)] = nil
+        report(.users, in: id, user: name, &entry)
         let connections = table.read(id) { $0.connections(of: name) } ?? []
         entry.work += table.read(id) { $0.fanOutWork } ?? 0
         let event = MemberEvent(

@@ -144,15 +144,16 @@ public struct Rooms: Equatable, Sendable {
 
     /// Creates a room. Repeating the same creation succeeds and changes nothing.
     mutating func create(
-        _ creation: RoomCreation, at index: LogIndex, owner: String?
+        _ creation: RoomCreation, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ChatAnswer {
         if let existing = names[TextKey(creation.name)] {
             guard existing == creation.id else { throw .nameTaken }
             return .roomCreated(existing)
         }
         guard !table.contains(creation.id) else { throw .malformed }
-        insert(Room(creation, creationIndex: index))
-        if let owner { setOwner(owner, of: creation.id) }
+        insert(Room(creation, creationIndex: entry.index))
+        if let owner = entry.caller { setOwner(owner, of: creation.id) }
+        report(.roomCreated, in: creation.id, user: creation.creator, &entry)
         return .roomCreated(creation.id)
     }
 
@@ -252,6 +253,10 @@ public struct Rooms: Equatable, Sendable {
         if sent.isTrimmed { entry.marks.insert(.historyTrimmed) }
         if sent.isNew {
             entry.emit(.message(room: room, message))
+            report(.message, of: message, in: room, &entry)
+            if submission.marksRead {
+                markRead(message.sequence, in: room, by: message.user, &entry)
+            }
         } else {
             entry.marks.insert(.retryByMessageID)
         }

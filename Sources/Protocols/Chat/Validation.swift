@@ -77,9 +77,9 @@ extension RoomCommand.Action {
                 ?? TextRules.fault(
                     ofName: users?.first { !TextRules.isName($0) }, in: "users has a name that")
         case .publish(_, _, let id): TextRules.fault(ofReference: id, in: "client_message_id")
-        case .addUser(let user): TextRules.fault(ofName: user, in: "user")
+        case .addUser(let user), .setRole(let user, _): TextRules.fault(ofName: user, in: "user")
         case .removeUser(let user): TextRules.fault(ofReference: user, in: "user")
-        case .deleteRoom, .edit, .deleteMessage, .markRead: nil
+        case .deleteRoom, .edit, .deleteMessage, .markRead, .setClosed: nil
         }
     }
 
@@ -88,7 +88,9 @@ extension RoomCommand.Action {
         case .publish(let content, let data, _): TextRules.fault(ofContent: content, data: data)
         case .edit(_, let edit):
             TextRules.fault(ofContent: edit.content, data: edit.data.applied(to: nil))
-        case .create, .deleteRoom, .deleteMessage, .markRead, .addUser, .removeUser: nil
+        case .create, .deleteRoom, .deleteMessage, .markRead, .addUser, .removeUser, .setRole,
+            .setClosed:
+            nil
         }
     }
 }

@@ -15,6 +15,7 @@ extension ChatAgent {
             node.deliver(
                 .messageChanged(room: room, message),
                 to: fanOut.receivers(ofRevision: message.revision, in: room))
+        case .markedRead(let room, let position): deliver(position, in: room, &node)
         case .userRemoved(let room, let event, let connections):
             onUserRemoved(event, from: room, connections, &node)
         case .member(let room, let event, let by):
@@ -216,6 +217,7 @@ extension ChatAgent {
         notifyRemovals(before: old, &node)
         notifyMemberChanges(before: old, &node)
         notifyDeletions(before: old, &node)
+        notifyReadPositions(before: old, &node)
         if !fanOut.rooms.isEmpty { node.mark(.fanOutCaughtUp) }
         fanOut.fallBehind()
     }
@@ -224,6 +226,10 @@ extension ChatAgent {
     /// members.
     public mutating func afterStateReplaced(_ node: inout NodeCore) {
         answerJoinsInState(&node)
+        for connection in exchange(&uninformedListeners, with: [])
+        where node.clients.isOpen(connection) {
+            drop(connection, &node)
+        }
         dropNonMembers(in: fanOut.subscribedRooms, includingIdle: true, &node)
     }
 

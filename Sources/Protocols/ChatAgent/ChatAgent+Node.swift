@@ -30,6 +30,10 @@ extension ChatAgent: ServiceAgent {
         case .sendMessageWithData(let room, let user, _, let id, _):
             facts.growth = isDuplicate(id, of: user, in: room, node) ? .none : .full
             facts.since = RoomCommand.since
+        case .sendAndMarkRead(let room, let user, _, let id, _):
+            facts.growth = isDuplicate(id, of: user, in: room, node) ? .none : .full
+            facts.since = UserRole.since
+        case .listenWithPositions: facts.since = UserRole.since
         case .joinRoom, .joinWithUpdates: facts.growth = .small
         case .createPrivateRoom(_, _, _, let users):
             (facts.growth, facts.since) = (.full, RoomCommand.since)

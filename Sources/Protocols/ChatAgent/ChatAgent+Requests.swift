@@ -33,11 +33,16 @@ extension ChatAgent {
                 room: room, user: user, connection: connection,
                 id: UniqueID(drawing: &node.prng), content: content, clientMessageID: name, at: at)
             submit(.send(submission), for: connection, &node)
-        case .sendMessageWithData(let room, let user, let content, let name, let data):
+        case .sendMessageWithData(let room, let user, _, _, _),
+            .sendAndMarkRead(let room, let user, _, _, _):
+            guard case .publish(let content, let data, let name)? = request.publication else {
+                preconditionFailure("\(request) is not a message")
+            }
             var submission = MessageSubmission(
                 room: room, user: user, connection: connection,
                 id: UniqueID(drawing: &node.prng), content: content, clientMessageID: name, at: at)
             submission.data = data
+            if case .sendAndMarkRead = request { submission.marksRead = true }
             submit(.send(submission), for: connection, &node)
         case .createPrivateRoom, .editMessage, .deleteMessage, .markRead:
             submitRoomCommand(of: request, for: connection, &node)
@@ -45,8 +50,9 @@ extension ChatAgent {
         case .unwatchRoom(let room): unwatch(room, for: connection, &node)
         case .signal(let signal), .postSignal(let signal):
             onSignal(signal, of: request, from: connection, &node)
-        case .listen(let user):
-            fanOut.followers.setListening(true, as: TextKey(user), connection)
+        case .listen(let user), .listenWithPositions(let user):
+            fanOut.followers.setListening(
+                true, as: TextKey(user), connection, withPositions: request != .listen(user: user))
             node.reply(connection, .listening(user: user))
         case .unlisten(let user):
             fanOut.followers.setListening(false, as: TextKey(user), connection)
@@ -94,10 +100,12 @@ extension ChatAgent {
                 return .stateFull
             }
             return node.isFull(room, for: user) ? .roomFull : nil
-        case .sendMessageWithData(let room, _, _, _, _)
-        where node.state.rooms.table.read(room, { $0.host != nil }) == true:
-            return .invalidState
-        case .leaveRoom, .sendMessage, .sendMessageWithData:
+        case .sendMessageWithData(let room, _, _, _, _), .sendAndMarkRead(let room, _, _, _, _):
+            if node.state.rooms.table.read(room, { $0.host != nil }) == true {
+                return .invalidState
+            }
+            fallthrough
+        case .leaveRoom, .sendMessage:
             return fanOut.isExpiring(connection) ? .unavailable : nil
         case .listRooms, .discoverRooms, .findRooms:
             return node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
@@ -107,7 +115,7 @@ extension ChatAgent {
             return refusal(of: command, for: key, among: 1, from: connection, node)
         case .signal(let signal), .postSignal(let signal):
             return node.hasValidActingUser(signal.user, connection) ? nil : .invalidRequest
-        case .listen(let user):
+        case .listen(let user), .listenWithPositions(let user):
             let users = fanOut.followers.listenedUsers(of: connection)
             return users.count < ChatAgent.maxListenedUsers || users.contains(TextKey(user))
                 ? nil : .overloaded
@@ -125,7 +133,9 @@ extension ChatAgent {
         switch command.action {
         case .create: return count > 1 ? .invalidRequest : refusal(ofRoom: key, isKeyed: true, node)
         case .deleteRoom: return count > 1 ? .invalidRequest : nil
-        case .publish, .edit, .deleteMessage, .markRead, .addUser, .removeUser: return nil
+        case .publish, .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole,
+            .setClosed:
+            return nil
         }
     }
 }
@@ -155,11 +165,13 @@ extension ChatRequest {
         case .listRooms, .discoverRooms, .call, .unwatchRoom: break
         case .findRooms(let query):
             guard query.invalidFields.isEmpty else { return .invalidRequest }
-        case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user):
+        case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user),
+            .listenWithPositions(let user):
             guard TextRules.isName(user) else { return .invalidRequest }
         case .leaveRoom(_, let user), .unlisten(let user):
             guard TextRules.hasValidNameLength(user) else { return .invalidRequest }
-        case .sendMessage(_, let user, _, _), .sendMessageWithData(_, let user, _, _, _):
+        case .sendMessage(_, let user, _, _), .sendMessageWithData(_, let user, _, _, _),
+            .sendAndMarkRead(_, let user, _, _, _):
             // A member's name was validated when it joined.
             guard TextRules.hasValidNameLength(user), let action = publication,
                 action.fieldFault(for: "") == nil

@@ -41,7 +41,7 @@ extension ChatAgent {
         signal.user = requester.user
         var answer = RoomAnswer.done
         if case .room(let room) = signal.target,
-            let failure = node.state.rooms.failure(for: requester, in: room)
+            let failure = node.state.rooms.failure(ofPostBy: requester, in: room)
         {
             answer = .failed(failure)
         } else {

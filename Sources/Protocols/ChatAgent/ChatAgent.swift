@@ -31,6 +31,8 @@ public struct ChatAgent: Equatable, Sendable {
     var roomCommands = OrderedMap<UInt64, RoomRequest>()
     var roomReads = OrderedMap<UInt64, RoomRequest>()
     var heldSignals: [HeldSignal] = []
+    /// The connections that have missed read positions within a snapshot, until they are closed.
+    var uninformedListeners: [ConnectionID] = []
     /// For the signals of this node's clients, which are refused beyond it.
     var localSignals = SignalBudget()
     /// For those from other nodes, which are dropped beyond it. They do not know who listens here.

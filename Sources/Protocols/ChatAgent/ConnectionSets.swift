@@ -3,6 +3,10 @@
 struct ConnectionSets<Key: Comparable & Sendable>: Equatable, Sendable {
     private var sets = OrderedMap<Key, [ConnectionID]>()
 
+    var isEmpty: Bool { sets.isEmpty }
+    /// A connection occurs once for each of its keys.
+    var all: [ConnectionID] { sets.flatMap(\.value) }
+
     /// Ascending.
     subscript(key: Key) -> [ConnectionID] { sets[key] ?? [] }
 

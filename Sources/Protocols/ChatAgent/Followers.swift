@@ -20,6 +20,8 @@ struct Followers: Equatable, Sendable {
     /// for listening, and one for each room.
     private var inboxes = OrderedMap<Pair<TextKey, ConnectionID>, Int>()
     private var byInbox = ConnectionSets<TextKey>()
+    /// The listeners that also receive each user's read positions.
+    private(set) var positionListeners = ConnectionSets<TextKey>()
 
     var count: Int { table.count + inboxes.count }
 
@@ -103,7 +105,10 @@ struct Followers: Equatable, Sendable {
         listeners.secondKeys(of: connection, from: TextKey(""))
     }
 
-    mutating func setListening(_ isOn: Bool, as user: TextKey, _ connection: ConnectionID) {
+    mutating func setListening(
+        _ isOn: Bool, as user: TextKey, _ connection: ConnectionID, withPositions: Bool = false
+    ) {
+        positionListeners.set(connection, in: user, isIncluded: withPositions)
         guard listeners.contains(Pair(connection, user)) != isOn else { return }
         listeners[Pair(connection, user)] = isOn ? Nothing() : nil
         adjustInbox(of: user, at: connection, by: isOn ? 1 : -1)

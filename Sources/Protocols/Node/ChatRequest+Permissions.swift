@@ -12,7 +12,8 @@ extension ChatRequest {
             return Requirements(
                 authorizer.decide(.write, of: room, as: user, in: rooms, mayBeForeign: true))
         case .sendMessage(let room, let user, _, _),
-            .sendMessageWithData(let room, let user, _, _, _):
+            .sendMessageWithData(let room, let user, _, _, _),
+            .sendAndMarkRead(let room, let user, _, _, _):
             // A membership proves that the user is listed, unless a moderator has joined.
             let isUnlistedModerator =
                 rooms.table.read(room) { $0.isPrivate && !$0.lists(user) } == true
@@ -21,7 +22,7 @@ extension ChatRequest {
             let use: RoomAuthorizer.Use = isUnlistedModerator ? .moderate : .write
             return Requirements(
                 authorizer.decide(use, of: room, as: user, in: rooms, mayBeForeign: true))
-        case .leaveRoom(_, let user), .listen(let user):
+        case .leaveRoom(_, let user), .listen(let user), .listenWithPositions(let user):
             return Requirements(permissions: authorizer.permissions(toActAs: user))
         case .unwatchRoom, .unlisten: return Requirements()
         case .watchRoom(let room, let user, _), .getHistory(let room, let user, _):

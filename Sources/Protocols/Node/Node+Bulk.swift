@@ -143,7 +143,7 @@ extension Bulk {
     private static func accepts(chat message: ServiceMessage) -> Bool {
         switch message.chatQuery?.subject {
         // Even a short page of a list may examine every room.
-        case .signal?, .rooms(name: nil, _, _)?: return false
+        case .signal?, .rooms(name: nil, _, _)?, .inbox?: return false
         default: break
         }
         switch message.roomCommand?.action {

@@ -3,7 +3,7 @@ extension PermissionModel {
     /// What a request does in a room.
     private enum Use {
         case read, write
-        /// Changes the list of a private room.
+        /// Changes the list of a private room, or closes or reopens a room.
         case moderate
     }
 
@@ -18,14 +18,16 @@ extension PermissionModel {
             return needs(.read, room, as: user, mayBeForeign: true, node)
         case .deleteRoom(let room, let user):
             return needs(.write, room, as: user, mayBeForeign: true, node)
-        case .sendMessage(let id, let user, _, _), .sendMessageWithData(let id, let user, _, _, _):
+        case .sendMessage(let id, let user, _, _), .sendMessageWithData(let id, let user, _, _, _),
+            .sendAndMarkRead(let id, let user, _, _, _):
             var needs = needs(.write, id, as: user, mayBeForeign: true, node)
             // A moderator who may only read can join a private room, but not write to it.
             if let room = node.pointee.state.room(id), room.isPrivate, !room.lists(user) {
                 needs.writeIfReadable = Right("moderate", room.name, isWrite: false, subject: user)
             }
             return needs
-        case .leaveRoom(_, let user), .listen(let user): return needs(toActAs: user)
+        case .leaveRoom(_, let user), .listen(let user), .listenWithPositions(let user):
+            return needs(toActAs: user)
         case .unwatchRoom, .unlisten: return Needs()
         case .watchRoom(let room, let user, _), .getHistory(let room, let user, _):
             return needs(.read, room, as: user, node)
@@ -40,9 +42,9 @@ extension PermissionModel {
         if let command = message.roomCommand { return needs(of: command, message.key, node) }
         guard let query = message.chatQuery else { return nil }
         switch query.subject {
-        case .rooms: return needs(toActAs: query.requester.user)
+        case .rooms, .inbox: return needs(toActAs: query.requester.user)
         case .signal(let signal): return needs(of: signal, node)
-        case .room, .history, .members, .users:
+        case .room, .history, .members, .users, .message, .changes:
             return needs(.read, UniqueID(message.key), as: query.requester.user, node)
         }
     }
@@ -70,7 +72,8 @@ extension PermissionModel {
                     : [Right("moderate", key)])
             return needs
         case .markRead: return needs(.read, UniqueID(key), as: user, node)
-        case .addUser, .removeUser: return needs(.moderate, UniqueID(key), as: user, node)
+        case .addUser, .removeUser, .setRole, .setClosed:
+            return needs(.moderate, UniqueID(key), as: user, node)
         case .deleteRoom, .publish, .edit, .deleteMessage:
             return needs(.write, UniqueID(key), as: user, node)
         }

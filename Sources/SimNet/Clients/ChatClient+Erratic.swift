@@ -76,7 +76,7 @@ extension ChatClient {
                 answered(.read(room))
             case .listening, .stoppedListening, .requestFailed(.listen, _): answered(.listen)
             case .memberJoined, .memberLeft, .deletionBegun, .roomDeleted, .answer, .watchEnded,
-                .messageChanged, .signal, .requestFailed(.signal, _):
+                .messageChanged, .signal, .requestFailed(.signal, _), .markedRead:
                 break
             }
         }
@@ -127,7 +127,8 @@ extension ChatClient {
         case .leaveRoom(let room, _): subject = .leave(room)
         case .deleteRoom(let room, _): (subject, copies) = (.delete(room), 1)
         case .sendMessage(let room, _, _, let key),
-            .sendMessageWithData(let room, _, _, let key, _):
+            .sendMessageWithData(let room, _, _, let key, _),
+            .sendAndMarkRead(let room, _, _, let key, _):
             subject = .message(room, key)
             if key == nil || options.isFederated { copies = 1 }
         case .watchRoom(let room, _, _), .unwatchRoom(let room): subject = .watch(room)
@@ -135,7 +136,7 @@ extension ChatClient {
         case .editMessage(let room, _, _, _), .deleteMessage(let room, _, _):
             subject = .change(room)
         case .markRead(let room, _, _): subject = .read(room)
-        case .listen, .unlisten: subject = .listen
+        case .listen, .listenWithPositions, .unlisten: subject = .listen
         case .signal, .postSignal: return out.emit(.request(.chat(request)))
         }
         guard !erratic.pending.contains(subject) else { return }

@@ -28,14 +28,21 @@ extension ChatClient {
             return .markRead(
                 room: room, user: options.speaksJSON ? named : acting, sequence: sequence)
         case 15, 16: return .signal(drawSignal(in: room, from: acting, as: named, options))
-        case 17: return prng.chance(2, in: 3) ? .listen(user: named) : .unlisten(user: named)
+        case 17:
+            return prng.pick([
+                .listen(user: named), .listenWithPositions(user: named), .unlisten(user: named),
+            ])
         default:
             let name = newName()
             out.emit(.record(.submitted(room: room, clientMessageID: name)))
-            let request = ChatRequest.sendMessageWithData(
-                room: room, user: named, content: name + " data",
-                clientMessageID: prng.pick([name, name, "\(idPrefix)-a"]),
-                data: drawData(name, options))
+            let (content, key) = (name + " data", prng.pick([name, name, "\(idPrefix)-a"]))
+            let data = drawData(name, options)
+            let request: ChatRequest = prng.pick([
+                .sendMessageWithData(
+                    room: room, user: named, content: content, clientMessageID: key, data: data),
+                .sendAndMarkRead(
+                    room: room, user: named, content: content, clientMessageID: key, data: data),
+            ])
             erratic.lastMessage = request
             return request
         }

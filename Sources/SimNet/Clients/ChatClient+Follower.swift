@@ -61,6 +61,7 @@ extension ChatClient {
                 prng.chance(2, in: 3) ? .room(follower.rooms[room].id) : .user(other)
             out.emit(.request(.chat(.signal(Signal(to: target, from: user, name: newName())))))
         case 12, 13: request(prng.chance(2, in: 3) ? .listen(user: user) : .unlisten(user: user))
+        case 14..<18: request(.listenWithPositions(user: user))
         default: request(drawRequest(in: follower.rooms[room]))
         }
     }
@@ -82,6 +83,11 @@ extension ChatClient {
         case 7, 8: return .getHistory(room: room.id, user: user, HistoryRange(limit: 20))
         default:
             out.emit(.record(.submitted(room: room.id, clientMessageID: name)))
+            if prng.chance(1, in: 3) {
+                return .sendAndMarkRead(
+                    room: room.id, user: user, content: name + " read", clientMessageID: name,
+                    data: nil)
+            }
             return .sendMessageWithData(
                 room: room.id, user: user, content: name + " with data", clientMessageID: name,
                 data: data)
@@ -125,7 +131,9 @@ extension ChatClient {
             update(room) { if !$0.isWatching { $0.isSubscribed = false } }
         case .watchEnded(let room), .roomDeleted(let room, _):
             update(room) { $0.isSubscribed = false }
-        case .memberJoined, .memberLeft, .deletionBegun, .signal, .requestFailed(.signal, _): break
+        case .memberJoined, .memberLeft, .deletionBegun, .signal, .requestFailed(.signal, _),
+            .markedRead:
+            break
         default: onFollowerAnswer(message)
         }
     }

@@ -118,7 +118,11 @@ private struct MessageKinds: Sendable {
         }
         add(BatchAnswer.self, "batch", .answer(0), isRequest: false)
         add(RoomCommand.Action.self, "room", .command(Chat.number), isRequest: true)
-        for (kind, name) in zip(UInt8(1)..., ["rooms", "room", "history", "members", "users"]) {
+        // Kind 6 stands for a signal, which is counted as a chat request.
+        let queries = [
+            "rooms", "room", "history", "members", "users", nil, "message", "changes", "inbox",
+        ]
+        for case (let kind, let name?) in zip(UInt8(1)..., queries) {
             add("room.query.\(name)", .query(Chat.number), kind, isRequest: true)
         }
         add(RoomAnswer.self, "room", .answer(Chat.number), isRequest: false)
@@ -181,7 +185,7 @@ private enum ChatReplyKind: UInt8, CaseIterable {
     case left, leaveFailed, messageSent, messageFailed, newMessage, memberJoined, memberLeft
     case deletionBegun, deletionDone, deletionFailed, roomDeleted, answer
     case watching, unwatched, watchEnded, history, changeDone, messageChanged, readPosition, signal
-    case listening, stoppedListening, requestFailed
+    case listening, stoppedListening, requestFailed, markedRead
 
     static func of(_ reply: ChatReply) -> (ChatReplyKind, RequestError?) {
         switch reply {
@@ -215,6 +219,7 @@ private enum ChatReplyKind: UInt8, CaseIterable {
         case .listening: (.listening, nil)
         case .stoppedListening: (.stoppedListening, nil)
         case .requestFailed(_, let error): (.requestFailed, error)
+        case .markedRead: (.markedRead, nil)
         }
     }
 }

@@ -23,6 +23,7 @@ extension RequestRules {
     private static func belongsInBulk(_ message: ServiceMessage) -> Bool {
         if case .signal? = message.chatQuery?.subject { return false }
         if case .rooms(name: nil, _, _)? = message.chatQuery?.subject { return false }
+        if case .inbox? = message.chatQuery?.subject { return false }
         if case .create? = message.roomCommand?.action { return false }
         if case .deleteRoom? = message.roomCommand?.action { return false }
         return [Locks.number, Queues.number, Cache.number, Registers.number, Chat.number]

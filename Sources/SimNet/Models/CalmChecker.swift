@@ -187,7 +187,7 @@ extension NodeEvent {
     /// The lowest cluster version that supports this client's command in this event, or 0 if there
     /// is no such command.
     fileprivate func commandVersion(from client: ConnectionID) -> UInt32 {
-        if case .request(client, .chat(let request)) = self, request.needsUpgrade { return 13 }
+        if case .request(client, .chat(let request)) = self { return request.minVersion }
         guard case .request(client, .service(let message, _)) = self else { return 0 }
         let commands = message.batch?.commands ?? [message]
         return commands.map { Services.traits(of: $0).since }.max() ?? 0

@@ -3,7 +3,7 @@
 ///
 /// Each message's content starts with its client message ID, up to the first space. Any client that
 /// receives a message twice therefore reveals the duplicate. A message that was edited or deleted
-/// keeps its place, ID, user and time.
+/// keeps its place, ID, user and time. `RoleChecker` sees the same observations.
 package struct ChatChecker: Checker {
     package static let name = "chat"
     /// How many deliveries and acknowledgements were compared with an earlier one.
@@ -45,6 +45,7 @@ package struct ChatChecker: Checker {
     var publications: [OperationID: ServiceMessage] = [:]
     private(set) var now = Instant.zero
     private var cursors: [[Cursor]] = []
+    private var roles = RoleChecker()
 
     package init() {}
 
@@ -53,6 +54,7 @@ package struct ChatChecker: Checker {
         _ client: ClientID, _ observation: Observation, at now: Instant
     ) throws(Violation) {
         self.now = now
+        exercised += try roles.observed(client, observation)
         switch observation {
         case .submitted(let room, let name): submit(name, to: room)
         case .refused(let room, let name):

@@ -2,7 +2,7 @@ import Protocols
 import Testing
 
 /// A state with one room, to which commands are applied as a node would have resolved them.
-private struct RoomDriver {
+struct RoomDriver {
     var driver: StateDriver
     private let session: SessionID
     private var number: UInt64 = 0

@@ -51,6 +51,7 @@ extension NodeNet {
             case .chat(.newMessage(_, let message)): message.content
             case .chat(.messageChanged(_, let message)): "r\(message.revision) \(message.content)"
             case .chat(.signal(let signal)): "signal \(signal.name)"
+            case .chat(.markedRead(_, let position)): "read \(position.readSequence)"
             default: "\(received)"
             }
         }
@@ -176,6 +177,54 @@ struct RoomDeliveryTests {
         #expect(net.sequences(away, clients[2]) == Array(1...31))
     }
 
+    @Test(
+        "a new read position reaches only those who asked, even within a snapshot",
+        arguments: [false, true])
+    func readPositions(isInSnapshot: Bool) throws {
+        var net = NodeNet.newest {
+            $0.limits.snapshotLogBytes = 1_000
+            $0.raft.trailingBytes = 0
+        }
+        let (leader, away) = (net.leader, net.followers[0])
+        let room = try net.createRoom("tea", users: ["ann", "ben"])
+        let clients = (0..<3).map { _ in net.connectClient(away) }
+        _ = net.send(away, clients[0], .listenWithPositions(user: "ben"))
+        _ = net.send(away, clients[1], .listen(user: "ben"))
+        _ = net.send(away, clients[2], .listenWithPositions(user: "ann"))
+        if isInSnapshot { net.isolate(away) }
+        let ben = net.connectClient(leader)
+        _ = net.send(leader, ben, .joinRoom(room: room, user: "ben", since: nil))
+        _ = net.send(
+            leader, ben,
+            .sendAndMarkRead(room: room, user: "ben", content: "a", clientMessageID: nil, data: nil)
+        )
+        net.run(.markRead(sequence: 1), in: room, by: "ben", at: leader)
+        for _ in 0..<30 { net.run(publish("later"), in: room, by: "ann", at: leader) }
+        net.heal()
+        _ = net.send(leader, ben, .listen(user: "ben"), for: 3_000)
+        let notes = net.notes[Int(away) - 1]
+        #expect(
+            notes.contains { if case .snapshotInstalled = $0 { true } else { false } }
+                == isInSnapshot)
+        #expect(
+            clients.map { net.events(away, $0) }
+                == [["listening", "read 1"], ["listening"], ["listening"]])
+    }
+
+    @Test("a closed room refuses a guest for good, and signals too")
+    func closedToGuests() throws {
+        var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
+        let (room, ann, bob) = net.shareRoom()
+        #expect(net.nets[0].run(.setClosed(true), in: room, by: nil) == .success(.done))
+        #expect(
+            net.send(
+                1, bob, .sendMessage(room: room, user: "bob", content: "a", clientMessageID: nil))
+                == [.chat(.messageFailed(room: room, clientMessageID: nil, .invalidRequest))])
+        #expect(
+            net.send(0, ann, .signal(Signal(to: .room(room), from: "ann", name: "typing")))
+                == [.chat(.requestFailed(.signal(.room(room)), .invalidState))])
+    }
+
     @Test("other clusters get only texts, and cannot see private rooms")
     func federation() throws {
         var net = FederationNet.ready([1, 1]) { $0.supportAllVersions() }
@@ -254,6 +303,24 @@ struct RoomPermissionTests {
         #expect(
             net.send(1, ben, .createRoom(name: "secret", creator: "ben", description: ""))
                 == [.chat(.createFailed(.nameTaken))])
+    }
+
+    @Test("only a moderator sets roles and closes rooms")
+    mutating func restrictions() {
+        let ann = net.connectUser("ann", write: ["room*:"])
+        for action in [RoomCommand.Action.setRole("ann", .editor), .setClosed(true)] {
+            #expect(net.run(action, in: secret, by: nil, via: ann) == .failure(.forbidden))
+            #expect(net.run(action, in: secret, by: nil, via: backend) == .success(.done))
+        }
+        #expect(net.run(.setClosed(true), in: tea, by: nil, via: ann) == .failure(.forbidden))
+    }
+
+    @Test("a listener learns no position in a room that its token does not cover")
+    mutating func hiddenPositions() {
+        let clients = [net.connectUser("ann"), net.connectUser("ann", read: ["room:tea"])]
+        for client in clients { _ = net.send(1, client, .listenWithPositions(user: "ann")) }
+        net.run(.markRead(sequence: 1), in: tea, by: "ann", via: backend)
+        #expect(clients.map { net.events(1, $0) } == [["listening"], ["listening", "read 1"]])
     }
 
     @Test("a moderator has its power only as itself, and only as far as its token goes")

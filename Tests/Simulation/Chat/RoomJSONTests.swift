@@ -26,7 +26,8 @@ struct RoomJSONTests {
             .markRead(room: room, user: "u", sequence: current),
             .signal(Signal(to: .room(room), from: "u", name: "n", data: data)),
             .signal(Signal(to: .user("v"), from: nil, name: "n")), .listen(user: "u"),
-            .unlisten(user: "u"),
+            .unlisten(user: "u"), .listenWithPositions(user: "u"),
+            .sendAndMarkRead(room: room, user: "u", content: "c", clientMessageID: nil, data: data),
         ]
         for request in requests {
             var text: [UInt8] = []
@@ -56,6 +57,7 @@ struct RoomJSONTests {
             .messageChanged(room: room, deleted), .history(room: room, page),
             .unwatched(room: room), .watchEnded(room: room), .listening(user: "u"),
             .stoppedListening(user: "u"),
+            .markedRead(room: room, ReadPosition(user: "u", readSequence: 1, lastSequence: 4)),
             .readPosition(room: room, ReadPosition(user: "u", readSequence: 1, lastSequence: 4)),
             .signal(Signal(to: .user("v"), from: "u", name: "n", data: data)),
             .memberLeft(room: room, user: "u", memberCount: 0, reason: .removed, at: at),

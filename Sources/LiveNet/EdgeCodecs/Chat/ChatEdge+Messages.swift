@@ -11,7 +11,7 @@ extension ChatEdge {
         switch result {
         case .failed(let failure):
             let error = RequestError(failure)
-            let cause = context.causes[0] ?? error.explanation(of: action)
+            let cause = context.causes[0] ?? explanation(of: error, for: context.request)
             return HTTPProblem(inRoom: error).explained(by: cause).response {
                 if case .nameTaken(let other?) = failure { $0.field("room_id", other) }
             }
@@ -41,6 +41,15 @@ extension ChatEdge {
                 out.text(#","users":"#, names)
             }
             out.text(#","next":"#, next)
+        case .roles(let names, let roles, let next):
+            out.text(#""room_id":"#, room)
+            out.text(#","users":"#, names)
+            ChatFields.roles(roles, of: names, &out)
+            out.text(#","next":"#, next)
+        case .message(let message): ChatFields.message(message, in: room, &out)
+        case .inbox(let entries, let next):
+            ChatFields.inbox(entries, &out)
+            out.text(#","next":"#, next)
         case .done where answer.isQuery:
             out.text(#""status":"signal sent""#)
             response.status = .accepted
@@ -51,6 +60,14 @@ extension ChatEdge {
         return response
     }
 
+    private static func explanation(of error: RequestError, for request: ServiceMessage) -> String {
+        switch request.chatQuery?.subject {
+        case .inbox?: "More than 20,000 rooms match; use a longer prefix"
+        case .signal?: error.explanationOfPost ?? error.explanation(of: nil)
+        default: error.explanation(of: request.roomCommand?.action)
+        }
+    }
+
     private static func status(
         of action: RoomCommand.Action?, in room: UniqueID, _ out: inout [UInt8]
     ) {
@@ -58,6 +75,11 @@ extension ChatEdge {
         switch action {
         case .addUser(let user)?: out.text(#","status":"user added","user":"#, user)
         case .removeUser(let user)?: out.text(#","status":"user removed","user":"#, user)
+        case .setRole(let user, let role)?:
+            out.text(#","status":"user added","user":"#, user)
+            out.text(#","role":"#, role.name)
+        case .setClosed(true)?: out.text(#","status":"room closed""#)
+        case .setClosed(false)?: out.text(#","status":"room reopened""#)
         default: out.text(#","status":"room deleted""#)
         }
     }
@@ -103,6 +125,7 @@ extension ChatEdge {
                 $0.text(#","content":"#, content)
                 ChatFields.data(data, &$0)
                 $0.text(#","client_message_id":"#, ifAny: clientMessageID)
+                if command.marksRead { $0.text(#","mark_read":true"#) }
             }
             return HTTPRequest(.post, "rooms", key, "messages", body: body)
         case .edit(let sequence, let edit):
@@ -124,6 +147,12 @@ extension ChatEdge {
             return HTTPRequest(.put, "rooms", key, "users", name, query: ["username": user])
         case .removeUser(let name):
             return HTTPRequest(.delete, "rooms", key, "users", name, query: ["username": user])
+        case .setRole(let name, let role):
+            return HTTPRequest(
+                .put, "rooms", key, "users", name, query: ["username": user, "role": role.name])
+        case .setClosed(let isClosed):
+            return HTTPRequest(
+                .post, "rooms", key, isClosed ? "close" : "reopen", query: ["username": user])
         }
     }
 
@@ -150,6 +179,23 @@ extension ChatEdge {
                     "username": user, "before": range.before.map(number),
                     "after": range.after.map(number), "epoch": epoch(range.before ?? range.after),
                     "limit": "\(range.limit)",
+                ])
+        case .message(let sequence):
+            return HTTPRequest(
+                .get, "rooms", key, "messages", number(sequence),
+                query: ["username": user, "epoch": epoch(sequence)])
+        case .changes(let revision, let limit):
+            return HTTPRequest(
+                .get, "rooms", key, "changes",
+                query: [
+                    "username": user, "revision": number(revision), "epoch": epoch(revision),
+                    "limit": "\(limit)",
+                ])
+        case .inbox(let prefix, let paging, _):
+            return HTTPRequest(
+                .get, "users", user ?? "", "inbox",
+                query: [
+                    "prefix": prefix.unlessEmpty, "after": paging.after, "limit": "\(paging.limit)",
                 ])
         case .members(let paging): return names("members", paging)
         case .users(let paging): return names("users", paging)

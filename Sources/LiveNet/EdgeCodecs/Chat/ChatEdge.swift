@@ -35,6 +35,8 @@ public enum ChatEdge: ServiceEdge {
     private static let noRoom = HTTPResponseSpec(404, "there is no such room")
     private static let noMessage = HTTPResponseSpec(404, "there is no such room or message")
     private static let foreign = HTTPResponseSpec(409, "another cluster hosts the room")
+    private static let closed = HTTPResponseSpec(
+        409, "the room is closed, or another cluster hosts it")
     private static let notPrivate = HTTPResponseSpec(409, "the room is not private")
     private static let room =
         #"{"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "#
@@ -72,21 +74,46 @@ public enum ChatEdge: ServiceEdge {
             ["username": actingUser],
             responses: [
                 HTTPResponseSpec(200, "it is gone", #"{"room_id": "", "status": "room deleted"}"#),
-                noRoom, HTTPResponseSpec(409, "it is being deleted, or another cluster hosts it"),
+                noRoom,
+                HTTPResponseSpec(409, "it is closed or being deleted, or another cluster hosts it"),
             ]
         ) { request throws(HTTPProblem) in try request.roomCommand(.deleteRoom) },
+        HTTPRoute(
+            "room.close", .post, "/rooms/{room}/close",
+            "Make a room read-only; a moderator can still delete it and its messages",
+            ["username": actingUser],
+            responses: [
+                HTTPResponseSpec(200, "it is closed", #"{"room_id": "", "status": "room closed"}"#),
+                noRoom, foreign,
+            ]
+        ) { request throws(HTTPProblem) in try request.roomCommand(.setClosed(true)) },
+        HTTPRoute(
+            "room.reopen", .post, "/rooms/{room}/reopen", "Reopen a closed room",
+            ["username": actingUser],
+            responses: [
+                HTTPResponseSpec(200, "it is open", #"{"room_id": "", "status": "room reopened"}"#),
+                noRoom, foreign,
+            ]
+        ) { request throws(HTTPProblem) in try request.roomCommand(.setClosed(false)) },
     ]
+
+    private static let shortLimit = "at most this many, up to 100; 50 if missing"
+    private static let page = HTTPResponseSpec(
+        200, "the page",
+        #"{"room_id": "", "messages": [{}], "has_more": false, "history_from": 1, "#
+            + #""last_sequence_number": 1, "revision": 0}"#)
 
     private static let messageRoutes = [
         HTTPRoute(
             "room.publish", .post, "/rooms/{room}/messages", "Send a message without joining",
             body: .object(
-                #"{"username": "ann", "content": "hello", "data": {}, "client_message_id": "a1"}"#),
+                #"{"username": "ann", "content": "hello", "data": {}, "client_message_id": "a1", "#
+                    + #""mark_read": false}"#),
             responses: [
                 HTTPResponseSpec(
                     201, "it is in the history",
                     #"{"room_id": "", "message_id": "", "sequence_number": 1, "timestamp": ""}"#),
-                noRoom, foreign,
+                noRoom, closed,
                 HTTPResponseSpec(422, "the client_message_id belongs to another message"),
             ]
         ) { request throws(HTTPProblem) in try request.publication() },
@@ -98,14 +125,30 @@ public enum ChatEdge: ServiceEdge {
                 "limit": "at most this many, up to 200; 50 if missing", "username": actingUser,
                 "epoch": epoch,
             ],
+            responses: [page, noRoom, foreign]
+        ) { request throws(HTTPProblem) in try request.chatQuery(.history(try request.range())) },
+        HTTPRoute(
+            "room.message", .get, "/rooms/{room}/messages/{sequence_number}",
+            "One message as it is now, also if it is deleted",
+            ["username": actingUser, "epoch": epoch],
             responses: [
                 HTTPResponseSpec(
-                    200, "the page",
-                    #"{"room_id": "", "messages": [{}], "has_more": false, "history_from": 1, "#
-                        + #""last_sequence_number": 1, "revision": 0}"#),
-                noRoom, foreign,
+                    200, "the message",
+                    #"{"message_id": "", "room_id": "", "username": "ann", "content": "hello", "#
+                        + #""sequence_number": 1, "timestamp": ""}"#),
+                noMessage, foreign,
             ]
-        ) { request throws(HTTPProblem) in try request.chatQuery(.history(try request.range())) },
+        ) { request throws(HTTPProblem) in
+            try request.chatQuery(.message(try request.sequenceInPath()))
+        },
+        HTTPRoute(
+            "room.changes", .get, "/rooms/{room}/changes",
+            "A page of edited and deleted messages, by the revision of their last change",
+            [
+                "revision": "only changes after this one; while has_more, pass the last message's",
+                "limit": shortLimit, "username": actingUser, "epoch": epoch,
+            ], responses: [page, noRoom, foreign]
+        ) { request throws(HTTPProblem) in try request.chatQuery(try request.changes()) },
         HTTPRoute(
             "room.edit", .patch, "/rooms/{room}/messages/{sequence_number}",
             "Edit a message; a missing field stays, and data: null removes the data",
@@ -116,7 +159,7 @@ public enum ChatEdge: ServiceEdge {
                     200, "it is edited",
                     #"{"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "#
                         + #""edited_at": "", "remote_copies": false}"#),
-                noMessage, foreign,
+                noMessage, closed,
             ]
         ) { request throws(HTTPProblem) in try request.messageEdit() },
         HTTPRoute(
@@ -127,7 +170,7 @@ public enum ChatEdge: ServiceEdge {
                     200, "it is deleted",
                     #"{"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "#
                         + #""remote_copies": false}"#),
-                noMessage, foreign,
+                noMessage, closed,
             ]
         ) { request throws(HTTPProblem) in
             try request.roomCommand(.deleteMessage(sequence: try request.sequenceInPath()))
@@ -170,14 +213,19 @@ public enum ChatEdge: ServiceEdge {
             ]
         ) { request throws(HTTPProblem) in try request.chatQuery(.users(try request.paging())) },
         HTTPRoute(
-            "room.addUser", .put, "/rooms/{room}/users/{user}", "Add a user to a private room",
-            ["username": actingUser],
+            "room.addUser", .put, "/rooms/{room}/users/{user}",
+            "Add a user to a private room, or change their role",
+            [
+                "role":
+                    "reader, poster (no edits or deletions) or editor; if missing, unchanged, or editor for a new user",
+                "username": actingUser,
+            ],
             responses: [
                 HTTPResponseSpec(
                     200, "the user is on the list",
                     #"{"room_id": "", "user": "ann", "status": "user added"}"#), noRoom, notPrivate,
             ]
-        ) { request throws(HTTPProblem) in try request.roomCommand(.addUser(request.item)) },
+        ) { request throws(HTTPProblem) in try request.roomCommand(try request.addition()) },
         HTTPRoute(
             "room.removeUser", .delete, "/rooms/{room}/users/{user}",
             "Remove a user from a private room, and end the delivery to that user",
@@ -191,12 +239,25 @@ public enum ChatEdge: ServiceEdge {
         ) { request throws(HTTPProblem) in try request.roomCommand(.removeUser(request.item)) },
         HTTPRoute(
             "room.signal", .post, "/rooms/{room}/signals", "Send a transient event to a room",
-            body: signal, responses: [signalSent, noRoom, foreign]
+            body: signal, responses: [signalSent, noRoom, closed]
         ) { request throws(HTTPProblem) in try request.signal(to: .room(try request.room())) },
         HTTPRoute(
             "user.signal", .post, "/users/{user}/signals",
             "Send a transient event to all connections of a user", body: signal,
             responses: [signalSent]
         ) { request throws(HTTPProblem) in try request.signal(to: .user(request.key)) },
+        HTTPRoute(
+            "user.inbox", .get, "/users/{user}/inbox",
+            "The rooms that a user may read, by latest message, each with last_message and unread_count",
+            [
+                "prefix": "only rooms whose names begin with this",
+                "after": "the next of the previous page", "limit": shortLimit,
+            ],
+            responses: [
+                HTTPResponseSpec(
+                    200, "a page of rooms; those without messages are last",
+                    #"{"rooms": [{}], "next": null}"#)
+            ]
+        ) { request throws(HTTPProblem) in try request.inbox() },
     ]
 }

@@ -68,6 +68,36 @@ enum ChatFields {
         number(#","last_sequence_number":"#, details.lastSequence, &out)
         out.text(#","revision":"#, details.revision)
         if let read = details.readSequence { unread(read, of: details.lastSequence, &out) }
+        restrictions(details, &out)
+    }
+
+    /// Follows other fields.
+    static func restrictions(_ details: RoomDetails, _ out: inout [UInt8]) {
+        if details.isClosed { out.text(#","closed":true"#) }
+        if details.role != .editor { out.text(#","role":"#, details.role.name) }
+    }
+
+    /// Follows other fields.
+    static func roles(_ roles: [UserRole], of users: [String], _ out: inout [UInt8]) {
+        var isFirst = true
+        for (user, role) in zip(users, roles) where role != .editor {
+            out.text(isFirst ? #","roles":{"# : ",", user)
+            out.text(":", role.name)
+            isFirst = false
+        }
+        if !isFirst { out.text("}") }
+    }
+
+    static func inbox(_ entries: [InboxEntry], _ out: inout [UInt8]) {
+        out.text(#""rooms":"#)
+        out.list(entries) { out, entry in
+            out.text("{")
+            room(RoomSummary(entry.room), &out)
+            guard let last = entry.lastMessage else { return out.text(#","last_message":null}"#) }
+            out.text(#","last_message":{"#)
+            message(last, in: entry.room.creation.id, &out)
+            out.text("}}")
+        }
     }
 
     private static func unread(_ read: UInt64, of last: UInt64, _ out: inout [UInt8]) {
@@ -135,6 +165,21 @@ enum ChatFields {
     /// The `epoch` with which a client sends a sequence number; nil for the current one.
     static func epoch(of sequence: UInt64?) -> UInt64? {
         sequence.map(History.epoch).flatMap { $0 == History.currentEpoch ? nil : $0 }
+    }
+}
+
+extension UserRole {
+    var name: String {
+        switch self {
+        case .editor: "editor"
+        case .poster: "poster"
+        case .reader: "reader"
+        }
+    }
+
+    init?(name: String) {
+        guard let role = Self.allCases.first(where: { $0.name == name }) else { return nil }
+        self = role
     }
 }
 

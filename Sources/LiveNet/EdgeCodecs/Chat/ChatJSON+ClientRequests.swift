@@ -41,6 +41,12 @@ extension ChatJSON {
                 .sendMessage(room: room, user: user, content: content, clientMessageID: name),
                 to: &out)
             ChatFields.data(data, &out)
+        case .sendAndMarkRead(let room, let user, let content, let name, let data):
+            append(
+                .sendMessage(room: room, user: user, content: content, clientMessageID: name),
+                to: &out)
+            ChatFields.data(data, &out)
+            out.text(#","mark_read":true"#)
         case .getHistory(let room, let user, let range):
             begin("get_history", room, user, &out)
             out.text(#","before":"#, ifAny: range.before.map(History.numberInEpoch))
@@ -61,6 +67,9 @@ extension ChatJSON {
             out.text(#"{"type":"signal","data":{"#)
             ChatFields.signal(signal, &out)
         case .listen(let user): out.text(#"{"type":"listen","data":{"username":"#, user)
+        case .listenWithPositions(let user):
+            append(.listen(user: user), to: &out)
+            out.text(#","read_positions":true"#)
         case .unlisten(let user): out.text(#"{"type":"unlisten","data":{"username":"#, user)
         }
     }

@@ -4,7 +4,7 @@ extension ChatJSON {
     static func failed(
         _ request: FailedRequest, _ error: RequestError, _ cause: String?, _ out: inout [UInt8]
     ) {
-        var action: RoomCommand.Action?
+        var (action, cause) = (RoomCommand.Action?.none, cause)
         switch request {
         case .watch(let room): out.text(#"{"type":"watch_room_error","data":{"room_id":"#, room)
         case .history(let room): out.text(#"{"type":"history_error","data":{"room_id":"#, room)
@@ -20,6 +20,7 @@ extension ChatJSON {
         case .signal(let target):
             out.text(#"{"type":"signal_error","data":{"#)
             ChatFields.target(target, &out)
+            cause = cause ?? error.explanationOfPost
         case .listen(let user): out.text(#"{"type":"listen_error","data":{"username":"#, user)
         }
         out.text(#","error":"#, cause ?? error.explanation(of: action))
@@ -40,7 +41,7 @@ extension ChatJSON {
         "delete_message_success", "message_edited", "message_deleted", "read_position", "signal",
         "listen_success", "unlisten_success", "watch_room_error", "history_error",
         "edit_message_error", "delete_message_error", "mark_read_error", "signal_error",
-        "listen_error",
+        "listen_error", "marked_read",
     ]
 
     /// Nil if a field is missing or invalid.
@@ -62,12 +63,13 @@ extension ChatJSON {
             return receipt(reader).map { .changeDone(room: room, $0) }
         case "message_edited", "message_deleted":
             return chatMessage(reader, isInData: true).map { .messageChanged(room: room, $0) }
-        case "read_position":
+        case "read_position", "marked_read":
             guard let user, let read = sequence(reader, "read_sequence_number"),
                 let last = sequence(reader, "last_sequence_number")
             else { return nil }
-            return .readPosition(
-                room: room, ReadPosition(user: user, readSequence: read, lastSequence: last))
+            let position = ReadPosition(user: user, readSequence: read, lastSequence: last)
+            return type == "marked_read"
+                ? .markedRead(room: room, position) : .readPosition(room: room, position)
         case "signal":
             guard let name = reader.string("data", "name") else { return nil }
             return .signal(
@@ -129,9 +131,12 @@ extension ChatJSON {
         guard let isPrivate = object.bool("private"),
             let last = object.sequence("last_sequence_number")
         else { return nil }
-        return RoomDetails(
+        var details = RoomDetails(
             isPrivate: isPrivate, lastSequence: last, revision: object.number("revision") ?? 0,
             readSequence: object.sequence("read_sequence_number"))
+        details.isClosed = object.bool("closed") ?? false
+        details.role = object.string("role").flatMap { UserRole(name: $0) } ?? .editor
+        return details
     }
 
     /// An object that occurs both as `data` and as an element of an array.

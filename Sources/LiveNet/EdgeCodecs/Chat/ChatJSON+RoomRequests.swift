@@ -27,7 +27,9 @@ extension ChatJSON {
         case "signal": return try signalRequest(fields)
         case "listen", "unlisten":
             let user = fields.required("username")
+            let wantsPositions = type == "listen" && fields.flag("read_positions")
             if let message = fields.errorMessage { throw refusal(type, fields, message) }
+            if wantsPositions { return .listenWithPositions(user: user) }
             return type == "listen" ? .listen(user: user) : .unlisten(user: user)
         default: return nil
         }

@@ -13,9 +13,11 @@ extension RouteRequest {
 
     /// A command for the room in the path. Without `user`, the query names the acting user.
     func roomCommand(
-        _ action: RoomCommand.Action, by user: String? = nil
+        _ action: RoomCommand.Action, by user: String? = nil, marksRead: Bool = false
     ) throws(HTTPProblem) -> ServiceMessage {
-        try checked(RoomCommand(action, by: user ?? self["username"]), key: try room().description)
+        var command = RoomCommand(action, by: user ?? self["username"])
+        command.marksRead = marksRead
+        return try checked(command, key: try room().description)
     }
 
     private func checked(_ command: RoomCommand, key: String) throws(HTTPProblem) -> ServiceMessage
@@ -58,7 +60,17 @@ extension RouteRequest {
         let action = RoomCommand.Action.publish(
             content: try requiredString("content"), data: reader.nonNullText("data"),
             clientMessageID: try string("client_message_id"))
-        return try roomCommand(action, by: try actingUser("username"))
+        let marksRead = try optional("mark_read", reader.bool("mark_read"), "true or false")
+        return try roomCommand(
+            action, by: try actingUser("username"), marksRead: marksRead ?? false)
+    }
+
+    func addition() throws(HTTPProblem) -> RoomCommand.Action {
+        guard let name = self["role"] else { return .addUser(item) }
+        guard let role = UserRole(name: name) else {
+            throw .invalid("role", "role must be reader, poster or editor.")
+        }
+        return .setRole(item, role)
     }
 
     func messageEdit() throws(HTTPProblem) -> ServiceMessage {
@@ -93,13 +105,13 @@ extension RouteRequest {
 
     /// A query about the room in the path, unless `key` is given.
     func chatQuery(
-        _ subject: ChatQuery.Subject, key: String? = nil
+        _ subject: ChatQuery.Subject, key: String? = nil, by user: String? = nil
     ) throws(HTTPProblem) -> ServiceMessage {
         guard self["consistency"] != "stale", self["index"] == nil else {
             throw .invalid(
                 "parameter", "Rooms are always read linearizably. To wait for changes, watch one.")
         }
-        let user = self["username"]
+        let user = user ?? self["username"]
         try checkNoUserIsIgnored(unless: user)
         guard user.map(TextRules.hasValidNameLength) ?? true else {
             throw .invalid("username", "A name has 1 to 255 bytes.")
@@ -112,6 +124,26 @@ extension RouteRequest {
     func paging() throws(HTTPProblem) -> Paging {
         let limit = try number("limit", Paging.maximumLimit, 1...Paging.maximumLimit)
         return Paging(after: self["after"], limit: limit)
+    }
+
+    func inbox() throws(HTTPProblem) -> ServiceMessage {
+        let (prefix, after) = (self["prefix"] ?? "", self["after"])
+        guard prefix.utf8.count <= TextRules.maximumName else {
+            throw .invalid("prefix", "A prefix has at most 255 bytes.")
+        }
+        guard after.map({ InboxPosition($0) != nil }) ?? true else {
+            throw .invalid("after", "after must be the next of a page of an inbox.")
+        }
+        let paging = Paging(after: after, limit: try shortLimit())
+        return try chatQuery(.inbox(prefix: prefix, paging), key: "", by: key)
+    }
+
+    func changes() throws(HTTPProblem) -> ChatQuery.Subject {
+        .changes(after: try sequence("revision", self["revision"] ?? "0"), limit: try shortLimit())
+    }
+
+    private func shortLimit() throws(HTTPProblem) -> Int {
+        try number("limit", HistoryRange.defaultLimit, 1...ChatQuery.maximumScatteredItems)
     }
 
     func range() throws(HTTPProblem) -> HistoryRange {

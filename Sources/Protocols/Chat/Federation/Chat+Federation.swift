@@ -230,7 +230,7 @@ extension Chat {
             case .guestLeft(let room, let host, let user, let reason):
                 clusters.push(.leave(room: room, user: user, reason: reason), to: host)
             case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .historyJumped,
-                .messageChanged, .userRemoved:
+                .messageChanged, .userRemoved, .markedRead:
                 break
             }
         }
@@ -268,7 +268,7 @@ extension Chat {
             case .message(_, let message): return message.at
             case .member(_, let event, _): return event.at
             case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .guestLeft,
-                .historyJumped, .messageChanged, .userRemoved:
+                .historyJumped, .messageChanged, .userRemoved, .markedRead:
                 continue
             }
         }

@@ -295,6 +295,9 @@ extension Federation {
             // Use a final error. `nameTaken` would map to `unknown`, but a retry would get the same
             // answer.
             return .refused(.invalidRequest, "\(RequestError.alreadyAcknowledged.explanation)")
+        // The protocol has no code for this, and the caller must not retry.
+        case (.send, .failure(.invalidState)):
+            return .refused(.invalidRequest, "The room is closed")
         case (.message, .success), (.memberEvent, .success), (.message, .failure(.superseded)),
             (.memberEvent, .failure(.superseded)):
             return .received(true)

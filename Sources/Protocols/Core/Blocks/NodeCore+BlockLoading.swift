@@ -81,6 +81,12 @@ extension NodeCore {
                 ?? read.late.map(answerBlocks),
             awaits(needed, for: .read(number), caller: read.caller ?? read.late?.command.caller)
         else { return false }
+        // Finding the blocks of an inbox takes as long as answering it.
+        if let query = read.query, query.chatQuery?.scansRooms == true {
+            let work = state.services.work(of: query, answerBytes: 0)
+            workSinceTick.requests += work
+            if let caller = read.caller { charge(work, to: caller) }
+        }
         requests.suspend(read, number: number)
         return true
     }
@@ -171,8 +177,7 @@ extension ReplicatedState {
             if let command = message.command(to: Chat.self) {
                 return rooms.blocks(readBy: command, of: message.key)
             }
-            guard case .history(let range)? = message.chatQuery?.subject else { return [] }
-            return UniqueID(message.key).map { rooms.blocks(of: $0, for: range) } ?? []
+            return message.chatQuery.map { rooms.blocks(readBy: $0, of: message.key) } ?? []
         case let service:
             guard message.isQuery else { return [] }
             return services.payloadBlocks(of: service) { $0.payloadBlocks(readByQuery: message) }

@@ -56,6 +56,8 @@ public enum ChatReply: Writable {
     case listening(user: String)
     case stoppedListening(user: String)
     case requestFailed(FailedRequest, RequestError)
+    /// To the clients that listen for them: a user's read position has moved.
+    case markedRead(room: UniqueID, ReadPosition)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -97,6 +99,7 @@ public enum ChatReply: Writable {
         case .listening(let user): writer.write(kind: 28, user)
         case .stoppedListening(let user): writer.write(kind: 29, user)
         case .requestFailed(let request, let error): writer.write(kind: 30, request, error)
+        case .markedRead(let room, let position): writer.write(kind: 31, room, position)
         }
     }
 }

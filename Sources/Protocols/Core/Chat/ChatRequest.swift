@@ -41,6 +41,11 @@ public enum ChatRequest: Wire {
     /// Receives the signals to a user.
     case listen(user: String)
     case unlisten(user: String)
+    /// Like `sendMessageWithData`, and moves the sender's read position to the message.
+    indirect case sendAndMarkRead(
+        room: UniqueID, user: String, content: String, clientMessageID: String?, data: [UInt8]?)
+    /// Like `listen`, but the client also receives the user's new read positions.
+    case listenWithPositions(user: String)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -75,6 +80,9 @@ public enum ChatRequest: Wire {
         case .postSignal(let signal): writer.write(kind: 20, signal)
         case .listen(let user): writer.write(kind: 21, user)
         case .unlisten(let user): writer.write(kind: 22, user)
+        case .sendAndMarkRead(let room, let user, let content, let clientMessageID, let data):
+            writer.write(kind: 23, room, user, content, clientMessageID, data)
+        case .listenWithPositions(let user): writer.write(kind: 24, user)
         }
     }
 
@@ -102,6 +110,8 @@ public enum ChatRequest: Wire {
         case 20: self = try reader.read(Self.postSignal)
         case 21: self = try reader.read(Self.listen)
         case 22: self = try reader.read(Self.unlisten)
+        case 23: self = try reader.read(Self.sendAndMarkRead)
+        case 24: self = try reader.read(Self.listenWithPositions)
         default: throw .malformed
         }
     }
@@ -144,7 +154,8 @@ extension ChatRequest {
         case .deleteRoom(let room, _):
             .chat(.deletionFailed(room: room, transaction: nil, error, reason: nil))
         case .sendMessage(let room, _, _, let name),
-            .sendMessageWithData(let room, _, _, let name, _):
+            .sendMessageWithData(let room, _, _, let name, _),
+            .sendAndMarkRead(let room, _, _, let name, _):
             .chat(.messageFailed(room: room, clientMessageID: name, error))
         case .watchRoom(let room, _, _), .unwatchRoom(let room):
             .chat(.requestFailed(.watch(room: room), error))
@@ -156,7 +167,7 @@ extension ChatRequest {
         case .markRead(let room, _, _): .chat(.requestFailed(.markRead(room: room), error))
         case .signal(let signal): .chat(.requestFailed(.signal(signal.target), error))
         case .postSignal: .serviceFailed(service: Chat.number, key: "", error)
-        case .listen(let user), .unlisten(let user):
+        case .listen(let user), .listenWithPositions(let user), .unlisten(let user):
             .chat(.requestFailed(.listen(user: user), error))
         case .listRooms, .discoverRooms, .findRooms, .call: .failed(error)
         }
@@ -197,7 +208,8 @@ extension ChatRequest {
             (name, RoomCommand(.create(description: description, users: nil), by: creator))
         case .deleteRoom(let room, let user): (room.description, RoomCommand(.deleteRoom, by: user))
         case .sendMessage(let room, let user, _, _),
-            .sendMessageWithData(let room, let user, _, _, _):
+            .sendMessageWithData(let room, let user, _, _, _),
+            .sendAndMarkRead(let room, let user, _, _, _):
             publication.map { (room.description, RoomCommand($0, by: user)) }
         default: roomCommand
         }
@@ -209,6 +221,8 @@ extension ChatRequest {
         case .sendMessage(_, _, let content, let id):
             .publish(content: content, data: nil, clientMessageID: id)
         case .sendMessageWithData(_, _, let content, let id, let data):
+            .publish(content: content, data: data, clientMessageID: id)
+        case .sendAndMarkRead(_, _, let content, let id, let data):
             .publish(content: content, data: data, clientMessageID: id)
         default: nil
         }

@@ -104,8 +104,18 @@ extension RequestError {
         case .edit?, .deleteMessage?: "Changing the message of another user needs a moderator"
         case .deleteRoom?: "\(explanation)"
         case .create?: "Only a moderator may create a private room"
-        case .addUser?, .removeUser?: "Only a moderator may change the users of a room"
+        case .addUser?, .removeUser?, .setRole?: "Only a moderator may change the users of a room"
+        case .setClosed?: "Only a moderator may close or reopen a room"
         case .publish?, .markRead?, nil: "\(roomExplanation)"
+        }
+    }
+
+    /// The explanation for a message or a signal that a room has refused; nil for other errors.
+    package var explanationOfPost: String? {
+        switch self {
+        case .unauthorized: "The room is private, and the user is not on its list or may only read"
+        case .invalidState: "The room is closed, or another cluster hosts it"
+        default: nil
         }
     }
 

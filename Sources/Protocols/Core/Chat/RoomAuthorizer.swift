@@ -17,7 +17,7 @@ package struct RoomAuthorizer {
     /// What a request does in a room.
     package enum Use {
         case read, write
-        /// Changes the list of a private room.
+        /// Changes the list of a private room, or closes or reopens a room.
         case moderate
     }
 
@@ -95,7 +95,7 @@ package struct RoomAuthorizer {
             return decideCreation(of: key, by: user, isPrivate: users != nil)
         case .markRead: use = isReadOnly ? .write : .read
         case .deleteRoom, .publish, .edit, .deleteMessage: use = .write
-        case .addUser, .removeUser: use = .moderate
+        case .addUser, .removeUser, .setRole, .setClosed: use = .moderate
         }
         return decide(use, of: UniqueID(key), as: user, in: rooms)
     }
@@ -115,9 +115,9 @@ package struct RoomAuthorizer {
         let user = query.requester.user
         switch query.subject {
         // The answer includes only the rooms that the caller may see.
-        case .rooms: return decideWithoutRoom(as: user)
+        case .rooms, .inbox: return decideWithoutRoom(as: user)
         case .signal(let signal): return decide(signal, in: rooms)
-        case .room, .history, .members, .users:
+        case .room, .history, .members, .users, .message, .changes:
             return decide(.read, of: UniqueID(key), as: user, in: rooms)
         }
     }
@@ -168,6 +168,7 @@ extension NodeCore {
         var resolved = RoomCommand(command.action, by: nil)
         resolved.requester =
             authorizer(of: connection).decide(command, for: key, in: state.rooms).requester
+        resolved.marksRead = command.marksRead
         resolved.origin.at = wallTime
         resolved.origin.node = configuration.id
         switch command.action {
@@ -175,7 +176,7 @@ extension NodeCore {
         case .deleteRoom:
             resolved.origin.id = UniqueID(drawing: &prng)
             resolved.origin.peers = configuration.federation.peers
-        case .edit, .deleteMessage, .markRead, .addUser, .removeUser: break
+        case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed: break
         }
         return resolved
     }
@@ -189,9 +190,13 @@ extension NodeCore {
         }
         guard var query = message.chatQuery else { return message }
         let authorizer = authorizer(of: connection)
-        if case .rooms(let name, let paging, _) = query.subject {
-            query.subject = .rooms(
-                name: name, paging, authorizer.visibility(as: query.requester.user))
+        let user = query.requester.user
+        switch query.subject {
+        case .rooms(let name, let paging, _):
+            query.subject = .rooms(name: name, paging, authorizer.visibility(as: user))
+        case .inbox(let prefix, let paging, _):
+            query.subject = .inbox(prefix: prefix, paging, authorizer.visibility(as: user))
+        case .room, .history, .members, .users, .signal, .message, .changes: break
         }
         query.requester = authorizer.decide(query, for: message.key, in: state.rooms).requester
         return .room(message.key, query: query)

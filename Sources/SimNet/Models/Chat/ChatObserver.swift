@@ -19,11 +19,15 @@ struct ChatObserver: Sendable {
     }
 
     private var clients = PerConnection(Client())
+    private var positions = PositionObserver()
     private var requested = RequestedCommands()
     /// The last entry that any node had applied when each signal was first sent.
     private var signals: [[UInt8]: LogIndex] = [:]
 
-    mutating func restarted(_ id: NodeID) { clients.removeAll(of: id) }
+    mutating func restarted(_ id: NodeID) {
+        clients.removeAll(of: id)
+        positions.restarted(id)
+    }
 
     /// Checks a step, and returns the number of messages that it has judged.
     mutating func check(
@@ -38,7 +42,9 @@ struct ChatObserver: Sendable {
         default: break
         }
         if step.before != step.after, step.after == step.model.index { try requested.check(step) }
-        var count = 0
+        var count = try positions.check(step, event, effects) { [clients] in
+            clients[step.id, $0].token
+        }
         for position in effects.indices {
             switch effects[position] {
             case .reply(let id, .chat(let reply)):

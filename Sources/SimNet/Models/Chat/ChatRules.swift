@@ -16,7 +16,8 @@ enum ChatRules {
         case .createPrivateRoom(_, _, _, let users):
             isValid =
                 error(in: request.basic, isCursor: isCursor) == nil && users.allSatisfy(isName)
-        case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user):
+        case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user),
+            .listenWithPositions(let user):
             isValid = isName(user)
         case .markRead(_, let user, _): isValid = user.map(isName) != false
         // These refer to a user who must already exist, so only the length matters.
@@ -30,6 +31,8 @@ enum ChatRules {
             isValid = hasNameLength(user) && id.map(hasNameLength) != false
             if isValid, !isContent(content) { return .invalidContent }
         case .sendMessageWithData(_, _, _, _, let data):
+            return error(in: request.basic, isCursor: isCursor) ?? error(inData: data)
+        case .sendAndMarkRead(_, _, _, _, let data):
             return error(in: request.basic, isCursor: isCursor) ?? error(inData: data)
         case .editMessage(_, let user, _, let edit):
             guard user.map(hasNameLength) != false, edit.content != nil || edit.data != .keep else {
@@ -85,10 +88,12 @@ enum ChatRules {
 }
 
 extension ChatRequest {
-    /// The request without its data, its list of users, or its interest in updates.
+    /// The request without its data, its list of users, or its interest in updates and positions.
     var basic: ChatRequest {
         switch self {
-        case .sendMessageWithData(let room, let user, let content, let id, _):
+        case .listenWithPositions(let user): .listen(user: user)
+        case .sendMessageWithData(let room, let user, let content, let id, _),
+            .sendAndMarkRead(let room, let user, let content, let id, _):
             .sendMessage(room: room, user: user, content: content, clientMessageID: id)
         case .createPrivateRoom(let name, let creator, let description, _):
             .createRoom(name: name, creator: creator, description: description)
@@ -105,11 +110,12 @@ extension ChatRequest {
             .sendMessage(let room, _, _, _), .sendMessageWithData(let room, _, _, _, _),
             .joinWithUpdates(let room, _, _), .watchRoom(let room, _, _), .unwatchRoom(let room),
             .getHistory(let room, _, _), .editMessage(let room, _, _, _),
-            .deleteMessage(let room, _, _), .markRead(let room, _, _):
+            .deleteMessage(let room, _, _), .markRead(let room, _, _),
+            .sendAndMarkRead(let room, _, _, _, _):
             room
         case .listRooms, .discoverRooms, .findRooms, .createRoom, .createPrivateRoom, .call,
             .signal,
-            .postSignal, .listen, .unlisten:
+            .postSignal, .listen, .unlisten, .listenWithPositions:
             nil
         }
     }
@@ -130,13 +136,14 @@ extension ChatRequest {
         }
     }
 
-    /// True if the request needs cluster version 13.
-    var needsUpgrade: Bool {
+    /// The cluster version that the request needs; 0 if any will do.
+    var minVersion: UInt32 {
         switch self {
         case .sendMessageWithData, .createPrivateRoom, .editMessage, .deleteMessage, .markRead,
             .signal, .postSignal:
-            true
-        default: false
+            13
+        case .sendAndMarkRead, .listenWithPositions: 17
+        default: 0
         }
     }
 
@@ -193,10 +200,14 @@ extension ChatRequest {
         case (.deleteRoom(_, let user), .deleteRoom(let deletion)):
             return deletion.room == room && user.hasSameBytes(deletion.user)
         case (.sendMessage(_, let user, let content, let key), .send(let message)):
-            var data: [UInt8]?
+            var (data, marksRead) = ([UInt8]?.none, false)
             if case .sendMessageWithData(_, _, _, _, let sent) = self { data = sent }
+            if case .sendAndMarkRead(_, _, _, _, let sent) = self {
+                (data, marksRead) = (sent, true)
+            }
             return message.room == room && message.clientMessageID == key && message.data == data
                 && message.user.hasSameBytes(user) && message.content == content
+                && message.marksRead == marksRead
         default: return false
         }
     }

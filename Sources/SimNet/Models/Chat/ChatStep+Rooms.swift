@@ -11,13 +11,15 @@ extension ChatStep {
         return RoomRequester(user ?? token?.user, role: isModerator ? .moderator : .user)
     }
 
-    /// Why a caller cannot use a room after this entry, if at all.
+    /// Why a caller cannot use a room after this entry, if at all. `isWrite` is for a signal.
     func failure(
         in id: UniqueID?, as user: String?, _ token: Access?, isWrite: Bool = false,
         at index: LogIndex
     ) -> RoomFailure? {
         guard let room = id.flatMap({ model.room($0, at: index) }) else { return .roomNotFound }
-        return room.failure(for: requester(user, token, in: room, isWrite: isWrite))
+        let requester = requester(user, token, in: room, isWrite: isWrite)
+        return room.failure(for: requester)
+            ?? (isWrite ? room.failure(of: requester.user, needing: .poster, .editor) : nil)
     }
 
     /// True if a hosted room is in the caller's lists.
@@ -64,7 +66,30 @@ extension ChatStep {
             return read { room in page(range, of: room.creation.id).map { .history($0) } }
         case .members(let paging): return read { Self.page(paging, of: $0.members) }
         case .users(let paging):
-            return read { $0.users.map { Self.page(paging, of: $0) } ?? .failed(.invalidState) }
+            return read { room in
+                let page = room.users.map { Self.page(paging, of: $0) } ?? .failed(.invalidState)
+                guard !room.roles.isEmpty, case .names(let names, _, let next) = page else {
+                    return page
+                }
+                return .roles(names, names.map(room.role), next: next)
+            }
+        case .message(let sequence):
+            return read { room in
+                message(sequence.inFirstEpoch, in: room).map { .message($0) }
+                    ?? .failed(.messageNotFound)
+            }
+        case .changes(let revision, let limit):
+            return read { .history(changes(after: revision.inFirstEpoch, limit, in: $0)) }
+        case .inbox(let prefix, let paging, _):
+            guard case .inbox(let entries, let next) = answer else { return false }
+            let all = inbox(prefix, of: user, token)
+            guard paging.after == nil else {
+                // Where a later page begins depends on what has happened since the previous one.
+                let rest = all.drop { $0 != entries.first }
+                return rest.starts(with: entries) && (next != nil) == (entries.count < rest.count)
+            }
+            return entries.elementsEqual(all.prefix(paging.limit))
+                && (next != nil) == (entries.count < all.count)
         case .signal(let signal):
             guard case .room(let id) = signal.target else { return answer == .done }
             return [before, after].contains { index in
@@ -82,6 +107,39 @@ extension ChatStep {
             if let next, let last = page.last { cursors[next] = .init(created: last.createdIndex) }
             return listed == page.map { info($0, for: user ?? token?.user) }
                 && (next != nil) == (page.count < rooms.count)
+        }
+    }
+
+    private func message(_ sequence: UInt64, in room: RoomRecord.State) -> ChatMessage? {
+        model.number(of: room.creation.id).flatMap {
+            model.records[$0].message(sequence, at: after)
+        }
+    }
+
+    private func changes(after revision: UInt64, _ limit: Int, in room: RoomRecord.State)
+        -> HistoryPage
+    {
+        let changed = (room.history.first..<room.history.last + 1)
+            .compactMap { message($0, in: room) }.filter { $0.revision > revision }
+            .sorted { $0.revision < $1.revision }
+        return HistoryPage(
+            messages: Array(changed.prefix(limit)), hasMore: changed.count > limit,
+            firstSequence: room.history.first, lastSequence: room.history.last,
+            revision: room.revision)
+    }
+
+    private func inbox(_ prefix: String, of user: String?, _ token: Access?) -> [InboxEntry] {
+        func activity(_ room: RoomRecord.State) -> (Int64, LogIndex, UniqueID) {
+            (room.history.lastStamp?.nanoseconds ?? -1, room.createdIndex, room.creation.id)
+        }
+        let rooms = model.rooms(at: after).filter {
+            $0.host == nil && $0.creation.name.utf8.starts(with: prefix.utf8)
+                && isListed($0, as: user, token)
+        }
+        return rooms.sorted { activity($0) > activity($1) }.map {
+            InboxEntry(
+                room: info($0, for: user ?? token?.user),
+                lastMessage: message($0.history.last, in: $0))
         }
     }
 

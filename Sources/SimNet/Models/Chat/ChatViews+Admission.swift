@@ -9,7 +9,7 @@ extension ChatViews {
         connections[position].activeAt = (step.now, step.now)
         let isThrottled = connections[position].exceedsRate(request, step)
         let invalid = ChatRules.error(in: request) { cursors[$0] != nil }
-        let isOutdated = request.needsUpgrade && step.node.pointee.state.clusterVersion < 13
+        let isOutdated = step.node.pointee.state.clusterVersion < request.minVersion
         let required =
             invalid ?? (isOutdated ? .unavailable : nil)
             ?? limitError(of: request, position, at: step.before, step)
@@ -52,7 +52,7 @@ extension ChatViews {
         let isOutcome: Bool =
             switch error {
             case .roomNotFound, .notMember, .nameTaken, .alreadyAcknowledged, .outcomeUnknown,
-                .messageNotFound, .unauthorized:
+                .messageNotFound, .unauthorized, .invalidState:
                 true
             default: false
             }
@@ -120,8 +120,8 @@ extension ChatViews {
             guard step.isFederated, let mirror = step.model.room(room, at: index),
                 let host = mirror.host
             else { return nil }
-            // Data does not cross to another cluster.
-            if case .sendMessageWithData = request { return .invalidState }
+            // Data and read positions do not cross to another cluster.
+            if request != request.basic { return .invalidState }
             let id = connections[position].id
             guard mirror.hasSeat(id, as: user) else { return .notMember }
             if step.model.federation.peer(host, at: index)?.isAway == true { return .unavailable }

@@ -25,6 +25,9 @@ struct HistoryModel: Sendable {
     /// The number of the oldest message, or of the next one if none is kept.
     var first: UInt64 { last + 1 - UInt64(count) }
 
+    /// The time of the newest message, if any is kept.
+    var lastStamp: ClusterTime? { blocks.last?.lastStamp }
+
     mutating func append(_ message: ChatMessage, at stamp: ClusterTime, _ limits: StateLimits) {
         let user = message.user.utf8.count
         let content = message.content.utf8.count + (message.data?.count ?? 0)

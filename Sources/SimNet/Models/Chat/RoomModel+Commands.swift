@@ -39,14 +39,22 @@ extension RoomModel {
             var new = MessageSubmission(
                 room: records[number].id, user: user, connection: .guest, id: origin.id,
                 content: content, clientMessageID: id, at: origin.at)
-            new.data = data
-            guard let message = add(new, to: number) else { throw .messageIDReused }
+            (new.data, new.marksRead) = (data, command.marksRead)
+            let message = try add(new, to: number)
             return .published(id: message.id, sequence: message.sequence, at: message.at)
         case .edit(let sequence, let edit): return try change(sequence, in: room(), edit, command)
         case .deleteMessage(let sequence): return try change(sequence, in: room(), nil, command)
         case .markRead(let sequence): return try markRead(sequence, in: room(), by: user)
         case .addUser(let name): try setListed(true, TextKey(name), in: room(), command)
         case .removeUser(let name): try setListed(false, TextKey(name), in: room(), command)
+        case .setRole(let name, let role):
+            let number = try room()
+            try setListed(true, TextKey(name), in: number, command)
+            self[number].roles[TextKey(name)] = role == .editor ? nil : role
+        case .setClosed(let isClosed):
+            let number = try room()
+            guard command.requester.role == .moderator else { throw .unauthorized }
+            self[number].isClosed = isClosed
         }
         return .done
     }
@@ -74,6 +82,7 @@ extension RoomModel {
         guard command.requester.mayAct(for: self[number].creation.creator) else {
             throw .unauthorized
         }
+        try requireEditor(command.requester, in: number)
         guard self[number].deletion == nil else { throw .invalidState }
         let request = RoomDeletion(
             room: records[number].id, user: command.requester.user ?? "", connection: .guest,
@@ -92,6 +101,8 @@ extension RoomModel {
     private mutating func change(
         _ sequence: UInt64, in number: Int, _ edit: MessageEdit?, _ command: RoomCommand
     ) throws(RoomFailure) -> RoomAnswer {
+        if edit != nil, self[number].isClosed { throw .invalidState }
+        try requireEditor(command.requester, in: number)
         guard let old = records[number].message(sequence.inFirstEpoch, at: index) else {
             throw .messageNotFound
         }
@@ -133,6 +144,13 @@ extension RoomModel {
 
     // MARK: Users
 
+    private func requireEditor(_ requester: RoomRequester, in number: Int) throws(RoomFailure) {
+        guard requester.role != .moderator else { return }
+        if let failure = self[number].failure(of: requester.user, needing: .editor) {
+            throw failure
+        }
+    }
+
     private mutating func setListed(
         _ isListed: Bool, _ user: TextKey, in number: Int, _ command: RoomCommand
     ) throws(RoomFailure) {
@@ -142,6 +160,7 @@ extension RoomModel {
         guard self[number].lists(user.text) else { return }
         self[number].users?.removeAll { $0 == user }
         self[number].readPositions[user] = nil
+        self[number].roles[user] = nil
         let (id, at) = (records[number].id, command.origin.at)
         let removal = RoomRecord.Removal(
             user: user, clients: self[number].seats.filter { $0.user == user }.map(\.client))

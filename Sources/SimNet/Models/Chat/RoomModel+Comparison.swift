@@ -121,6 +121,7 @@ extension RoomModel {
         for seat in self[number].seats { bytes += 112 + seat.user.text.utf8.count }
         for user in self[number].members { bytes += 32 + user.text.utf8.count }
         for user in self[number].users ?? [] { bytes += 96 + user.text.utf8.count }
+        for user in self[number].roles.keys { bytes += 48 + user.text.utf8.count }
         for user in self[number].readPositions.keys { bytes += 48 + user.text.utf8.count }
         return bytes + self[number].history.byteCount + records[number].messageIDs.byteCount
     }

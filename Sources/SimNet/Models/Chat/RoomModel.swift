@@ -215,6 +215,9 @@ struct RoomModel: Sendable {
             guard self[number].lists(request.user) else { throw .unauthorized }
             request.participants = []
         }
+        if let failure = self[number].failure(of: request.user, needing: .editor) {
+            throw failure.refusal
+        }
         let deletion = RoomRecord.OpenDeletion(request: request, requester: requester, since: stamp)
         self[number].deletion = deletion
         notify(
@@ -347,13 +350,16 @@ struct RoomModel: Sendable {
         guard self[number].seats.contains(where: { $0.connection == connection && $0.user == user })
         else { throw .notMember }
         guard self[number].host == nil else { throw .hostUnavailable }
-        guard let message = add(new, to: number) else { throw .nameTaken }
-        return .sent(room: new.room, id: message.id, sequence: message.sequence, at: message.at)
+        do throws(RoomFailure) {
+            let message = try add(new, to: number)
+            return .sent(room: new.room, id: message.id, sequence: message.sequence, at: message.at)
+        } catch {
+            throw error.refusal
+        }
     }
 
-    /// Adds a message, or returns the original if its client message ID is still remembered. Nil if
-    /// that is another message.
-    mutating func add(_ new: MessageSubmission, to number: Int) -> ChatMessage? {
+    /// Adds a message, or returns the original if its client message ID is still remembered.
+    mutating func add(_ new: MessageSubmission, to number: Int) throws(RoomFailure) -> ChatMessage {
         let key = new.clientMessageID.map { MessageIDModel.key(new.user, $0) }
         if let original = key.flatMap({ records[number].messageIDs[$0] }),
             stamp - original.stamp < limits.messageKeyLife
@@ -362,13 +368,18 @@ struct RoomModel: Sendable {
             // Different content is noticed only while the history has the original.
             let isKept = records[number].message(first.sequence, at: index)?.revision == 0
             let differs = first.content != new.content || first.data != new.data
-            return version >= 8 && isKept && differs ? nil : first
+            if version >= 8, isKept, differs { throw .messageIDReused }
+            return first
+        }
+        if let failure = self[number].failure(of: new.user, needing: .poster, .editor) {
+            throw failure
         }
         var message = ChatMessage(
             id: new.id, sequence: self[number].history.last + 1, user: new.user,
             content: new.content, at: new.at)
         message.data = new.data
         append(message, to: number)
+        if new.marksRead { self[number].readPositions[TextKey(new.user)] = message.sequence }
         if let key {
             records[number].messageIDs.remember(
                 .init(message: message, stamp: stamp), as: key, limits)
@@ -410,6 +421,13 @@ struct RoomModel: Sendable {
                 self[number].history.dropOldest()
             }
         }
+    }
+}
+
+extension RoomFailure {
+    fileprivate var refusal: Refusal {
+        self == .messageIDReused
+            ? .nameTaken : self == .unauthorized ? .unauthorized : .invalidState
     }
 }
 

@@ -38,6 +38,9 @@ struct RoomRecord: Sendable {
         var prepared: UniqueID?
         /// The list of a private room, ascending.
         var users: [TextKey]?
+        /// The listed users who are no `editor`.
+        var roles = SortedMap<TextKey, UserRole>()
+        var isClosed = false
         var readPositions = SortedMap<TextKey, UInt64>()
         /// The number of edits and deletions.
         var revision: UInt64 = 0
@@ -60,10 +63,19 @@ struct RoomRecord: Sendable {
             return isExcluded ? .unauthorized : nil
         }
 
+        func role(of user: String?) -> UserRole { user.flatMap { roles[TextKey($0)] } ?? .editor }
+
+        /// Why the user cannot do what takes one of these roles, if at all.
+        func failure(of user: String?, needing allowed: UserRole...) -> RoomFailure? {
+            isClosed ? .invalidState : allowed.contains(role(of: user)) ? nil : .unauthorized
+        }
+
         func details(for user: String?) -> RoomDetails {
-            RoomDetails(
+            var details = RoomDetails(
                 isPrivate: isPrivate, lastSequence: history.last, revision: revision,
                 readSequence: user.map { readPositions[TextKey($0)] ?? 0 })
+            (details.isClosed, details.role) = (isClosed, role(of: user))
+            return details
         }
 
         func hasSeat(_ user: TextKey) -> Bool { seats.contains { $0.user == user } }

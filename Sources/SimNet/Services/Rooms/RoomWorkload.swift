@@ -5,7 +5,7 @@ package let roomSimulation = ServiceSimulation(
 ) { BatchAtomicityChecker() }
 
 /// Publishes, edits, deletes and reads messages in all rooms, also in batches and bulks, and keeps
-/// a few rooms of its own, whose users come and go.
+/// a few rooms of its own, whose users come and go, get roles, and find the room closed.
 ///
 /// The `keys` of its options are the users of the chat clients.
 struct RoomWorkload: ServiceWorkload {
@@ -14,11 +14,16 @@ struct RoomWorkload: ServiceWorkload {
     /// The rooms of the last list, and those created since.
     private var rooms: [RoomInfo] = []
     private var cursor: String?
+    private var inboxCursor: String?
     /// The command that puts a removed user back, so that most removals hit a user who is present.
     private var readmission: ServiceMessage?
     /// The private room that the last command has changed. Other nodes may not have applied that
     /// command yet, so a signal follows at once.
     private var changedRoom: UniqueID?
+    /// An edit of the last message that it has published to one of its own rooms, by the author.
+    private var ownEdit: ServiceMessage?
+    /// What follows a restriction: attempts to get around it, and then its end.
+    private var trial: [ServiceMessage] = []
     /// The last operation of a bulk that had an idempotency key.
     private var lastKeyed: ServiceMessage?
     /// The name of the current operation, and the number of texts made for it.
@@ -42,6 +47,10 @@ struct RoomWorkload: ServiceWorkload {
         let own = rooms.filter { $0.creation.creator == tag }
         guard let kept = own.last, !prng.chance(1, in: 20) else { return creation(&prng) }
         if prng.chance(1, in: 2), let command = readmission.take() { return command }
+        if !trial.isEmpty, prng.chance(1, in: 3) { return trial.removeFirst() }
+        if trial.isEmpty, prng.chance(1, in: 5), let edit = ownEdit.take() {
+            return restriction(before: edit, &prng)
+        }
         if readmission == nil, prng.chance(1, in: 6) {
             let (key, user) = (prng.pick(own).creation.id.description, prng.pick(options.keys))
             readmission = .room(key, RoomCommand(.addUser(user), by: nil))
@@ -52,7 +61,7 @@ struct RoomWorkload: ServiceWorkload {
         case 0:
             let command = RoomCommand(.deleteRoom, by: prng.pick([nil, tag, options.keys[0]]))
             return .room(kept.creation.id.description, command)
-        case 1..<9: return query(about: room, &prng)
+        case 1..<9, 24..<28: return query(about: room, &prng)
         case 9..<17: return batch(in: room, key: prng.chance(1, in: 2) ? name : nil, &prng)
         case 17..<21: return bulk(ofChangesIn: room, &prng)
         case 21, 22: return bulk(ofQueriesAbout: room, &prng)
@@ -69,6 +78,29 @@ struct RoomWorkload: ServiceWorkload {
             "\(tag) \(prng.below(2))",
             RoomCommand(.create(description: prng.pick(["", "d"]), users: users), by: tag))
         return prng.chance(1, in: 2) ? command : ServiceMessage(Batch([command], key: name))
+    }
+
+    /// Closes the room of an edit, or restricts its author. Only the backend's own rooms are
+    /// closed, because most chat clients insist on their messages.
+    private mutating func restriction(before edit: ServiceMessage, _ prng: inout Prng)
+        -> ServiceMessage
+    {
+        let user = edit.roomCommand?.requester.user ?? tag
+        func command(_ action: RoomCommand.Action, by user: String? = nil) -> ServiceMessage {
+            .room(edit.key, RoomCommand(action, by: user))
+        }
+        func post(_ suffix: String) -> ServiceMessage {
+            command(.publish(content: name + suffix, data: nil, clientMessageID: nil), by: user)
+        }
+        let closes = prng.chance(1, in: 3)
+        let start = command(
+            closes ? .setClosed(true) : .setRole(user, prng.pick([.reader, .poster])))
+        trial = [post(".a"), edit, command(closes ? .setClosed(false) : .setRole(user, .editor))]
+        if prng.chance(1, in: 4) { trial.insert(command(.addUser(user)), at: 0) }
+        guard prng.chance(1, in: 4) else { return start }
+        // The message fails, unless its sender is a poster, and takes the restriction with it.
+        trial.insert(start, at: 0)
+        return ServiceMessage(Batch([start, post(".b")]))
     }
 
     /// A batch is rolled back if a later command fails, such as a write whose version never matches.
@@ -144,7 +176,9 @@ struct RoomWorkload: ServiceWorkload {
             action = prng.chance(3, in: 5) ? .addUser(user) : .removeUser(user)
             if prng.chance(3, in: 4) { acting = nil }
         }
-        return .room(room.creation.id.description, RoomCommand(action, by: acting))
+        var command = RoomCommand(action, by: acting)
+        if case .publish = action { command.marksRead = prng.chance(1, in: 4) }
+        return .room(room.creation.id.description, command)
     }
 
     /// Mostly a recent message, and sometimes one that does not exist yet.
@@ -162,7 +196,7 @@ struct RoomWorkload: ServiceWorkload {
             after: prng.chance(1, in: 2) ? nil : prng.pick(options.keys), limit: prng.int(in: 1..<4)
         )
         let subject: ChatQuery.Subject
-        switch prng.below(options.speaksJSON ? 8 : 10) {
+        switch prng.below(options.speaksJSON ? 13 : 15) {
         case 0: subject = .room
         case 1: subject = .members(paging)
         case 2: subject = .users(paging)
@@ -177,6 +211,14 @@ struct RoomWorkload: ServiceWorkload {
                 HistoryRange(
                     before: before?.inCurrentEpoch, after: after?.inCurrentEpoch,
                     limit: prng.pick([1, 2, 5, 50])))
+        case 8: subject = .message(drawSequence(in: room, &prng))
+        case 9:
+            let revision = prng.below(room.details.revision + 2).inCurrentEpoch
+            subject = .changes(after: revision, limit: prng.pick([1, 2, 50]))
+        case 10..<13:
+            let page = Paging(after: prng.pick([nil, inboxCursor]), limit: prng.pick([1, 2, 50]))
+            let inbox = ChatQuery.Subject.inbox(prefix: prng.pick(["", "", tag, "r"]), page)
+            return .room("", query: ChatQuery(inbox, by: user ?? tag))
         default:
             let target: Signal.Target =
                 prng.chance(1, in: 2) ? .room(room.creation.id) : .user(prng.pick(options.keys))
@@ -200,6 +242,17 @@ struct RoomWorkload: ServiceWorkload {
                 changedRoom = id
             }
         default: break
+        }
+        if case .inbox(_, let next)? = answer.roomAnswer { inboxCursor = next }
+        if case .published(_, let sequence, _)? = answer.roomAnswer,
+            let author = request.roomCommand?.requester.user, author != tag,
+            rooms.contains(where: {
+                $0.creation.creator == tag && "\($0.creation.id)" == request.key
+            })
+        {
+            let edit = RoomCommand.Action.edit(
+                sequence: sequence, MessageEdit(content: "[\(name)]"))
+            ownEdit = .room(request.key, RoomCommand(edit, by: author))
         }
         guard case .rooms(let listed, let next)? = answer.roomAnswer else {
             learn(from: answer)

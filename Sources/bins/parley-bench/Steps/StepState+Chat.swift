@@ -37,6 +37,8 @@ extension StepState {
                         .createPrivateRoom(
                             name: "new", creator: "ann", description: "", users: users)),
                     .ask("add") { command(room, .addUser("u\($0 * 997)x")) },
+                    .ask("set a role") { command(room, .setRole("u\($0 * 997)", .reader)) },
+                    .ask("close") { command(room, .setClosed($0 % 2 == 0)) },
                     .ask("list") { _ in query(room, .users(Paging())) },
                     .ask("delete the room", frees: true) { _ in command(room, .deleteRoom) },
                 ]
@@ -65,14 +67,25 @@ extension StepState {
                 "send data",
                 .sendMessageWithData(
                     room: room, user: "ann", content: "a", clientMessageID: nil, data: [49])),
+            .chat(
+                "send and mark",
+                .sendAndMarkRead(
+                    room: room, user: "ann", content: "a", clientMessageID: nil, data: nil)),
             .chat("watch", .watchRoom(room: room, user: "ann", DeliveryStart())),
             .chat("unwatch", .unwatchRoom(room: room)),
             .chat("signal", .signal(signal)),
             .chat("post a signal", .postSignal(signal)),
             .ask("signal as a query", fails: true) { _ in ServiceMessage(signal) },
             .chat("listen", .listen(user: "ann")),
+            .chat("listen for positions", .listenWithPositions(user: "ann")),
             .chat("unlisten", .unlisten(user: "ann")),
             .ask("publish") { _ in publish(room) },
+            .ask("publish and mark") { _ in
+                var command = RoomCommand(
+                    .publish(content: "a", data: nil, clientMessageID: nil), by: "ann")
+                command.marksRead = true
+                return .room(room.description, command)
+            },
             .ask("edit") { command(room, .edit(sequence: UInt64($0 + 1), edit)) },
             .ask("remove a user") { command(room, .removeUser("u\($0)")) },
             .ask("members") { _ in query(room, .members(Paging())) },
@@ -87,6 +100,7 @@ extension StepState {
         for number in 0..<size {
             let room = create("r\(number)", users: number % 2 == 0 ? ["ann"] : nil, &node)
             node.send(.chat(join(room, as: "ann")))
+            node.fill(1) { _ in publish(room) }
         }
         let narrow = node.connect(as: "ann", scope: "room*:r")
         let page = ServiceMessage.room("", query: ChatQuery(.rooms(name: nil, Paging()), by: "ann"))
@@ -99,6 +113,10 @@ extension StepState {
                 $0.send(.chat(.findRooms(RoomQuery(limit: 9_999))), from: narrow)
             },
             StepRow(name: "page") { $0.ask(page, from: narrow) },
+            StepRow(name: "inbox") {
+                let inbox = ChatQuery(.inbox(prefix: "", Paging()), by: "ann")
+                $0.ask(.room("", query: inbox), from: narrow)
+            },
             .chat("list for a cluster", .call(.hostedRooms, CallContext())),
             .disconnect, .sessionEnd, .sessionLoss,
         ]
@@ -120,6 +138,8 @@ extension StepState {
             .ask("delete") { command(room, .deleteMessage(sequence: UInt64(size + $0 + 1))) },
             .ask("mark as read") { command(room, .markRead(sequence: UInt64($0))) },
             .ask("page") { _ in query(room, .history(range)) },
+            .ask("message") { query(room, .message(UInt64(size + $0 % 4 + 1))) },
+            .ask("changes") { _ in query(room, .changes(after: 0, limit: 100)) },
             .chat("page by WebSocket", .getHistory(room: room, user: nil, range)),
             .chat("edit by WebSocket", .editMessage(room: room, user: nil, sequence: 1, edit)),
             .chat("delete by WebSocket", .deleteMessage(room: room, user: nil, sequence: 1)),

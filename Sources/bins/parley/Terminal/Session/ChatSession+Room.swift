@@ -134,7 +134,8 @@ extension ChatSession {
             resetRoom()
             notify(.roomDeleted(name))
         case .roomsList, .roomsPage, .answer, .watching, .unwatched, .watchEnded, .history,
-            .changeDone, .readPosition, .signal, .listening, .stoppedListening, .requestFailed:
+            .changeDone, .readPosition, .signal, .listening, .stoppedListening, .requestFailed,
+            .markedRead:
             break
         }
     }

@@ -1,0 +1,144 @@
+/// A room in a user's inbox.
+public struct InboxEntry: Wire {
+    public var room: RoomInfo
+    /// Nil if the history is empty.
+    public var lastMessage: ChatMessage?
+
+    public init(room: RoomInfo, lastMessage: ChatMessage?) {
+        self.room = room
+        self.lastMessage = lastMessage
+    }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: room, lastMessage) }
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self = try reader.read(Self.init)
+    }
+}
+
+/// The sort key of a room in an inbox, and the cursor of a page that ends with that room.
+///
+/// The room with the newest message is first. Rooms without messages are last, the newest first.
+package struct InboxPosition: Comparable, CustomStringConvertible {
+    /// The time of the last message; -1 without one.
+    private let nanoseconds: Int64
+    private let creationIndex: UInt64
+    let room: UniqueID
+
+    fileprivate init(of room: Room) {
+        nanoseconds = room.history.blocks.last?.lastStamp.nanoseconds ?? -1
+        creationIndex = room.creationIndex.rawValue
+        self.room = room.id
+    }
+
+    /// Parses `description`.
+    package init?(_ text: String) {
+        let parts = text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+            .map { String(decoding: $0, as: UTF8.self) }
+        guard parts.count == 3, let time = Int64(parts[0]), let index = UInt64(parts[1]),
+            let id = UniqueID(parts[2])
+        else { return nil }
+        (nanoseconds, creationIndex, room) = (time, index, id)
+    }
+
+    package var description: String { "\(nanoseconds).\(creationIndex).\(room)" }
+
+    package static func < (a: InboxPosition, b: InboxPosition) -> Bool {
+        if a.nanoseconds != b.nanoseconds { return a.nanoseconds > b.nanoseconds }
+        return (a.creationIndex, a.room) > (b.creationIndex, b.room)
+    }
+}
+
+// Each request sorts its rooms, because an index by activity would make every message pay for it.
+// A history knows the time of its last message even while that is evicted.
+extension Rooms {
+    /// An inbox is refused if it would have to examine more rooms.
+    package static let maxInboxRooms = 20_000
+
+    func inbox(
+        _ prefix: String, _ paging: Paging, _ visibility: RoomVisibility, of user: String?,
+        admin: (NodeID) -> NodeID
+    ) -> RoomAnswer {
+        guard let page = inboxPage(prefix, paging, visibility, of: user) else {
+            return .failed(.invalidRequest)
+        }
+        var (entries, bytes) = ([InboxEntry](), 0)
+        for position in page.positions {
+            guard bytes < HistoryPage.maximumBytes, let room = table[position.room] else { break }
+            let last = Array(room.history.lazyMessages([room.history.lastSequence])).first
+            entries.append(
+                InboxEntry(room: room.info(for: user, admin: admin(room.admin)), lastMessage: last))
+            bytes += room.baseBytes + (last.map(HistoryPage.size) ?? 0)
+        }
+        let hasMore = page.hasMore || entries.count < page.positions.count
+        return .inbox(entries, next: hasMore ? page.positions[entries.count - 1].description : nil)
+    }
+
+    /// Nil if the cursor is invalid, or there are too many rooms.
+    func inboxPage(
+        _ prefix: String, _ paging: Paging, _ visibility: RoomVisibility, of user: String?
+    ) -> (positions: [InboxPosition], hasMore: Bool)? {
+        let prefix = RoomVisibility.Pattern(prefix, isPrefix: true)
+        let start = paging.after.flatMap { InboxPosition($0) }
+        guard start != nil || paging.after == nil,
+            let candidates = candidates(prefix, visibility, of: user)
+        else { return nil }
+        var positions: [InboxPosition] = []
+        for id in candidates {
+            _ = table.read(id) { room in
+                guard prefix.matches(room.name), visibility.includes(room, for: user) else {
+                    return
+                }
+                let position = InboxPosition(of: room)
+                if start.map({ $0 < position }) ?? true { positions.append(position) }
+            }
+        }
+        var page: [InboxPosition] = []
+        for position in positions.sorted() where position != page.last {
+            guard page.count < min(paging.limit, ChatQuery.maximumScatteredItems) else {
+                return (page, true)
+            }
+            page.append(position)
+        }
+        return (page, false)
+    }
+
+    /// Includes all rooms of the inbox, some perhaps twice. They are looked up by user and by
+    /// permission, or if that finds too many, by prefix alone.
+    private func candidates(
+        _ prefix: RoomVisibility.Pattern, _ visibility: RoomVisibility, of user: String?
+    ) -> [UniqueID]? {
+        var ids: [UniqueID] = []
+        var hasRoom: Bool { ids.count <= Self.maxInboxRooms }
+        func add(matching pattern: RoomVisibility.Pattern) {
+            for (name, id) in names.elements(from: pattern.name) {
+                guard hasRoom, pattern.matches(name.text) else { return }
+                ids.append(id)
+            }
+        }
+        var patterns = visibility.moderated
+        if !patterns.contains(where: { $0.narrowed(to: prefix) == prefix }) {
+            if let user = user.map({ TextKey($0) }) {
+                let lowest = Pair(user, RoomPosition(.zero, .minimum))
+                for (key, _) in privateRoomsByUser.elements(from: lowest) {
+                    guard hasRoom, key.first == user else { break }
+                    ids.append(key.second.second)
+                }
+            }
+            if visibility.readable.contains(.all) {
+                for (position, _) in publicPositions {
+                    guard hasRoom else { break }
+                    ids.append(position.second)
+                }
+            } else {
+                patterns += visibility.readable
+            }
+            for case let pattern? in patterns.map({ $0.narrowed(to: prefix) }) {
+                add(matching: pattern)
+            }
+            if hasRoom { return ids }
+        }
+        ids = []
+        add(matching: prefix)
+        return hasRoom ? ids : nil
+    }
+}
