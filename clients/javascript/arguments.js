@@ -25,6 +25,8 @@ const OPTIONS = {
   "job": [...CALL, "wait"],
   "jobs": [...CALL, "state"],
   "cancel": CALL,
+  "jobByKey": CALL,
+  "cancelByKey": CALL,
   "retry": CALL,
   "pause": CALL,
   "resume": CALL,
@@ -36,12 +38,18 @@ const OPTIONS = {
   "schedules.get": CALL,
   "schedules.list": CALL,
   "schedules.delete": CALL,
+  "sources.set": [
+    ...CALL, "events", "priority", "attempts", "keep", "timeLimit", "backoff", "limit",
+  ],
+  "sources.get": CALL,
+  "sources.list": CALL,
+  "sources.delete": CALL,
   "room": [
     ...CALL, "user", "watch", "since", "epoch", "history", "create", "description", "onChange",
     "position", "revision",
   ],
   "room.joined": CALL,
-  "room.send": [...CALL, "data"],
+  "room.send": [...CALL, "data", "markRead"],
   "room.edit": [...CALL, "data"],
   "room.deleteMessage": CALL,
   "room.history": [...CALL, "before", "after", "limit"],
@@ -52,23 +60,29 @@ const OPTIONS = {
   "chat.createRoom": [...CALL, "creator", "description", "private", "users"],
   "chat.findRoom": AS_USER,
   "chat.rooms": AS_USER,
+  "chat.inbox": [...CALL, "prefix", "limit", "after"],
   "chat.getRoom": AS_USER,
   "chat.deleteRoom": AS_USER,
+  "chat.closeRoom": CALL,
+  "chat.reopenRoom": CALL,
   "chat.members": AS_USER,
   "chat.users": AS_USER,
-  "chat.addUser": CALL,
+  "chat.roles": AS_USER,
+  "chat.addUser": [...CALL, "role"],
   "chat.removeUser": CALL,
-  "chat.publish": [...CALL, "data"],
+  "chat.publish": [...CALL, "data", "markRead"],
+  "chat.message": AS_USER,
   "chat.history": [...AS_USER, "before", "after", "limit", "epoch"],
   "chat.edit": [...AS_USER, "data", "epoch"],
   "chat.deleteMessage": [...AS_USER, "epoch"],
   "chat.markRead": [...CALL, "epoch"],
   "chat.signal": CALL,
   "chat.signalUser": CALL,
-  "chat.signals": CALL,
+  "chat.signals": [...CALL, "readPositions"],
   "signals.listening": CALL,
-  "upload": [...CALL, "name", "size", "progress", "pieceSize"],
+  "upload": [...CALL, "name", "room", "size", "progress", "pieceSize"],
   "download": CALL,
+  "images": [...CALL, "owner"],
   "deleteImage": CALL,
 };
 
@@ -81,7 +95,7 @@ const READS = [
  * These refuse every unknown option. Without its `tz`, a schedule would run at the wrong time, and
  * without its `username`, a chat request would have a moderator's power.
  */
-const STRICT = /^(schedules\.set|cache\.increment|setRateLimit|room\.edit|chat\..*)$/;
+const STRICT = /^((schedules|sources)\.set|cache\.increment|setRateLimit|room\.edit|chat\..*)$/;
 
 /**
  * An option name with one of these words may change a call's meaning. Nodes have a similar list.
@@ -96,6 +110,8 @@ const SIGNIFICANT = new Set([
   ..."millis ms minutes hours days ex px exat pxat keepttl".split(" "),
   // Deliveries
   ..."ack attempts retries retry dedup priority limit max".split(" "),
+  // Who may download an upload
+  "roomid",
   // Where the client connects, and as whom
   ..."host port url urls nodes prefix namespace token auth password tls ssl cert".split(" "),
 ]);
@@ -104,7 +120,10 @@ const SIGNIFICANT = new Set([
 const CALLER_PREFIXES = [
   "api", "app", "application", "browser", "client", "library", "schema", "sdk",
 ];
-const FLAGS = ["shuffle", "batching", "shared", "create", "watch", "private", "stale", "paused"];
+const FLAGS = [
+  "shuffle", "batching", "shared", "create", "watch", "private", "stale", "paused", "markRead",
+  "readPositions",
+];
 
 /** @type {WeakMap<Log, Set<string>>} */
 const warned = new WeakMap();

@@ -17,6 +17,8 @@ const MAX_BODY_SIZE = 16 << 10;
 const SHAREABLE = [
   /^GET \/(cache|registers)\/[^?]+$/,
   /^GET \/queue\/[^/?]+\/(stats|messages\/[^/?]+)$/,
+  /^GET \/rooms\/[^/?]+\/messages\//,
+  /^(GET|DELETE) \/queue\/[^/?]+\/keys\//,
   /^(POST|PUT|DELETE) \/(cache|registers)\//,
   /^POST \/batch$/,
   /^POST \/queue\/[^/?]+(\/ack|\/nack)?(\?|$)/,

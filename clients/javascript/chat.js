@@ -2,7 +2,10 @@
 
 import { call } from "./call.js";
 import { ParleyError } from "./errors.js";
-import { toChange, toHistoryPage, toReadPosition, toRoomInfo, unsupported } from "./messages.js";
+import { unlessUnknown } from "./jobs.js";
+import {
+  toChange, toHistoryPage, toMessage, toReadPosition, toRoomInfo, unsupported,
+} from "./messages.js";
 import { build } from "./request.js";
 import { Signals } from "./signals.js";
 
@@ -11,7 +14,9 @@ import { Signals } from "./signals.js";
  * @typedef {import("./index.js").CallOptions} CallOptions
  * @typedef {import("./index.js").Chat} Chat
  * @typedef {import("./index.js").Json} Json
- * @typedef {"publish" | "history" | "edit" | "deleteMessage" | "markRead"} MessageMethod
+ * @typedef {"publish" | "message" | "history" | "edit" | "deleteMessage" | "markRead"
+ * } MessageMethod
+ * @typedef {"members" | "users" | "roles" | "addUser" | "removeUser"} UserMethod
  * @typedef {"signal" | "signalUser" | "signals"} SignalMethod
  */
 
@@ -20,12 +25,17 @@ import { Signals } from "./signals.js";
  * @returns {Chat}
  */
 export function createChat(client) {
-  return { ...roomMethods(client), ...messageMethods(client), ...signalMethods(client) };
+  return {
+    ...roomMethods(client),
+    ...userMethods(client),
+    ...messageMethods(client),
+    ...signalMethods(client),
+  };
 }
 
 /**
  * @param {Client} client
- * @returns {Omit<Chat, MessageMethod | SignalMethod>}
+ * @returns {Omit<Chat, UserMethod | MessageMethod | SignalMethod>}
  */
 function roomMethods(client) {
   return {
@@ -49,6 +59,12 @@ function roomMethods(client) {
       return (await list(client, "room.list", undefined, {}, options)).map(toRoomInfo);
     },
 
+    async inbox(user, given) {
+      const { prefix, limit, after, ...options } = client.check("chat.inbox", given);
+      const page = await request(client, "user.inbox", user, { prefix, limit, after }, options);
+      return { rooms: page.rooms.map(toRoomInfo), next: page.next ?? undefined };
+    },
+
     async getRoom(room, given) {
       const options = client.check("chat.getRoom", given);
       const parameters = { username: options.user };
@@ -60,6 +76,22 @@ function roomMethods(client) {
       await request(client, "room.delete", room, { username: options.user }, options);
     },
 
+    async closeRoom(room, given) {
+      await request(client, "room.close", room, {}, client.check("chat.closeRoom", given));
+    },
+
+    async reopenRoom(room, given) {
+      await request(client, "room.reopen", room, {}, client.check("chat.reopenRoom", given));
+    },
+  };
+}
+
+/**
+ * @param {Client} client
+ * @returns {Pick<Chat, UserMethod>}
+ */
+function userMethods(client) {
+  return {
     async members(room, given) {
       return await list(client, "room.members", room, {}, client.check("chat.members", given));
     },
@@ -68,8 +100,16 @@ function roomMethods(client) {
       return await list(client, "room.users", room, {}, client.check("chat.users", given));
     },
 
+    async roles(room, given) {
+      const all = await allPages(client, "room.users", room, {}, client.check("chat.roles", given));
+      const roles = new Map(all.flatMap((page) => Object.entries(page.roles ?? {})));
+      const users = all.flatMap((page) => page.users);
+      return new Map(users.map((user) => [user, roles.get(user) ?? "editor"]));
+    },
+
     async addUser(room, user, given) {
-      await request(client, "room.addUser", room, { user }, client.check("chat.addUser", given));
+      const { role, ...options } = client.check("chat.addUser", given);
+      await request(client, "room.addUser", room, { user, role }, options);
     },
 
     async removeUser(room, user, given) {
@@ -87,6 +127,10 @@ function messageMethods(client) {
   return {
     async publish(room, user, content, given) {
       return await publish(client, room, user, content, client.check("chat.publish", given));
+    },
+
+    async message(room, sequence, given) {
+      return await getMessage(client, room, sequence, client.check("chat.message", given));
     },
 
     async history(room, given) {
@@ -142,6 +186,10 @@ function signalMethods(client) {
       await send("user.signal", to, { username, name, data }, options);
     },
 
+    /**
+     * @param {string} user
+     * @param {CallOptions} [options]
+     */
     signals: (user, options) => new Signals(client, user, options),
   };
 }
@@ -151,11 +199,11 @@ function signalMethods(client) {
  * @param {string} room
  * @param {string | undefined} username
  * @param {string} content
- * @param {CallOptions & {data?: unknown}} options
+ * @param {CallOptions & {data?: unknown, markRead?: boolean}} options
  * @returns {Promise<number>}
  */
 export async function publish(client, room, username, content, options) {
-  const body = { username, content, data: options.data };
+  const body = { username, content, data: options.data, mark_read: options.markRead || undefined };
   return (await request(client, "room.publish", room, { body }, options)).sequence_number;
 }
 
@@ -174,6 +222,42 @@ export async function edit(client, room, sequence, content, options) {
 
 /**
  * @param {Client} client
+ * @param {string} room
+ * @param {number} sequence
+ * @param {import("./index.js").UserOptions} options
+ */
+async function getMessage(client, room, sequence, options) {
+  const parameters = { sequence_number: sequence, username: options.user };
+  const json = await unlessUnknown(request(client, "room.message", room, parameters, options));
+  return json ? toMessage(json) : undefined;
+}
+
+/**
+ * A restore keeps the numbers of the messages that its jobs refer to, so no epoch is needed.
+ * @param {Client} client
+ * @param {import("./index.js").RoomChange | null} change
+ * @param {CallOptions} options
+ */
+export async function* affectedMessages(client, change, options) {
+  if (change && ["message", "edited", "deleted"].includes(change.kind)) {
+    const message = await getMessage(client, change.roomId, change.sequence, options);
+    if (message) yield message;
+  }
+  if (change?.kind !== "gap") return;
+  for (let after = change.sequence - 1, last = Infinity; after < last;) {
+    const range = { after, limit: Math.min(last - after, 200) };
+    const page = request(client, "room.history", change.roomId, range, options);
+    const json = await unlessUnknown(page);
+    if (!json?.messages.length) return;
+    // Later messages get jobs of their own, and a busy room must not keep the handler forever.
+    last = Math.min(last, json.last_sequence_number);
+    after = json.messages.at(-1).sequence_number;
+    yield* toHistoryPage(json).messages;
+  }
+}
+
+/**
+ * @param {Client} client
  * @param {string} id
  * @param {string | undefined} room
  * @param {import("./index.js").RouteParameters} parameters
@@ -185,7 +269,15 @@ function request(client, id, room, parameters, { signal, timeout }) {
 }
 
 /**
- * Fetches all pages of a list.
+ * The items of all pages.
+ * @param {Parameters<typeof allPages>} query
+ * @returns {Promise<Json[]>}
+ */
+async function list(...query) {
+  return (await allPages(...query)).flatMap((page) => page.rooms ?? page.members ?? page.users);
+}
+
+/**
  * @param {Client} client
  * @param {"room.list" | "room.members" | "room.users"} id
  * @param {string | undefined} room
@@ -193,17 +285,16 @@ function request(client, id, room, parameters, { signal, timeout }) {
  * @param {CallOptions & {user?: string}} options
  * @returns {Promise<Json[]>}
  */
-async function list(client, id, room, filter, options) {
-  const field = { "room.list": "rooms", "room.members": "members", "room.users": "users" }[id];
+async function allPages(client, id, room, filter, options) {
   const pages = [];
   /** @type {Json} */
   let page;
   do {
     const parameters = { ...filter, username: options.user, after: page?.next };
     page = await request(client, id, room, parameters, options);
-    pages.push(page[field]);
+    pages.push(page);
   } while ((page.next ?? null) !== null);
-  return pages.flat();
+  return pages;
 }
 
 /**

@@ -2,9 +2,11 @@
 
 import { toJSON, warnOnce } from "./arguments.js";
 import { batch } from "./call.js";
+import { affectedMessages } from "./chat.js";
 import { LeaseLost, OutcomeUnknown, ParleyError, Unavailable } from "./errors.js";
 import { errorFields } from "./failures.js";
 import { confirm, Lease, STALE } from "./lease.js";
+import { toRoomChange } from "./messages.js";
 import { build } from "./request.js";
 import { now } from "./time.js";
 
@@ -73,14 +75,19 @@ export class Delivery {
    */
   job(lease) {
     const json = this.#json;
+    const change = toRoomChange(json);
+    const limits = { signal: lease.signal, timeout: this.#policy.timeout };
     return {
       id: json.id,
       data: json.message,
       deliveries: json.deliveries,
       attempts: json.attempts ?? null,
       group: json.group ?? null,
+      key: json.key ?? null,
       schedule: json.schedule ?? null,
       scheduledAt: json.scheduled_at ?? null,
+      change,
+      messages: () => affectedMessages(this.#client, change, limits),
       signal: lease.signal,
       get lost() {
         return lease.lost;

@@ -47,7 +47,7 @@ export class PermanentError extends Error {
   }
 }
 
-const MAX_DELAY = 7 * 86_400;
+const MAX_DELAY = 3_660 * 86_400;
 
 /** A handler throws this to run its job again later, without using up an attempt. */
 export class Postpone extends Error {
@@ -59,7 +59,7 @@ export class Postpone extends Error {
     // `Number` alone would turn a missing header into 0.
     this.delay = Math.round(Number(String(delay).trim() || NaN) * 1e3) / 1e3;
     if (!(this.delay >= 0 && this.delay <= MAX_DELAY)) {
-      throw new TypeError(`A job can be postponed by 0 seconds to 7 days, not by ${delay}.`);
+      throw new TypeError(`A job can be postponed by 0 seconds to 3,660 days, not by ${delay}.`);
     }
   }
 

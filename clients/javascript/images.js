@@ -3,6 +3,7 @@
 import { checkUnicode, kindOf } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
+import { camelCase, pages } from "./jobs.js";
 import { build } from "./request.js";
 import { blobSource, isStream, openStream } from "./streams.js";
 
@@ -22,7 +23,7 @@ const DOWNLOAD_PIECE_SIZE = 4 << 20;
  */
 export async function upload(client, image, given) {
   const options = client.check("upload", given);
-  const { pieceSize = 1 << 20, size, progress, signal, timeout } = options;
+  const { pieceSize = 1 << 20, size, room, progress, signal, timeout } = options;
   if (!Number.isInteger(pieceSize) || pieceSize < MIN_PIECE_SIZE) {
     throw new TypeError(`pieceSize must be ${MIN_PIECE_SIZE} bytes or more, not ${pieceSize}.`);
   }
@@ -37,9 +38,12 @@ export async function upload(client, image, given) {
       throw new TypeError(`The image has ${source.size} bytes, but size is ${size}.`);
     }
     const name = options.name ?? source.name;
+    const pairs = name ? [`filename ${base64(checkUnicode("name", name))}`] : [];
+    // A node refuses an empty ID. Leaving it out would make the attachment an ordinary image.
+    if (room !== undefined) pairs.push(`parley-room ${base64(room)}`);
     const request = build("image.begin", undefined, {
       uploadLength: source.size,
-      uploadMetadata: name ? `filename ${base64(checkUnicode("name", name))}` : undefined,
+      uploadMetadata: pairs.join(",") || undefined,
     });
     // After a lost response, this starts another upload. The cluster removes the unused one.
     const { header, node } = await client.request(withHeaders(request, TUS), { signal, timeout });
@@ -99,7 +103,8 @@ async function getProgress(client, attempt, id) {
   if (status === 423) {
     throw new AttemptError("the node cannot report the upload offset", { status });
   }
-  return { durable: Number(header("upload-offset")), size: Number(header("upload-length")) };
+  const [durable, size] = ["upload-offset", "upload-length"].map((name) => Number(header(name)));
+  return { durable, size, header };
 }
 
 /**
@@ -109,13 +114,12 @@ async function getProgress(client, attempt, id) {
  */
 export async function download(client, id, { signal, timeout }) {
   const policy = { signal, timeout };
-  const { durable, size } =
+  let { durable, size, header } =
     await client.withRetries(policy, (attempt) => getProgress(client, attempt, id));
   if (durable < size) {
     throw new ParleyError(`The upload of ${id} is not finished.`, { status: 404 });
   }
   const bytes = new Uint8Array(size);
-  let type;
   for (let done = 0; done < size;) {
     const range = `bytes=${done}-${Math.min(size, done + DOWNLOAD_PIECE_SIZE) - 1}`;
     const answer = await client.request(build("image.get", id, { range, accept: "*/*" }), policy);
@@ -123,9 +127,35 @@ export async function download(client, id, { signal, timeout }) {
     if (answer.status === 200) done = 0;
     bytes.set(answer.bytes, done);
     done += answer.bytes.length;
-    type = answer.header("content-type");
+    header = answer.header;
   }
-  return { bytes, type };
+  const name = fileName(header("content-disposition") ?? "");
+  return { name, type: header("content-type") ?? "", content: bytes };
+}
+
+/**
+ * `filename*` comes last, and wins (RFC 6266, 4.3). A node puts no % or quote in `filename`.
+ * @param {string} disposition
+ */
+function fileName(disposition) {
+  const found = disposition.match(/filename(?:="([^"]*)"|\*=UTF-8''([\w%.~-]+))$/);
+  return found?.[2] ? decodeURIComponent(found[2]) : found?.[1];
+}
+
+/**
+ * @param {Client} client
+ * @param {import("./index.js").CallOptions & {owner: string}} given
+ * @returns {AsyncGenerator<import("./index.js").ImageInfo>}
+ */
+export async function* listImages(client, given) {
+  const { owner, signal, timeout } = client.check("images", given);
+  // A loop that erases one user's images must not get those of everybody.
+  if (typeof owner !== "string") {
+    throw new TypeError(`owner must be a string such as "web/ann", not ${kindOf(owner)}.`);
+  }
+  for await (const page of pages(client, "image.list", undefined, { owner, signal, timeout })) {
+    yield* page.images.map(camelCase);
+  }
 }
 
 /**

@@ -35,7 +35,7 @@ export interface CallOptions {
 export interface RouteParameters {
   /** Sent as JSON, or unchanged if it is a `Uint8Array`. */
   body?: unknown;
-  /** For the routes of one job or schedule. */
+  /** For the routes of one job, schedule or source. */
   id?: string;
   /** For the routes of one chat message. */
   sequenceNumber?: number;
@@ -73,6 +73,7 @@ export class Parley {
   readonly chat: Chat;
   readonly registers: Registers;
   readonly schedules: Schedules;
+  readonly sources: Sources;
 
   /** Calls any route. Returns the decoded JSON, or else a `Uint8Array` (empty for a 304). */
   call<T = Json>(id: string, name?: string, options?: RouteOptions): Promise<T>;
@@ -88,7 +89,7 @@ export class Parley {
 
   /** Enqueues a JSON object and returns the job's ID. */
   send(queue: string, data: object, options?: SendOptions): Promise<string>;
-  /** Like `send`, but also reports whether `dedup` has matched an earlier job. */
+  /** Like `send`, but also reports whether `dedup` or `key` has matched an earlier job. */
   submit(queue: string, data: object, options?: SendOptions): Promise<Submission>;
   /**
    * Enqueues the items in order, in as few requests as possible, and returns their IDs. It is not
@@ -104,10 +105,18 @@ export class Parley {
     id: string,
     options?: CallOptions & { wait?: number },
   ): Promise<JobInfo<T, R> | undefined>;
+  /** Returns the unfinished job with this key, or its successor if it has one, or undefined. */
+  jobByKey<T = Json>(
+    queue: string,
+    key: string,
+    options?: CallOptions,
+  ): Promise<JobInfo<T> | undefined>;
   /** Iterates over the jobs in one state, oldest first. It fetches them in pages. */
   jobs<T = Json, R = Json>(queue: string, options?: JobsOptions): AsyncIterable<JobInfo<T, R>>;
   /** Removes a job. Returns the state that it had, or undefined if it is unknown. */
   cancel(queue: string, id: string, options?: CallOptions): Promise<JobState | undefined>;
+  /** Removes the unfinished job with this key, and its successor. Returns like `cancel`. */
+  cancelByKey(queue: string, key: string, options?: CallOptions): Promise<JobState | undefined>;
   /** Retries a dead letter with all its attempts. Throws `Conflict` if it is not dead. */
   retry(queue: string, id: string, options?: CallOptions): Promise<void>;
   /** Stops deliveries to all workers. The queue still accepts jobs. */
@@ -140,8 +149,12 @@ export class Parley {
     options?: UploadOptions,
   ): Promise<string>;
   download(id: string, options?: CallOptions): Promise<Uint8Array>;
-  /** The image with its content type, for `URL.createObjectURL`. */
+  /** The image with its name and its media type. */
+  downloadFile(id: string, options?: CallOptions): Promise<DownloadedFile>;
+  /** For `URL.createObjectURL`, which shows an image without a token in its URL. */
   downloadBlob(id: string, options?: CallOptions): Promise<Blob>;
+  /** The images and unfinished uploads of an `owner`, such as "web/ann". */
+  images(options: CallOptions & { owner: string }): AsyncIterable<ImageInfo>;
   /** Succeeds even if the image does not exist. */
   deleteImage(id: string, options?: CallOptions): Promise<void>;
 
@@ -224,19 +237,27 @@ export interface JobOptions {
 
 export interface SendOptions extends CallOptions, JobOptions {
   delay?: number;
+  /** An absolute time, instead of `delay`. A string is in RFC 3339, with an offset. */
+  at?: Date | string;
   /** The job is refused if the queue holds this many. Default: a million. */
   limit?: number;
   /** Messages with the same key are deduplicated for five minutes. Must not be empty. */
   dedup?: string;
+  /** Names the job until it has ended. Another send with this key is a duplicate. */
+  key?: string;
+  /** Instead, take the place of the waiting job with this `key`, or follow the running one. */
+  replace?: boolean;
 }
 
 export interface Submission {
   id: string;
   /** No job was added. `id` is that of the earlier one, which may have ended or been canceled. */
   duplicate: boolean;
+  /** The ID of the waiting job that `replace` has removed. */
+  replaced?: string;
 }
 
-export interface SendManyOptions extends Omit<SendOptions, "dedup"> {
+export interface SendManyOptions extends Omit<SendOptions, "dedup" | "key" | "replace"> {
   /** The time limit for each request, of up to 256 items. */
   timeout?: number;
 }
@@ -250,10 +271,18 @@ export interface Job<T = Json> extends Leased {
   /** The maximum number of deliveries. Null with older nodes. */
   readonly attempts: number | null;
   readonly group: string | null;
+  readonly key: string | null;
   /** The ID of the schedule that sent the job. */
   readonly schedule: string | null;
   /** The due time for which the schedule sent it, in ISO 8601. */
   readonly scheduledAt: string | null;
+  /** What has happened in a room, if a source has sent the job. */
+  readonly change: RoomChange | null;
+  /**
+   * Fetches the message of a `change` as it is now, or for a gap, all from its first one on. It
+   * yields nothing for other jobs, or if the room or the message no longer exists.
+   */
+  messages(): AsyncIterable<Message>;
   /** Stores up to 4 KiB of JSON for lookups, or throws `LeaseLost`. */
   progress(value: unknown): Promise<void>;
   /** Applies the operations and acknowledges the job atomically, or throws `LeaseLost`. */
@@ -282,6 +311,9 @@ export interface JobInfo<T = Json, R = Json> {
   attempts: number;
   priority: number;
   group: string | null;
+  key: string | null;
+  /** The `at` with which it was sent, in ISO 8601, until that time has come. */
+  at: string | null;
   schedule: string | null;
   /** ISO 8601. */
   scheduledAt: string | null;
@@ -372,6 +404,70 @@ export interface Schedule {
   skipped: number;
 }
 
+export interface Sources {
+  /**
+   * Creates or replaces a source, which sends a job for each event of the rooms whose names start
+   * with `rooms`. Replacing it loses no event, so every process may call this at startup.
+   */
+  set(queue: string, id: string, rooms: string, options?: SourceOptions): Promise<Source>;
+  get(queue: string, id: string, options?: CallOptions): Promise<Source | undefined>;
+  list(queue: string, options?: CallOptions): AsyncIterable<Source>;
+  /** Succeeds even if the source does not exist. The jobs that it has sent stay. */
+  delete(queue: string, id: string, options?: CallOptions): Promise<void>;
+}
+
+export type ChangeKind =
+  | "message" | "edited" | "deleted" | "users" | "room_created" | "room_deleted";
+
+export interface SourceOptions extends CallOptions, Omit<JobOptions, "group"> {
+  /** Default: all. */
+  events?: readonly ChangeKind[];
+  /** While the queue holds this many jobs, events are skipped, and their rooms get a gap later. */
+  limit?: number;
+}
+
+export interface Source {
+  id: string;
+  queue: string;
+  rooms: string;
+  events: ChangeKind[];
+  priority: number;
+  attempts: number;
+  keep: number | null;
+  timeLimit: number | null;
+  backoff: number | null;
+  limit: number;
+  creator: string | null;
+  /** It skips events because its creator is revoked. */
+  suspended: boolean;
+  /** It skips events because the cluster is full. */
+  clusterFull: boolean;
+  jobs: number;
+  /** How many events got no job of their own. */
+  skipped: number;
+  /** How many rooms are owed a gap. */
+  gaps: number;
+}
+
+/** The event for which a source has sent a job. A gap stands for events that got no job. */
+export interface RoomChange {
+  kind: ChangeKind | "gap";
+  /** The ID of the source. */
+  source: string;
+  roomId: string;
+  roomName: string;
+  /**
+   * The author of the message, the user whose entry has changed, or who has created or deleted the
+   * room. Null for a gap.
+   */
+  username: string | null;
+  /** The message; for a gap, the first one to read again; otherwise the room's last. */
+  sequence: number;
+  revision: number;
+  /** The room was deleted by this event, or during this gap. */
+  roomDeleted: boolean;
+}
+
 export interface WorkOptions extends CallOptions {
   /** Stops the worker as SIGTERM does: `work` returns when the running jobs have ended. */
   signal?: AbortSignal;
@@ -424,6 +520,11 @@ export interface DataOptions extends CallOptions {
   data?: unknown;
 }
 
+export interface PublishOptions extends DataOptions {
+  /** Also move the sender's read position to the new message. */
+  markRead?: boolean;
+}
+
 /** Without `after`, the page has the newest messages before `before`, or of the room. */
 export interface HistoryOptions extends CallOptions {
   before?: number;
@@ -463,12 +564,12 @@ export interface Room extends AsyncIterable<Message> {
   /** Iterate over this instead of the room to receive everything, not only new messages. */
   events(): AsyncIterableIterator<RoomEvent>;
   /** Returns the message's sequence number. Messages are sent in call order. */
-  send(text: string, options?: DataOptions): Promise<number>;
+  send(text: string, options?: PublishOptions): Promise<number>;
   /** What is undefined stays as it is. Only the author or a moderator may change a message. */
   edit(sequence: number, text: string | undefined, options?: DataOptions): Promise<Change>;
   deleteMessage(sequence: number, options?: CallOptions): Promise<Change>;
   history(options?: HistoryOptions): Promise<HistoryPage>;
-  /** Moves the user's read position forward. Sending does not move it. */
+  /** Moves the user's read position forward. Sending moves it only with `markRead`. */
   markRead(sequence: number, options?: CallOptions): Promise<ReadPosition>;
   /** Sends a transient event, such as "typing", to the others. A refusal is only logged. */
   signal(name: string, data?: unknown, options?: CallOptions): Promise<void>;
@@ -496,8 +597,15 @@ export interface Signal {
   data: Json;
 }
 
+/** A user's read position has moved, on any connection. It is as transient as a signal. */
+export interface ReadEvent extends ReadPosition {
+  kind: "read";
+  username: string;
+  roomId: string;
+}
+
 /** Iterate to receive the signals to a user. Leaving the loop closes it. */
-export interface Signals extends AsyncIterable<Signal> {
+export interface Signals<Event = Signal> extends AsyncIterable<Event> {
   /** Waits until signals are being received. */
   listening(options?: CallOptions): Promise<void>;
   close(): void;
@@ -554,6 +662,30 @@ export interface RoomInfo extends Partial<ReadPosition> {
   creator: string;
   memberCount: number;
   private: boolean;
+  /** The room is read-only. */
+  closed: boolean;
+  /** That of the acting user. */
+  role: Role;
+  /** Only in an inbox. */
+  lastMessage: Message | undefined;
+}
+
+/** A reader cannot send, and a poster cannot edit or delete. */
+export type Role = "reader" | "poster" | "editor";
+
+export interface InboxOptions extends CallOptions {
+  /** Only rooms whose names start with this. */
+  prefix?: string;
+  /** 1 to 100. Default: 50. */
+  limit?: number;
+  /** The `next` of the previous page. */
+  after?: string;
+}
+
+export interface Inbox {
+  /** The room with the newest message comes first. */
+  rooms: RoomInfo[];
+  next: string | undefined;
 }
 
 export interface CreateRoomOptions extends CallOptions {
@@ -578,18 +710,28 @@ export interface Chat {
   findRoom(name: string, options?: UserOptions): Promise<RoomInfo | undefined>;
   /** The rooms that the user may read, with their unread counts. */
   rooms(options?: UserOptions): Promise<RoomInfo[]>;
+  /** A page of the user's rooms, each with its last message and unread count. */
+  inbox(user: string, options?: InboxOptions): Promise<Inbox>;
   getRoom(room: string, options?: UserOptions): Promise<RoomInfo>;
   deleteRoom(room: string, options?: UserOptions): Promise<void>;
+  /** Makes a room read-only. A moderator can still delete it and its messages. */
+  closeRoom(room: string, options?: CallOptions): Promise<void>;
+  reopenRoom(room: string, options?: CallOptions): Promise<void>;
   /** Who is in the room now. */
   members(room: string, options?: UserOptions): Promise<string[]>;
   /** Who may use a private room. */
   users(room: string, options?: UserOptions): Promise<string[]>;
-  addUser(room: string, user: string, options?: CallOptions): Promise<void>;
+  /** The role of each user of a private room. */
+  roles(room: string, options?: UserOptions): Promise<Map<string, Role>>;
+  /** Without `role`, that of a listed user stays as it is, and a new user is an editor. */
+  addUser(room: string, user: string, options?: CallOptions & { role?: Role }): Promise<void>;
   /** The user stops receiving at once. */
   removeUser(room: string, user: string, options?: CallOptions): Promise<void>;
 
   /** Returns the message's sequence number. */
-  publish(room: string, user: string, text: string, options?: DataOptions): Promise<number>;
+  publish(room: string, user: string, text: string, options?: PublishOptions): Promise<number>;
+  /** The message as it is now, or undefined if it or its room no longer exists. */
+  message(room: string, sequence: number, options?: UserOptions): Promise<Message | undefined>;
   history(room: string, options?: HistoryOptions & UserOptions & EpochOption): Promise<HistoryPage>;
   /** What is undefined stays as it is. */
   edit(
@@ -627,7 +769,11 @@ export interface Chat {
     options?: CallOptions,
   ): Promise<void>;
   /** Listens on the WebSocket of the rooms. The option `signal` closes the stream. */
-  signals(user: string, options?: CallOptions): Signals;
+  signals(user: string, options?: CallOptions & { readPositions?: false }): Signals;
+  signals(
+    user: string,
+    options: CallOptions & { readPositions?: boolean },
+  ): Signals<Signal | ReadEvent>;
 }
 
 /** A web stream, a Node.js stream, or an async generator. `upload` reads and closes it. */
@@ -638,12 +784,33 @@ export interface UploadOptions extends CallOptions {
   timeout?: number;
   /** Defaults to the file name. Its extension determines the content type. */
   name?: string;
+  /** The ID of a room. Its readers may download the image, and it is deleted with the room. */
+  room?: string;
   /** The length of a stream in bytes. Without it, the whole stream is buffered first. */
   size?: number;
   /** Called at the start and after each piece, with the number of durable bytes. */
   progress?: (done: number, total: number) => void;
   /** In bytes, at least 32 KiB. Default: 1 MiB. */
   pieceSize?: number;
+}
+
+export interface DownloadedFile {
+  /** The uploader chose it, but a node has removed any directories. */
+  name: string | undefined;
+  /** A node never reports a type that can run a script. */
+  type: string;
+  content: Uint8Array;
+}
+
+export interface ImageInfo {
+  id: string;
+  name: string;
+  length: number;
+  /** False for an unfinished upload. */
+  complete: boolean;
+  /** The issuer and the user of the token that uploaded it, such as "web/ann". */
+  owner: string | null;
+  roomId: string | null;
 }
 
 /** Invalid arguments throw `TypeError`; all other failures throw this. */
@@ -676,7 +843,7 @@ export class Full extends ParleyError {}
 export class PermanentError extends Error {}
 /** Throw this in a handler to run the job again after `delay`, without using up an attempt. */
 export class Postpone extends Error {
-  /** @param delay Up to 7 days. */
+  /** @param delay Up to 3,660 days. */
   constructor(delay: number | string);
   readonly delay: number;
 }

@@ -1,4 +1,4 @@
-// Sends, looks up, lists and cancels jobs, and manages schedules.
+// Sends, looks up, lists and cancels jobs, and manages schedules and sources.
 
 import { requireObject } from "./arguments.js";
 import { call } from "./call.js";
@@ -21,12 +21,15 @@ import { checkSeconds } from "./time.js";
  * @returns {Promise<import("./index.js").Submission>}
  */
 export async function send(client, queue, data, options, method) {
-  const { signal, timeout, dedup, ...others } = requireObject(method, options);
-  // `dedup: isRetry && id` gives false for no key.
-  const key = /** @type {unknown} */ (dedup) === false ? undefined : dedup ?? undefined;
-  const request = build("queue.send", queue, { ...others, dedup: key ?? uniqueId(), body: data });
+  const { signal, timeout, ...given } = requireObject(method, options);
+  // `dedup: isRetry && id` gives false for no key, and an older node would refuse `replace=false`.
+  const [dedup, key, replace] = [given.dedup, given.key, given.replace]
+    .map((value) => value === false ? undefined : value ?? undefined);
+  // A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
+  const parameters = { ...given, key, replace, dedup: dedup ?? uniqueId(), body: data };
+  const request = build("queue.send", queue, parameters);
   // With an idempotency key, a retry gets the first response, and so is not a duplicate.
-  const needsKey = method === "submit" && key !== undefined;
+  const needsKey = method === "submit" && (dedup ?? key) !== undefined;
   const policy = { signal, timeout, isMutation: true };
   let mayMatchItself = false;
   const { json } = await client.request(request, { ...policy, needsKey }).catch((error) => {
@@ -34,7 +37,8 @@ export async function send(client, queue, data, options, method) {
     // Unlike these keys, `dedup` has no limit.
     return client.request(request, { ...policy, onDoubt: () => mayMatchItself = true });
   });
-  return { id: json.id, duplicate: needsKey && !mayMatchItself && json.duplicate === true };
+  const duplicate = needsKey && !mayMatchItself && json.duplicate === true;
+  return { id: json.id, duplicate, ...json.replaced && { replaced: json.replaced } };
 }
 
 /**
@@ -46,6 +50,18 @@ export async function send(client, queue, data, options, method) {
 export async function lookUp(client, queue, id, options) {
   const { signal, timeout, wait } = client.check("job", options);
   const json = await unlessUnknown(call(client, "queue.job", queue, { id, wait, signal, timeout }));
+  return json && jobInfo(json);
+}
+
+/**
+ * @param {Client} client
+ * @param {string} queue
+ * @param {string} key
+ * @param {CallOptions} [options]
+ */
+export async function lookUpByKey(client, queue, key, options) {
+  const { signal, timeout } = client.check("jobByKey", options);
+  const json = await unlessUnknown(call(client, "queue.jobByKey", queue, { key, signal, timeout }));
   return json && jobInfo(json);
 }
 
@@ -71,6 +87,18 @@ export async function* listJobs(client, queue, options) {
 export async function cancel(client, queue, id, options) {
   const { signal, timeout } = client.check("cancel", options);
   return (await unlessUnknown(call(client, "queue.cancel", queue, { id, signal, timeout })))?.state;
+}
+
+/**
+ * @param {Client} client
+ * @param {string} queue
+ * @param {string} key
+ * @param {CallOptions} [options]
+ */
+export async function cancelByKey(client, queue, key, options) {
+  const { signal, timeout } = client.check("cancelByKey", options);
+  const request = call(client, "queue.cancelByKey", queue, { key, signal, timeout });
+  return (await unlessUnknown(request))?.state;
 }
 
 /**
@@ -137,27 +165,60 @@ export function createSchedules(client) {
 
 /**
  * @param {Client} client
+ * @returns {import("./index.js").Sources}
+ */
+export function createSources(client) {
+  return {
+    async set(queue, id, rooms, given) {
+      const { signal, timeout, timeLimit, ...others } = client.check("sources.set", given);
+      const body = { ...others, rooms, time_limit: timeLimit };
+      return camelCase(await call(client, "queue.source", queue, { id, body, signal, timeout }));
+    },
+
+    async get(queue, id, options) {
+      const { signal, timeout } = client.check("sources.get", options);
+      const request = call(client, "queue.getSource", queue, { id, signal, timeout });
+      const json = await unlessUnknown(request);
+      return json && camelCase(json);
+    },
+
+    async *list(queue, options) {
+      const { signal, timeout } = client.check("sources.list", options);
+      for await (const page of pages(client, "queue.sources", queue, { signal, timeout })) {
+        yield* page.sources.map(camelCase);
+      }
+    },
+
+    async delete(queue, id, options) {
+      const { signal, timeout } = client.check("sources.delete", options);
+      await unlessUnknown(call(client, "queue.deleteSource", queue, { id, signal, timeout }));
+    },
+  };
+}
+
+/**
+ * @param {Client} client
  * @param {string} id
- * @param {string} queue
+ * @param {string | undefined} name
  * @param {import("./index.js").RouteOptions} options
  * @returns {AsyncGenerator<Json>}
  */
-async function* pages(client, id, queue, options) {
+export async function* pages(client, id, name, options) {
   /** @type {string | null} */
   let after = null;
   do {
     /** @type {Json} */
-    const page = await call(client, id, queue, { ...options, after });
+    const page = await call(client, id, name, { ...options, after });
     yield page;
     after = page.next ?? null;
   } while (after !== null);
 }
 
 /**
- * Returns undefined if the job or schedule does not exist.
+ * Returns undefined if what the request names does not exist.
  * @param {Promise<Json>} request
  */
-async function unlessUnknown(request) {
+export async function unlessUnknown(request) {
   try {
     return await request;
   } catch (error) {
@@ -172,7 +233,7 @@ async function unlessUnknown(request) {
  * @returns {import("./index.js").JobInfo}
  */
 function jobInfo({ message, ...fields }) {
-  return { resultDropped: false, ...camelCase(fields), data: message };
+  return { resultDropped: false, key: null, at: null, ...camelCase(fields), data: message };
 }
 
 /**
@@ -198,7 +259,7 @@ function toQuery(options) {
  * @param {object} json
  * @returns {Json}
  */
-function camelCase(json) {
+export function camelCase(json) {
   const rename = (/** @type {string} */ name) => name.replace(/_(.)/g, (_, c) => c.toUpperCase());
   return Object.fromEntries(Object.entries(json).map(([name, value]) => [rename(name), value]));
 }

@@ -87,8 +87,9 @@ export async function getMany(client, keys, { signal, timeout }) {
  */
 export async function sendMany(client, queue, messages, options) {
   const { signal, timeout, ...parameters } = requireObject("sendMany", options);
-  if (Reflect.get(parameters, "dedup") !== undefined) {
-    throw new TypeError("sendMany takes no dedup, because all items would count as one.");
+  for (const name of ["dedup", "key"]) {
+    if (Reflect.get(parameters, name) === undefined) continue;
+    throw new TypeError(`sendMany takes no ${name}, because all items would count as one.`);
   }
   const prefix = uniqueId();
   /** @type {Item[]} Encoded first, so that nothing is sent if one of them is invalid. */

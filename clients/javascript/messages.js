@@ -40,6 +40,9 @@ export function toRoomInfo(json) {
     lastSequence: json.last_sequence_number,
     readSequence: json.read_sequence_number,
     unreadCount: json.unread_count,
+    closed: json.closed === true,
+    role: json.role ?? "editor",
+    lastMessage: json.last_message ? toMessage(json.last_message) : undefined,
   };
 }
 
@@ -85,6 +88,25 @@ export function toSignal({ username, name, data }) {
 }
 
 /**
+ * Returns null unless a source has sent the job. The group of such a job is its room.
+ * @param {Json} json The job as a node delivers it.
+ * @returns {import("./index.js").RoomChange | null}
+ */
+export function toRoomChange({ group, message: data }) {
+  if (!group || data?.room_id !== group || !data.source || !data.kind) return null;
+  return {
+    kind: data.kind,
+    source: data.source,
+    roomId: data.room_id,
+    roomName: data.room_name,
+    username: data.username,
+    sequence: data.sequence_number,
+    revision: data.revision,
+    roomDeleted: data.kind === "room_deleted" || data.room_deleted === true,
+  };
+}
+
+/**
  * Copies a caller's value, which may change before it is sent. Throws if it is not JSON.
  * @param {unknown} data
  */
@@ -97,6 +119,6 @@ export function copyData(data) {
  * @param {string} [node]
  */
 export function unsupported(what, node) {
-  const detail = `This node does not support ${what}. Update the cluster to version 13.`;
+  const detail = `This node does not support ${what}. Update the cluster.`;
   return new ParleyError(detail, { status: 501, node });
 }

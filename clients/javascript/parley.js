@@ -4,8 +4,11 @@ import { requireObject } from "./arguments.js";
 import { batch, call } from "./call.js";
 import { createChat } from "./chat.js";
 import { Client } from "./client.js";
-import { deleteImage, download, upload } from "./images.js";
-import { cancel, configure, createSchedules, listJobs, lookUp, rateLimit, send } from "./jobs.js";
+import { deleteImage, download, listImages, upload } from "./images.js";
+import {
+  cancel, cancelByKey, configure, createSchedules, createSources, listJobs, lookUp, lookUpByKey,
+  rateLimit, send,
+} from "./jobs.js";
 import { withLock } from "./lock.js";
 import { sendMany } from "./many.js";
 import { build, isBytes } from "./request.js";
@@ -36,6 +39,7 @@ export class Parley {
     this.chat = createChat(this.#client);
     this.registers = createRegisters(this.#client);
     this.schedules = createSchedules(this.#client);
+    this.sources = createSources(this.#client);
   }
 
   get node() {
@@ -138,6 +142,15 @@ export class Parley {
 
   /**
    * @param {string} queue
+   * @param {string} key
+   * @param {CallOptions} [options]
+   */
+  jobByKey(queue, key, options) {
+    return lookUpByKey(this.#client, queue, key, options);
+  }
+
+  /**
+   * @param {string} queue
    * @param {import("./index.js").JobsOptions} [options]
    */
   jobs(queue, options) {
@@ -151,6 +164,15 @@ export class Parley {
    */
   cancel(queue, id, options) {
     return cancel(this.#client, queue, id, options);
+  }
+
+  /**
+   * @param {string} queue
+   * @param {string} key
+   * @param {CallOptions} [options]
+   */
+  cancelByKey(queue, key, options) {
+    return cancelByKey(this.#client, queue, key, options);
   }
 
   /**
@@ -224,7 +246,15 @@ export class Parley {
    * @param {CallOptions} options
    */
   async download(id, options = {}) {
-    return (await download(this.#client, id, this.#client.check("download", options))).bytes;
+    return (await this.downloadFile(id, options)).content;
+  }
+
+  /**
+   * @param {string} id
+   * @param {CallOptions} options
+   */
+  async downloadFile(id, options = {}) {
+    return await download(this.#client, id, this.#client.check("download", options));
   }
 
   /**
@@ -232,9 +262,13 @@ export class Parley {
    * @param {CallOptions} options
    */
   async downloadBlob(id, options = {}) {
-    const checked = this.#client.check("download", options);
-    const { bytes, type } = await download(this.#client, id, checked);
-    return new Blob([bytes], { type });
+    const { content, type } = await this.downloadFile(id, options);
+    return new Blob([content], { type });
+  }
+
+  /** @param {CallOptions & {owner: string}} options */
+  images(options) {
+    return listImages(this.#client, options);
   }
 
   /**

@@ -83,7 +83,8 @@ export function concat(parts) {
  * @param {unknown} value
  */
 function format(name, value) {
-  const text = String(value);
+  // An invalid `Date` is passed on, for the node to refuse.
+  const text = String((name === "at" && Object(value).toJSON?.()) || value);
   // All such values would collapse into the same `dedup` or `owner`.
   const isOpaque = typeof value === "object" && text.includes("[object ");
   if (isOpaque || typeof value === "function" || Number.isNaN(value)) {

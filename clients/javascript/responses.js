@@ -23,7 +23,7 @@ const SIGNATURES = /** @type {const} */ ([
   [/ \/bulk/, "responses"],
   [/ \/images/, "next"],
   [/^POST \/(rooms|users)\/[^/]*\/signals/, "status"],
-  [/^GET \/rooms(\?|$)/, "rooms"],
+  [/^GET \/(rooms|users\/[^/]*\/inbox)(\?|$)/, "rooms"],
   [/^POST \/rooms$| \/rooms\/(?![^/]*\/signals)/, "room_id"],
 ]);
 

@@ -95,12 +95,17 @@ export class Room {
 
   /**
    * @param {string} content
-   * @param {DataOptions} [given]
+   * @param {import("./index.js").PublishOptions} [given]
    * @returns {Promise<number>}
    */
   async send(content, given) {
-    const { signal, timeout, data } = this.#client.check("room.send", given);
-    const message = { content, data: copyData(data) ?? undefined, client_message_id: uniqueId() };
+    const { signal, timeout, data, markRead } = this.#client.check("room.send", given);
+    const message = {
+      content,
+      data: copyData(data) ?? undefined,
+      mark_read: markRead || undefined,
+      client_message_id: uniqueId(),
+    };
     // Send one at a time, or a message that needs a retry would be overtaken.
     const earlier = this.#lastSend;
     const options = { signal, timeout, earlier };
@@ -252,12 +257,13 @@ export class Room {
 
   /**
    * Only members can send over WebSocket.
-   * @param {{content: string, data: unknown}} message
+   * @param {{content: string, data: unknown, mark_read?: boolean}} message
    * @param {CallOptions & {earlier: Promise<unknown>}} options
    */
-  async #publish({ content, data }, { signal, timeout = this.#options.timeout, earlier }) {
+  async #publish(message, { signal, timeout = this.#options.timeout, earlier }) {
     const id = await this.#joinedId({ signal, timeout, earlier });
-    return await publish(this.#client, id, this.#options.user, content, { signal, timeout, data });
+    const options = { signal, timeout, data: message.data, markRead: message.mark_read };
+    return await publish(this.#client, id, this.#options.user, message.content, options);
   }
 
   /** @param {CallOptions & {earlier: Promise<unknown>}} options */

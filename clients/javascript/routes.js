@@ -46,7 +46,7 @@ export const routes = {
   },
   "queue.send": {
     method: "POST", path: "/queue/{name}",
-    query: ["delay", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group"],
+    query: ["delay", "at", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group", "key", "replace"],
     headers: ["Idempotency-Key"], takesKey: true,
   },
   "queue.take": {
@@ -134,6 +134,16 @@ export const routes = {
     query: [],
     headers: ["Idempotency-Key"], takesKey: true,
   },
+  "queue.jobByKey": {
+    method: "GET", path: "/queue/{name}/keys/{key}",
+    query: ["consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.cancelByKey": {
+    method: "DELETE", path: "/queue/{name}/keys/{key}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
   "queue.schedule": {
     method: "PUT", path: "/queue/{name}/schedules/{id}",
     query: ["start_at", "end_at", "paused", "overlap"],
@@ -162,6 +172,26 @@ export const routes = {
   "queue.settings": {
     method: "GET", path: "/queue/{name}/settings",
     query: ["consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.source": {
+    method: "PUT", path: "/queue/{name}/sources/{id}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.getSource": {
+    method: "GET", path: "/queue/{name}/sources/{id}",
+    query: ["consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.deleteSource": {
+    method: "DELETE", path: "/queue/{name}/sources/{id}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.sources": {
+    method: "GET", path: "/queue/{name}/sources",
+    query: ["after", "consistency"],
     headers: [], takesKey: false,
   },
   "cache.get": {
@@ -211,7 +241,7 @@ export const routes = {
   },
   "image.list": {
     method: "GET", path: "/images",
-    query: ["after", "unfinished", "consistency"],
+    query: ["after", "unfinished", "owner", "consistency"],
     headers: [], takesKey: false,
   },
   "image.progress": {
@@ -289,6 +319,16 @@ export const routes = {
     query: ["username"],
     headers: ["Idempotency-Key"], takesKey: true,
   },
+  "room.close": {
+    method: "POST", path: "/rooms/{room}/close",
+    query: ["username"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.reopen": {
+    method: "POST", path: "/rooms/{room}/reopen",
+    query: ["username"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
   "room.publish": {
     method: "POST", path: "/rooms/{room}/messages",
     query: [],
@@ -297,6 +337,11 @@ export const routes = {
   "room.history": {
     method: "GET", path: "/rooms/{room}/messages",
     query: ["before", "after", "limit", "username", "epoch"],
+    headers: [], takesKey: false,
+  },
+  "room.message": {
+    method: "GET", path: "/rooms/{room}/messages/{sequence_number}",
+    query: ["username", "epoch"],
     headers: [], takesKey: false,
   },
   "room.edit": {
@@ -308,6 +353,11 @@ export const routes = {
     method: "DELETE", path: "/rooms/{room}/messages/{sequence_number}",
     query: ["username", "epoch"],
     headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "room.changes": {
+    method: "GET", path: "/rooms/{room}/changes",
+    query: ["revision", "limit", "username", "epoch"],
+    headers: [], takesKey: false,
   },
   "room.markRead": {
     method: "PUT", path: "/rooms/{room}/read",
@@ -326,7 +376,7 @@ export const routes = {
   },
   "room.addUser": {
     method: "PUT", path: "/rooms/{room}/users/{user}",
-    query: ["username"],
+    query: ["role", "username"],
     headers: ["Idempotency-Key"], takesKey: true,
   },
   "room.removeUser": {
@@ -342,6 +392,11 @@ export const routes = {
   "user.signal": {
     method: "POST", path: "/users/{user}/signals",
     query: [],
+    headers: [], takesKey: false,
+  },
+  "user.inbox": {
+    method: "GET", path: "/users/{user}/inbox",
+    query: ["prefix", "after", "limit", "consistency"],
     headers: [], takesKey: false,
   },
   "node.backup": {

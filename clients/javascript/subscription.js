@@ -130,7 +130,8 @@ function createShared(client, target) {
   /** @type {SharedChannel["listeners"]} */
   const listeners = new Map();
   const channel = new Channel(client, target, (type, data) => {
-    listeners.get(data.room_id ?? `@${data.to_user}`)?.(type, data);
+    const user = type === "marked_read" ? data.username : data.to_user;
+    listeners.get(user === undefined ? data.room_id : `@${user}`)?.(type, data);
   });
   return { channel, keys: new Map(), listeners, users: 0 };
 }

@@ -73,7 +73,7 @@ ENDINGS = [
     Ending("postponed", POSTPONED),
     Ending("postponed_in_group", POSTPONED),
     Ending("postponed_and_failed", RETRIED, "two", DYNAMIC),
-    Ending("postponed_too_long", RETRIED, "7 days"),
+    Ending("postponed_too_long", RETRIED, "3,660 days"),
 ]
 #: These end the process, with an exit code other than 0. Their jobs have one attempt.
 FATAL_ENDINGS = [

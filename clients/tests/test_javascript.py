@@ -118,6 +118,7 @@ def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> Non
         "conflict": "Conflict",
         "job": {"n": 1},
         "received": "hello",
+        "name": "a.gif",
         "image": ["image/gif", True],
         "streamed": [True, True],
     }

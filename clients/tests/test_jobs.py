@@ -9,7 +9,7 @@ import pytest
 
 from cluster import Cluster, Proxy, until
 from driving import TIMEOUT, Driver, Start
-from gateway import Gateway, page
+from gateway import Gateway, Request, page
 
 
 @pytest.fixture
@@ -30,6 +30,49 @@ def ended(client: Driver, queue: str, id: str) -> dict[str, Any]:
 def test_a_job_is_refused_at_its_limit(client: Driver, name: str) -> None:
     client.call("send", queue=name, data={}, limit=2_000_000)
     assert client.failure("send", queue=name, data={}, limit=1)["status"] == 429
+
+
+# Keys
+
+
+def test_a_key_names_a_job_until_it_has_ended(client: Driver, name: str) -> None:
+    def send(**options: object) -> Any:
+        return client.call("send_named", queue=name, data={}, key=key, **options)
+
+    key, at = "ticket/7 &猫", int(datetime.now(UTC).timestamp()) + 400 * 86_400 + 0.5
+    first, *outcome = send(delay=400 * 86_400, replace=False)
+    assert (outcome, send()) == ([False, None], [first, True, None])
+    second, *outcome = send(at=at, replace=True)
+    assert outcome == [False, first]
+    assert client.call("job_by_key", queue=name, key=key) == [second, key, at]
+    assert client.call("cancel_by_key", queue=name, key=key) == "delayed"
+    for command in ["job_by_key", "cancel_by_key"]:
+        assert client.call(command, queue=name, key=key) is None
+    assert client.failure("send_named", queue=name, data={}, replace=True)["status"] == 400
+
+
+def test_a_handler_sees_its_key(start: Start, client: Driver, cluster: Cluster, name: str) -> None:
+    client.call("send_named", queue=name, data={"kind": "message", "source": "mine"}, key="k")
+    assert work(start, cluster.nodes, name).read() == {"key": "k", "messages": 0}
+
+
+@pytest.mark.parametrize("command", ["send", "send_named", "cancel_by_key"])
+def test_a_retry_does_not_affect_a_later_job_with_the_key(
+    start: Start, cluster: Cluster, name: str, command: str
+) -> None:
+    def send_between_attempts(_: Request) -> None:
+        if proxy.lost and not later:
+            later.append(cluster.call("POST", f"/queue/{name}?key=k&replace=true", {})["id"])
+
+    later: list[str] = []
+    first = cluster.call("POST", f"/queue/{name}?key=k", {})["id"]
+    with Proxy(cluster.url(1)) as proxy, Gateway(proxy.url) as gateway:
+        gateway.intercept = send_between_attempts
+        proxy.lose(b'"message ')
+        options = {} if command == "cancel_by_key" else {"data": {}, "replace": True}
+        result = start(gateway.url).call(command, queue=name, key="k", **options)
+    assert [cluster.call("GET", f"/queue/{name}/keys/k")["id"]] == later
+    assert command != "send_named" or result[1:] == [False, first]
 
 
 # Handlers

@@ -14,7 +14,7 @@ PYTHON = {
     "calls": "calls leases guard websocket",
     "services": "values locks images queues jobs outcomes deliveries workers"
     " messages subscriptions rooms chat_calls",
-    "interface": "client schedules blocking blocking_chat async"
+    "interface": "client schedules sources blocking blocking_chat async"
     " async_chat async_handlers init main",
 }
 CELERY = {

@@ -99,7 +99,19 @@ def program(cluster: Cluster, code: str) -> Iterator[subprocess.Popen[str]]:
 
 
 @pytest.mark.parametrize(
-    "kind", ["Parley", "Cache", "Registers", "Schedules", "Lock", "Job", "Room", "Chat", "Signals"]
+    "kind",
+    [
+        "Parley",
+        "Cache",
+        "Registers",
+        "Schedules",
+        "Sources",
+        "Lock",
+        "Job",
+        "Room",
+        "Chat",
+        "Signals",
+    ],
 )
 def test_the_sync_and_async_classes_have_the_same_methods(kind: str) -> None:
     def methods(of: type) -> dict[str, object]:

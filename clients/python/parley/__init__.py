@@ -15,12 +15,24 @@ from ._errors import (
     Postpone,
     Unavailable,
 )
+from ._images import File, ImageInfo
 from ._jobs import FailedDelivery, JobInfo, JobState
-from ._messages import Change, Event, History, Message, ReadPosition, RoomInfo
+from ._messages import (
+    Change,
+    Event,
+    History,
+    Inbox,
+    Message,
+    ReadPosition,
+    Role,
+    RoomChange,
+    RoomInfo,
+)
 from ._queues import JobID
 from ._requests import Operation
 from ._routes import VERSION
 from ._schedules import AsyncSchedules, Schedule, Schedules
+from ._sources import AsyncSources, Source, Sources
 from ._values import Entry, Register
 
 __version__ = VERSION
@@ -34,6 +46,7 @@ __all__ = [
     "AsyncRoom",
     "AsyncSchedules",
     "AsyncSignals",
+    "AsyncSources",
     "Cache",
     "Change",
     "Chat",
@@ -41,8 +54,11 @@ __all__ = [
     "Entry",
     "Event",
     "FailedDelivery",
+    "File",
     "Full",
     "History",
+    "ImageInfo",
+    "Inbox",
     "Job",
     "JobID",
     "JobInfo",
@@ -60,10 +76,14 @@ __all__ = [
     "ReadPosition",
     "Register",
     "Registers",
+    "Role",
     "Room",
+    "RoomChange",
     "RoomInfo",
     "Schedule",
     "Schedules",
     "Signals",
+    "Source",
+    "Sources",
     "Unavailable",
 ]

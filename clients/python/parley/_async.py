@@ -5,9 +5,10 @@ import contextlib
 import inspect
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from datetime import datetime
 from typing import Any, Self, TypeVar, cast
 
-from . import _calls, _images, _jobs, _queues, _rooms, _values
+from . import _calls, _chat_calls, _images, _jobs, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, seconds
 from ._async_chat import AsyncChat, AsyncRoom
 from ._async_handlers import HandlerLoop
@@ -25,14 +26,16 @@ from ._deliveries import Delivery
 from ._errors import ParleyError
 from ._guard import LeaseGuard
 from ._handoff import bridge_to
+from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
 from ._locks import Hold
-from ._messages import RoomInfo
+from ._messages import Message, RoomInfo
 from ._queues import JobID
 from ._requests import Operation, Parameter, build_request
 from ._rooms import Membership, Start
 from ._schedules import AsyncSchedules
 from ._signals import on_stop_signals
+from ._sources import AsyncSources
 from ._values import Entry, Register
 from ._workers import Worker
 
@@ -92,6 +95,21 @@ class AsyncJob(BaseJob):
     def __init__(self, delivery: Delivery, core: Core, guard: LeaseGuard) -> None:
         super().__init__(delivery, core)
         self._guard = guard
+
+    async def messages(self) -> AsyncIterator[Message]:
+        """Fetches the message of a `change` as it is now, or for a gap, all from its first one on.
+
+        It yields nothing for other jobs, or if the room or the message no longer exists.
+        """
+        if not (change := self.change):
+            return
+        cluster, rest = self._delivery.cluster, _chat_calls.affected_sequences(change)
+        while rest:
+            messages, rest = await cluster.run_async(
+                _chat_calls.read_some, cluster, change.room_id, rest
+            )
+            for message in messages:
+                yield message
 
     async def progress(self, value: object) -> None:
         """Stores up to 4 KiB of JSON for lookups, or raises `LeaseLost`."""
@@ -213,6 +231,7 @@ class AsyncParley(BaseClient):
         self.cache = AsyncCache(self._core)
         self.registers = AsyncRegisters(self._core)
         self.schedules = AsyncSchedules(self._core)
+        self.sources = AsyncSources(self._core)
 
     async def call(
         self,
@@ -270,8 +289,11 @@ class AsyncParley(BaseClient):
         data: Mapping[str, object],
         *,
         delay: Duration | None = None,
+        at: datetime | str | None = None,
         priority: int | None = None,
         dedup: str | None = None,
+        key: str | None = None,
+        replace: bool = False,
         attempts: int | None = None,
         group: str | None = None,
         keep: Duration | None = None,
@@ -285,12 +307,17 @@ class AsyncParley(BaseClient):
         result. `time_limit` bounds each delivery. `backoff` is the delay after the first failure,
         and doubles with each further one. The ID's `duplicate` is true if `dedup` has matched.
         The job is refused if the queue holds `limit` jobs, by default a million.
+
+        `key` names the job until it has ended. Another send with that key is a `duplicate`, or with
+        `replace`, takes the place of the waiting job or follows the running one. `at` is an
+        absolute time with a time zone, instead of `delay`.
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
-        options["limit"] = limit
+        options |= {"limit": limit, "at": at}
+        options |= {"key": key if _queues.is_given(key) else None, "replace": replace or None}
         request = _queues.send_request(queue, self._core.body(data), dedup, options)
-        if _queues.has_dedup(dedup):
+        if _queues.is_given(dedup) or _queues.is_given(key):
             return await self._cluster.run_async(_queues.send_deduplicated, self._cluster, request)
         return JobID((await self._core.cluster.request_async(request)).json()["id"])
 
@@ -300,6 +327,7 @@ class AsyncParley(BaseClient):
         items: Iterable[Mapping[str, object]],
         *,
         delay: Duration | None = None,
+        at: datetime | str | None = None,
         priority: int | None = None,
         attempts: int | None = None,
         group: str | None = None,
@@ -314,7 +342,7 @@ class AsyncParley(BaseClient):
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
-        options["limit"] = limit
+        options |= {"limit": limit, "at": at}
         requests = _queues.send_requests(queue, items, self._core.body, options)
         return await self._cluster.run_async(_queues.send_many, self._cluster, requests)
 
@@ -324,6 +352,10 @@ class AsyncParley(BaseClient):
         A job that was sent without `keep` is unknown as soon as it is done.
         """
         return await self._cluster.run_async(_jobs.look_up, self._cluster, queue, id, wait)
+
+    async def job_by_key(self, queue: str, key: str) -> JobInfo | None:
+        """Returns the unfinished job with this key, or its successor if it has one, or None."""
+        return await self._cluster.run_async(_jobs.look_up_by_key, self._cluster, queue, key)
 
     async def jobs(self, queue: str, state: JobState = "ready") -> AsyncIterator[JobInfo]:
         """Iterates over the jobs in one state, oldest first. It fetches them in pages."""
@@ -340,6 +372,10 @@ class AsyncParley(BaseClient):
     async def cancel(self, queue: str, id: str) -> JobState | None:
         """Removes a job. Returns the state that it had, or None if it is unknown."""
         return await self._cluster.run_async(_jobs.cancel, self._cluster, queue, id)
+
+    async def cancel_by_key(self, queue: str, key: str) -> JobState | None:
+        """Removes the unfinished job with this key, and its successor. Returns like `cancel`."""
+        return await self._cluster.run_async(_jobs.cancel_by_key, self._cluster, queue, key)
 
     async def retry(self, queue: str, id: str) -> None:
         """Retries a dead letter with all its attempts. Raises `Conflict` if it is not dead."""
@@ -440,11 +476,17 @@ class AsyncParley(BaseClient):
         source: _images.AsyncSource,
         name: str | None = None,
         *,
+        room: str | None = None,
         progress: Progress | None = None,
         piece_size: int = _images.PIECE_SIZE,
     ) -> str:
-        """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total)."""
-        async with _images.open_async_upload(self._cluster, source, name, piece_size) as upload:
+        """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total).
+
+        With the ID of a `room`, its readers may download the image, which is deleted with it.
+        """
+        async with _images.open_async_upload(
+            self._cluster, source, name, room, piece_size
+        ) as upload:
             while not upload.is_done:
                 await self._cluster.run_async(upload.advance)
                 if progress:
@@ -453,7 +495,21 @@ class AsyncParley(BaseClient):
 
     async def download(self, image_id: str) -> bytes:
         """Returns the bytes of an image."""
+        return (await self.download_file(image_id)).content
+
+    async def download_file(self, image_id: str) -> File:
+        """Returns an image with its name and its media type."""
         return await self._cluster.run_async(_images.download, self._cluster, image_id)
+
+    async def images(self, owner: str) -> AsyncIterator[ImageInfo]:
+        """Iterates over the images and unfinished uploads of an owner, such as "web/ann"."""
+        after = None
+        while True:
+            images, after = await self._cluster.run_async(_images.page, self._cluster, owner, after)
+            for image in images:
+                yield image
+            if after is None:
+                return
 
     async def delete_image(self, image_id: str) -> None:
         """Deletes the image if it exists."""

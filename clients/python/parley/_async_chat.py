@@ -5,7 +5,7 @@ from typing import Any, Self
 
 from . import _chat_calls as calls
 from ._client import BaseRoom, BaseSignals, Core
-from ._messages import Change, Event, History, Message, ReadPosition, RoomInfo
+from ._messages import Change, Event, History, Inbox, Message, ReadPosition, Role, RoomInfo
 from ._rooms import Listening, Membership
 from ._subscriptions import Subscription
 
@@ -41,6 +41,18 @@ class AsyncChat:
         cluster = self._core.cluster
         return await cluster.run_async(calls.rooms, cluster, user)
 
+    async def inbox(
+        self,
+        user: str,
+        *,
+        prefix: str | None = None,
+        limit: int | None = None,
+        after: str | None = None,
+    ) -> Inbox:
+        """Returns a page of the user's rooms, each with its last message and unread count."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.inbox, cluster, user, prefix, limit, after)
+
     async def get_room(self, id: str, user: str | None = None) -> RoomInfo:
         """Returns a room, with the unread count of `user`."""
         cluster = self._core.cluster
@@ -51,12 +63,29 @@ class AsyncChat:
         cluster = self._core.cluster
         await cluster.run_async(calls.delete_room, cluster, id, user)
 
-    async def publish(self, room: str, user: str, text: str, data: object = None) -> int:
+    async def close_room(self, id: str) -> None:
+        """Makes a room read-only. A moderator can still delete it and its messages."""
+        cluster = self._core.cluster
+        await cluster.run_async(calls.set_closed, cluster, id, True)
+
+    async def reopen_room(self, id: str) -> None:
+        """Ends the effect of `close_room`."""
+        cluster = self._core.cluster
+        await cluster.run_async(calls.set_closed, cluster, id, False)
+
+    async def publish(
+        self, room: str, user: str, text: str, data: object = None, *, mark_read: bool = False
+    ) -> int:
         """Sends a message without joining, and returns its sequence number."""
         cluster = self._core.cluster
         return await cluster.run_async(
-            calls.publish, cluster, room, user, text, self._core.value(data)
+            calls.publish, cluster, room, user, text, self._core.value(data), mark_read
         )
+
+    async def message(self, room: str, sequence: int, *, user: str | None = None) -> Message | None:
+        """Returns a message as it is now, or None if it or its room no longer exists."""
+        cluster = self._core.cluster
+        return await cluster.run_async(calls.message, cluster, room, sequence, user)
 
     async def history(
         self,
@@ -101,13 +130,17 @@ class AsyncChat:
 
     async def users(self, room: str) -> list[str]:
         """Lists who may use a private room."""
-        cluster = self._core.cluster
-        return await cluster.run_async(calls.users, cluster, room)
+        return list(await self.roles(room))
 
-    async def add_user(self, room: str, user: str) -> None:
-        """Lets a user into a private room."""
+    async def roles(self, room: str) -> dict[str, Role]:
+        """Returns the role of each user of a private room."""
         cluster = self._core.cluster
-        await cluster.run_async(calls.change_user, cluster, "room.addUser", room, user)
+        return await cluster.run_async(calls.roles, cluster, room)
+
+    async def add_user(self, room: str, user: str, role: Role | None = None) -> None:
+        """Lets a user into a private room. Without `role`, it stays as it is, or is `editor`."""
+        cluster = self._core.cluster
+        await cluster.run_async(calls.change_user, cluster, "room.addUser", room, user, role)
 
     async def remove_user(self, room: str, user: str) -> None:
         """Removes a user from a private room, which ends their deliveries at once."""
@@ -124,9 +157,9 @@ class AsyncChat:
         cluster, data = self._core.cluster, self._core.value(data)
         await cluster.run_async(calls.signal, cluster, "user.signal", to, user, name, data)
 
-    def signals(self, user: str) -> "AsyncSignals":
-        """Returns the stream of the signals to this user."""
-        return AsyncSignals(Listening(self._core.cluster, user))
+    def signals(self, user: str, *, read_positions: bool = False) -> "AsyncSignals":
+        """Returns the stream of the signals to this user, and optionally their read positions."""
+        return AsyncSignals(Listening(self._core.cluster, user, read_positions))
 
 
 class AsyncRoom(BaseRoom):
@@ -136,10 +169,12 @@ class AsyncRoom(BaseRoom):
         super().__init__(membership, core)
         self._chat = AsyncChat(core)
 
-    async def send(self, text: str, data: object = None) -> int:
+    async def send(self, text: str, data: object = None, *, mark_read: bool = False) -> int:
         """Sends a message, with up to 4 KiB of JSON, and returns its sequence number."""
         membership = self._membership
-        return await membership.cluster.run_async(membership.send, text, self._core.value(data))
+        return await membership.cluster.run_async(
+            membership.send, text, self._core.value(data), mark_read
+        )
 
     async def edit(self, sequence: int, text: str | None = None, data: object = ...) -> Change:
         """Changes the text or the data of a message. `data=None` removes its data."""

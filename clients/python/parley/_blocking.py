@@ -5,10 +5,11 @@ import functools
 import inspect
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from datetime import datetime
 from types import TracebackType
 from typing import Any, ParamSpec, Self, TypeVar, cast
 
-from . import _calls, _images, _jobs, _queues, _rooms, _values
+from . import _calls, _chat_calls, _images, _jobs, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, check_has_run
 from ._blocking_chat import Chat, Room
 from ._client import (
@@ -22,15 +23,17 @@ from ._client import (
 )
 from ._deliveries import Delivery
 from ._errors import ParleyError
+from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
 from ._locks import Hold
-from ._messages import RoomInfo
+from ._messages import Message, RoomInfo
 from ._outcomes import error_fields
 from ._queues import JobID
 from ._requests import Operation, Parameter, build_request
 from ._rooms import Membership, Start
 from ._schedules import Schedules
 from ._signals import on_stop_signals
+from ._sources import Sources
 from ._values import Entry, Register
 from ._workers import Finished, Worker
 
@@ -89,6 +92,18 @@ class Locking(contextlib.AbstractContextManager[Lock]):
 
 class Job(BaseJob):
     """A queue message that a handler is processing."""
+
+    def messages(self) -> Iterator[Message]:
+        """Fetches the message of a `change` as it is now, or for a gap, all from its first one on.
+
+        It yields nothing for other jobs, or if the room or the message no longer exists.
+        """
+        if not (change := self.change):
+            return
+        cluster, rest = self._delivery.cluster, _chat_calls.affected_sequences(change)
+        while rest:
+            messages, rest = cluster.run(_chat_calls.read_some, cluster, change.room_id, rest)
+            yield from messages
 
     def progress(self, value: object) -> None:
         """Stores up to 4 KiB of JSON for lookups, or raises `LeaseLost`."""
@@ -192,6 +207,7 @@ class Parley(BaseClient):
         self.cache = Cache(self._core)
         self.registers = Registers(self._core)
         self.schedules = Schedules(self._core)
+        self.sources = Sources(self._core)
 
     def call(
         self,
@@ -231,8 +247,11 @@ class Parley(BaseClient):
         data: Mapping[str, object],
         *,
         delay: Duration | None = None,
+        at: datetime | str | None = None,
         priority: int | None = None,
         dedup: str | None = None,
+        key: str | None = None,
+        replace: bool = False,
         attempts: int | None = None,
         group: str | None = None,
         keep: Duration | None = None,
@@ -246,12 +265,17 @@ class Parley(BaseClient):
         result. `time_limit` bounds each delivery. `backoff` is the delay after the first failure,
         and doubles with each further one. The ID's `duplicate` is true if `dedup` has matched.
         The job is refused if the queue holds `limit` jobs, by default a million.
+
+        `key` names the job until it has ended. Another send with that key is a `duplicate`, or with
+        `replace`, takes the place of the waiting job or follows the running one. `at` is an
+        absolute time with a time zone, instead of `delay`.
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
-        options["limit"] = limit
+        options |= {"limit": limit, "at": at}
+        options |= {"key": key if _queues.is_given(key) else None, "replace": replace or None}
         request = _queues.send_request(queue, self._core.body(data), dedup, options)
-        if _queues.has_dedup(dedup):
+        if _queues.is_given(dedup) or _queues.is_given(key):
             return self._core.run(_queues.send_deduplicated, request)
         return JobID(self._core.cluster.request(request).json()["id"])
 
@@ -261,6 +285,7 @@ class Parley(BaseClient):
         items: Iterable[Mapping[str, object]],
         *,
         delay: Duration | None = None,
+        at: datetime | str | None = None,
         priority: int | None = None,
         attempts: int | None = None,
         group: str | None = None,
@@ -275,7 +300,7 @@ class Parley(BaseClient):
         """
         options: dict[str, Parameter] = {"delay": delay, "priority": priority, "attempts": attempts}
         options |= {"group": group, "keep": keep, "time_limit": time_limit, "backoff": backoff}
-        options["limit"] = limit
+        options |= {"limit": limit, "at": at}
         requests = _queues.send_requests(queue, items, self._core.body, options)
         return self._cluster.run(_queues.send_many, self._cluster, requests)
 
@@ -285,6 +310,10 @@ class Parley(BaseClient):
         A job that was sent without `keep` is unknown as soon as it is done.
         """
         return self._core.run(_jobs.look_up, queue, id, wait)
+
+    def job_by_key(self, queue: str, key: str) -> JobInfo | None:
+        """Returns the unfinished job with this key, or its successor if it has one, or None."""
+        return self._core.run(_jobs.look_up_by_key, queue, key)
 
     def jobs(self, queue: str, state: JobState = "ready") -> Iterator[JobInfo]:
         """Iterates over the jobs in one state, oldest first. It fetches them in pages."""
@@ -298,6 +327,10 @@ class Parley(BaseClient):
     def cancel(self, queue: str, id: str) -> JobState | None:
         """Removes a job. Returns the state that it had, or None if it is unknown."""
         return self._core.run(_jobs.cancel, queue, id)
+
+    def cancel_by_key(self, queue: str, key: str) -> JobState | None:
+        """Removes the unfinished job with this key, and its successor. Returns like `cancel`."""
+        return self._core.run(_jobs.cancel_by_key, queue, key)
 
     def retry(self, queue: str, id: str) -> None:
         """Retries a dead letter with all its attempts. Raises `Conflict` if it is not dead."""
@@ -391,11 +424,15 @@ class Parley(BaseClient):
         source: _images.Source,
         name: str | None = None,
         *,
+        room: str | None = None,
         progress: Progress | None = None,
         piece_size: int = _images.PIECE_SIZE,
     ) -> str:
-        """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total)."""
-        with _images.open_upload(self._cluster, source, name, piece_size) as upload:
+        """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total).
+
+        With the ID of a `room`, its readers may download the image, which is deleted with it.
+        """
+        with _images.open_upload(self._cluster, source, name, room, piece_size) as upload:
             while not upload.is_done:
                 self._cluster.run(upload.advance)
                 if progress:
@@ -404,7 +441,20 @@ class Parley(BaseClient):
 
     def download(self, image_id: str) -> bytes:
         """Returns the bytes of an image."""
+        return self.download_file(image_id).content
+
+    def download_file(self, image_id: str) -> File:
+        """Returns an image with its name and its media type."""
         return self._cluster.run(_images.download, self._cluster, image_id)
+
+    def images(self, owner: str) -> Iterator[ImageInfo]:
+        """Iterates over the images and unfinished uploads of an owner, such as "web/ann"."""
+        after = None
+        while True:
+            images, after = self._cluster.run(_images.page, self._cluster, owner, after)
+            yield from images
+            if after is None:
+                return
 
     def delete_image(self, image_id: str) -> None:
         """Deletes the image if it exists."""

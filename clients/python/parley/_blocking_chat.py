@@ -5,7 +5,7 @@ from typing import Self
 
 from . import _chat_calls as calls
 from ._client import BaseRoom, BaseSignals, Core
-from ._messages import Change, Event, History, Message, ReadPosition, RoomInfo
+from ._messages import Change, Event, History, Inbox, Message, ReadPosition, Role, RoomInfo
 from ._rooms import Listening, Membership
 from ._subscriptions import Subscription
 
@@ -39,6 +39,18 @@ class Chat:
         cluster = self._core.cluster
         return cluster.run(calls.rooms, cluster, user)
 
+    def inbox(
+        self,
+        user: str,
+        *,
+        prefix: str | None = None,
+        limit: int | None = None,
+        after: str | None = None,
+    ) -> Inbox:
+        """Returns a page of the user's rooms, each with its last message and unread count."""
+        cluster = self._core.cluster
+        return cluster.run(calls.inbox, cluster, user, prefix, limit, after)
+
     def get_room(self, id: str, user: str | None = None) -> RoomInfo:
         """Returns a room, with the unread count of `user`."""
         cluster = self._core.cluster
@@ -49,10 +61,29 @@ class Chat:
         cluster = self._core.cluster
         cluster.run(calls.delete_room, cluster, id, user)
 
-    def publish(self, room: str, user: str, text: str, data: object = None) -> int:
+    def close_room(self, id: str) -> None:
+        """Makes a room read-only. A moderator can still delete it and its messages."""
+        cluster = self._core.cluster
+        cluster.run(calls.set_closed, cluster, id, True)
+
+    def reopen_room(self, id: str) -> None:
+        """Ends the effect of `close_room`."""
+        cluster = self._core.cluster
+        cluster.run(calls.set_closed, cluster, id, False)
+
+    def publish(
+        self, room: str, user: str, text: str, data: object = None, *, mark_read: bool = False
+    ) -> int:
         """Sends a message without joining, and returns its sequence number."""
         cluster = self._core.cluster
-        return cluster.run(calls.publish, cluster, room, user, text, self._core.value(data))
+        return cluster.run(
+            calls.publish, cluster, room, user, text, self._core.value(data), mark_read
+        )
+
+    def message(self, room: str, sequence: int, *, user: str | None = None) -> Message | None:
+        """Returns a message as it is now, or None if it or its room no longer exists."""
+        cluster = self._core.cluster
+        return cluster.run(calls.message, cluster, room, sequence, user)
 
     def history(
         self,
@@ -97,13 +128,17 @@ class Chat:
 
     def users(self, room: str) -> list[str]:
         """Lists who may use a private room."""
-        cluster = self._core.cluster
-        return cluster.run(calls.users, cluster, room)
+        return list(self.roles(room))
 
-    def add_user(self, room: str, user: str) -> None:
-        """Lets a user into a private room."""
+    def roles(self, room: str) -> dict[str, Role]:
+        """Returns the role of each user of a private room."""
         cluster = self._core.cluster
-        cluster.run(calls.change_user, cluster, "room.addUser", room, user)
+        return cluster.run(calls.roles, cluster, room)
+
+    def add_user(self, room: str, user: str, role: Role | None = None) -> None:
+        """Lets a user into a private room. Without `role`, it stays as it is, or is `editor`."""
+        cluster = self._core.cluster
+        cluster.run(calls.change_user, cluster, "room.addUser", room, user, role)
 
     def remove_user(self, room: str, user: str) -> None:
         """Removes a user from a private room, which ends their deliveries at once."""
@@ -120,9 +155,9 @@ class Chat:
         cluster, data = self._core.cluster, self._core.value(data)
         cluster.run(calls.signal, cluster, "user.signal", to, user, name, data)
 
-    def signals(self, user: str) -> "Signals":
-        """Starts to listen for the signals to this user."""
-        return Signals(Listening(self._core.cluster, user))
+    def signals(self, user: str, *, read_positions: bool = False) -> "Signals":
+        """Starts to listen for the signals to this user, and optionally their read positions."""
+        return Signals(Listening(self._core.cluster, user, read_positions))
 
 
 class Room(BaseRoom):
@@ -133,10 +168,10 @@ class Room(BaseRoom):
         self._chat = Chat(core)
         _join(membership)
 
-    def send(self, text: str, data: object = None) -> int:
+    def send(self, text: str, data: object = None, *, mark_read: bool = False) -> int:
         """Sends a message, with up to 4 KiB of JSON, and returns its sequence number."""
         membership = self._membership
-        return membership.cluster.run(membership.send, text, self._core.value(data))
+        return membership.cluster.run(membership.send, text, self._core.value(data), mark_read)
 
     def edit(self, sequence: int, text: str | None = None, data: object = ...) -> Change:
         """Changes the text or the data of a message. `data=None` removes its data."""

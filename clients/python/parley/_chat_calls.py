@@ -1,5 +1,6 @@
 """The chat routes of HTTP. Rooms are addressed by ID, and `user` is the acting user."""
 
+import sys
 from collections.abc import Iterable
 from types import EllipsisType
 from typing import Any
@@ -7,7 +8,21 @@ from typing import Any
 from ._calls import call
 from ._cluster import Cluster
 from ._errors import ParleyError, outdated_error
-from ._messages import Change, History, ReadPosition, RoomInfo, parse_message, parse_room, present
+from ._jobs import unless_unknown
+from ._messages import (
+    Change,
+    History,
+    Inbox,
+    Message,
+    ReadPosition,
+    Role,
+    RoomChange,
+    RoomInfo,
+    parse_message,
+    parse_position,
+    parse_room,
+    present,
+)
 from ._requests import Parameter
 
 
@@ -29,14 +44,12 @@ async def _call(
 
 
 async def _all_pages(
-    cluster: Cluster, operation_id: str, room: str | None, field: str, /, **parameters: Parameter
+    cluster: Cluster, operation_id: str, room: str | None, /, **parameters: Parameter
 ) -> list[Any]:
-    items, after = [], None
-    while True:
-        page = await _call(cluster, operation_id, room, after=after, **parameters)
-        items += page[field]
-        if (after := page.get("next")) is None:
-            return items
+    pages = [await _call(cluster, operation_id, room, **parameters)]
+    while (after := pages[-1].get("next")) is not None:
+        pages.append(await _call(cluster, operation_id, room, after=after, **parameters))
+    return pages
 
 
 def user_list(users: Iterable[str] | None) -> list[str] | None:
@@ -59,8 +72,15 @@ async def create_room(
 
 
 async def rooms(cluster: Cluster, user: str | None, name: str | None = None) -> list[RoomInfo]:
-    found = await _all_pages(cluster, "room.list", None, "rooms", name=name, username=user)
-    return [parse_room(room) for room in found]
+    pages = await _all_pages(cluster, "room.list", None, name=name, username=user)
+    return [parse_room(room) for page in pages for room in page["rooms"]]
+
+
+async def inbox(
+    cluster: Cluster, user: str, prefix: str | None, limit: int | None, after: str | None
+) -> Inbox:
+    page = await _call(cluster, "user.inbox", user, prefix=prefix, limit=limit, after=after)
+    return Inbox([parse_room(room) for room in page["rooms"]], page["next"])
 
 
 async def find_room(cluster: Cluster, name: str, user: str | None) -> RoomInfo | None:
@@ -75,8 +95,14 @@ async def delete_room(cluster: Cluster, room: str, user: str | None) -> None:
     await _call(cluster, "room.delete", room, username=user)
 
 
-async def publish(cluster: Cluster, room: str, user: str, text: str, data: object) -> int:
-    body = present(username=user, content=text, data=data)
+async def set_closed(cluster: Cluster, room: str, is_closed: bool) -> None:
+    await _call(cluster, "room.close" if is_closed else "room.reopen", room)
+
+
+async def publish(
+    cluster: Cluster, room: str, user: str, text: str, data: object, mark_read: bool
+) -> int:
+    body = present(username=user, content=text, data=data, mark_read=mark_read or None)
     return int((await _call(cluster, "room.publish", room, body))["sequence_number"])
 
 
@@ -101,6 +127,34 @@ async def history(
     )
 
 
+async def message(cluster: Cluster, room: str, sequence: int, user: str | None) -> Message | None:
+    request = _call(cluster, "room.message", room, sequence_number=sequence, username=user)
+    answer = await unless_unknown(request)
+    return parse_message(answer) if answer else None
+
+
+def affected_sequences(change: RoomChange) -> range:
+    """A restore keeps the numbers of the messages that its jobs refer to, so no epoch is needed."""
+    if change.kind == "gap":
+        return range(change.sequence, sys.maxsize)
+    count = 1 if change.kind in ("message", "edited", "deleted") else 0
+    return range(change.sequence, change.sequence + count)
+
+
+async def read_some(cluster: Cluster, room: str, wanted: range) -> tuple[list[Message], range]:
+    """Returns the first of the wanted messages that still exist, and the numbers after them."""
+    if len(wanted) == 1:
+        found = await message(cluster, room, wanted.start, None)
+        return [found] if found else [], range(0)
+    limit = min(len(wanted), 200)
+    page = await unless_unknown(history(cluster, room, None, wanted.start - 1, limit, None))
+    if not page or not page.messages:
+        return [], range(0)
+    # Later messages get jobs of their own, and a busy room must not keep the handler forever.
+    stop = min(wanted.stop, page.last_sequence + 1)
+    return page.messages, range(page.messages[-1].sequence + 1, stop)
+
+
 async def edit(
     cluster: Cluster, room: str, sequence: int, text: str | None, data: object, user: str | None
 ) -> Change:
@@ -120,21 +174,27 @@ def _change(answer: dict[str, Any]) -> Change:
 
 
 async def members(cluster: Cluster, room: str, user: str | None) -> list[str]:
-    return await _all_pages(cluster, "room.members", room, "members", username=user)
+    pages = await _all_pages(cluster, "room.members", room, username=user)
+    return [name for page in pages for name in page["members"]]
 
 
 async def mark_read(cluster: Cluster, room: str, user: str, sequence: int) -> ReadPosition:
     body = {"username": user, "sequence_number": sequence}
-    answer = await _call(cluster, "room.markRead", room, body)
-    return ReadPosition(answer["read_sequence_number"], answer["unread_count"])
+    return parse_position(await _call(cluster, "room.markRead", room, body))
 
 
-async def users(cluster: Cluster, room: str) -> list[str]:
-    return await _all_pages(cluster, "room.users", room, "users")
+async def roles(cluster: Cluster, room: str) -> dict[str, Role]:
+    return {
+        user: page.get("roles", {}).get(user, "editor")
+        for page in await _all_pages(cluster, "room.users", room)
+        for user in page["users"]
+    }
 
 
-async def change_user(cluster: Cluster, operation_id: str, room: str, user: str) -> None:
-    await _call(cluster, operation_id, room, user=user)
+async def change_user(
+    cluster: Cluster, operation_id: str, room: str, user: str, role: Role | None = None
+) -> None:
+    await _call(cluster, operation_id, room, user=user, role=role)
 
 
 async def signal(

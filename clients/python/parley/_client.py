@@ -18,6 +18,7 @@ from ._credentials import tls_context, token_source
 from ._deliveries import Delivery
 from ._locks import Hold
 from ._loop import background_loop
+from ._messages import RoomChange, parse_change
 from ._outcomes import result_fields
 from ._requests import operation, operation_with
 from ._rooms import Listening, Membership
@@ -129,11 +130,17 @@ class BaseJob:
         #: The maximum number of deliveries. None with older nodes.
         self.attempts: int | None = delivery.attempts
         self.group: str | None = delivery.group
+        self.key: str | None = delivery.key
         #: The ID of the schedule that sent the job, and the time for which it did.
         self.schedule: str | None = delivery.schedule
         self.scheduled_at: datetime | None = delivery.scheduled_at
         #: Set when the job is canceled or past its time limit, or another worker may have it.
         self.lost: threading.Event = delivery.lease.lost
+
+    @property
+    def change(self) -> RoomChange | None:
+        """What has happened in a room, if a source has sent the job."""
+        return parse_change(self.data, self.group)
 
 
 class BaseRoom:

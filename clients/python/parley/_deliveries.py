@@ -30,6 +30,7 @@ class Delivery:
         self.count: int = taken["deliveries"]
         self.attempts: int | None = taken.get("attempts")
         self.group: str | None = taken.get("group")
+        self.key: str | None = taken.get("key")
         self.schedule: str | None = taken.get("schedule")
         self.scheduled_at = parse_time(taken.get("scheduled_at"))
         self.subject = f"job {self.id} of the queue {queue!r}"

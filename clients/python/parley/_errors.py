@@ -4,7 +4,7 @@ from typing import Any
 
 from ._arguments import Duration, seconds
 
-_MAX_DELAY = 7 * 86_400
+_MAX_DELAY = 3_660 * 86_400
 
 
 class ParleyError(Exception):
@@ -66,7 +66,7 @@ class Postpone(Exception):
         super().__init__(delay)
         self.delay = round(float(seconds(delay)), 3)
         if not 0 <= self.delay <= _MAX_DELAY:
-            raise ValueError(f"A job can be postponed by 0 seconds to 7 days, not by {delay}.")
+            raise ValueError(f"A job can be postponed by 0 seconds to 3,660 days, not by {delay}.")
 
 
 def closed_error() -> ParleyError:

@@ -6,16 +6,21 @@ import contextlib
 import inspect
 import io
 import os
+import re
 import stat
 import tempfile
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Iterable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any, Protocol
+from urllib.parse import unquote
 
 from ._arguments import check_has_run, log
+from ._calls import call
 from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError
-from ._requests import build_request
+from ._jobs import record
+from ._requests import Answer, build_request
 from ._retries import RetryState
 
 
@@ -33,10 +38,36 @@ PIECE_SIZE = 1 << 20
 _PATH_OR_BYTES = (str, os.PathLike, bytes, bytearray, memoryview)
 
 
+@dataclass(frozen=True)
+class ImageInfo:
+    """An entry in the list of images."""
+
+    id: str
+    name: str
+    length: int
+    #: False for an unfinished upload.
+    complete: bool
+    #: The issuer and the user of the token that uploaded it, such as "web/ann".
+    owner: str | None
+    room_id: str | None
+
+
+@dataclass(frozen=True)
+class File:
+    """A downloaded image. Its uploader chose the name, but a node has removed any directories."""
+
+    name: str | None
+    #: The media type. A node never reports one that can run a script.
+    type: str
+    content: bytes
+
+
 class Upload:
     """The caller calls `advance` until `is_done`, so progress is reported on its own thread."""
 
-    def __init__(self, cluster: Cluster, file: IO[bytes], name: str, piece_size: int) -> None:
+    def __init__(
+        self, cluster: Cluster, file: IO[bytes], name: str, room: str | None, piece_size: int
+    ) -> None:
         self.id = ""
         self.done = 0
         self._start = file.tell()
@@ -45,6 +76,7 @@ class Upload:
         self._cluster = cluster
         self._file = file
         self._name = name
+        self._room = room
         self._piece_size = piece_size
 
     @property
@@ -77,8 +109,11 @@ class Upload:
         encoded = self._name.encode(errors="replace")
         if encoded.decode() != self._name:
             log.warning("The name %r is not valid Unicode, and is sent as %r.", self._name, encoded)
-        name = base64.b64encode(encoded).decode()
-        metadata = f"filename {name}" if name else None
+        pairs = [f"filename {base64.b64encode(encoded).decode()}"] if encoded else []
+        # A node refuses an empty ID. Leaving it out would make the attachment an ordinary image.
+        if self._room is not None:
+            pairs.append(f"parley-room {base64.b64encode(self._room.encode()).decode()}")
+        metadata = ",".join(pairs) or None
         request = build_request("image.begin", upload_length=self.total, upload_metadata=metadata)
         # After a lost response, start another upload. The cluster removes the empty one.
         request.is_mutation = False
@@ -93,17 +128,17 @@ class Upload:
 
 @contextlib.contextmanager
 def open_upload(
-    cluster: Cluster, source: Source, name: str | None, piece_size: int
+    cluster: Cluster, source: Source, name: str | None, room: str | None, piece_size: int
 ) -> Iterator[Upload]:
     if piece_size < 1:
         raise ValueError(f"piece_size must be a number of bytes, not {piece_size}.")
     with _open(source) as file:
-        yield Upload(cluster, file, name or _name(source), piece_size)
+        yield Upload(cluster, file, name or _name(source), room, piece_size)
 
 
 @contextlib.asynccontextmanager
 async def open_async_upload(
-    cluster: Cluster, source: Any, name: str | None, piece_size: int
+    cluster: Cluster, source: Any, name: str | None, room: str | None, piece_size: int
 ) -> AsyncIterator[Upload]:
     """Also accepts async streams, and keeps blocking ones off the caller's loop."""
     name = name or _name(source)
@@ -114,7 +149,7 @@ async def open_async_upload(
                 copy.write(_as_bytes(chunk))
             copy.seek(0)
             source = copy
-        yield stack.enter_context(open_upload(cluster, source, name, piece_size))
+        yield stack.enter_context(open_upload(cluster, source, name, room, piece_size))
 
 
 @contextlib.contextmanager
@@ -180,7 +215,7 @@ def _name(source: object) -> str:
     return Path(path).name if isinstance(path, str | os.PathLike) else ""
 
 
-async def download(cluster: Cluster, image: str) -> bytes:
+async def download(cluster: Cluster, image: str) -> File:
     content = io.BytesIO()
     while True:
         request = build_request("image.get", image)
@@ -188,14 +223,32 @@ async def download(cluster: Cluster, image: str) -> bytes:
         answer = await cluster.send(request)
         # An empty image satisfies no range.
         if answer.status == 416 and not content.tell():
-            return b""
+            answer = await cluster.send(build_request("image.get", image))
         answer.check()
         # A proxy may ignore the range.
         if answer.status == 200:
-            return answer.body
+            return _file(answer, answer.body)
         content.write(answer.body)
         if content.tell() >= int(answer.header("content-range").rpartition("/")[2]):
-            return content.getvalue()
+            return _file(answer, content.getvalue())
+
+
+def _file(answer: Answer, content: bytes) -> File:
+    """`filename*` comes last, and wins (RFC 6266, 4.3). A node puts no % or quote in `filename`."""
+    disposition = answer.headers.get("content-disposition", "")
+    found = re.search(r"""filename(?:="([^"]*)"|\*=UTF-8''([\w%.~-]*))$""", disposition)
+    name = unquote(found[1] or found[2] or "") if found else ""
+    return File(name or None, answer.headers.get("content-type", ""), content)
+
+
+async def page(
+    cluster: Cluster, owner: str, after: str | None
+) -> tuple[list[ImageInfo], str | None]:
+    # A loop that erases one user's images must not get those of everybody.
+    if not isinstance(owner, str):
+        raise TypeError(f'owner must be a string such as "web/ann", not {owner!r}.')
+    answer = await call(cluster, "image.list", None, None, {"owner": owner, "after": after})
+    return [record(ImageInfo, each) for each in answer["images"]], answer["next"]
 
 
 async def delete(cluster: Cluster, image: str) -> None:

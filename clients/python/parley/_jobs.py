@@ -46,6 +46,9 @@ class JobInfo:
     attempts: int
     priority: int
     group: str | None
+    key: str | None
+    #: The `at` with which it was sent, until that time has come.
+    at: datetime | None
     #: The ID of the schedule that sent the job, and the time for which it did.
     schedule: str | None
     scheduled_at: datetime | None
@@ -78,7 +81,7 @@ def record(kind: type[T], answer: dict[str, Any], **converted: object) -> T:
 
 
 async def unless_unknown(request: Awaitable[T]) -> T | None:
-    """Returns None if the job or schedule does not exist."""
+    """Returns None if what the request names does not exist."""
     try:
         return await request
     except ParleyError as error:
@@ -93,6 +96,7 @@ def _job_info(answer: dict[str, Any]) -> JobInfo:
         JobInfo,
         answer,
         data=answer.get("message"),
+        at=parse_time(answer.get("at")),
         scheduled_at=parse_time(answer.get("scheduled_at")),
         result_dropped=bool(answer.get("result_dropped")),
         history=[record(FailedDelivery, each) for each in answer.get("history") or []],
@@ -113,6 +117,11 @@ async def look_up(cluster: Sender, queue: str, id: str, wait: Duration) -> JobIn
             return job
 
 
+async def look_up_by_key(cluster: Sender, queue: str, key: str) -> JobInfo | None:
+    answer = await unless_unknown(call(cluster, "queue.jobByKey", queue, None, {"key": key}))
+    return _job_info(answer) if answer else None
+
+
 async def page(
     cluster: Sender, queue: str, state: JobState, after: str | None
 ) -> tuple[list[JobInfo], str | None]:
@@ -125,6 +134,11 @@ async def page(
 
 async def cancel(cluster: Sender, queue: str, id: str) -> JobState | None:
     answer = await unless_unknown(call(cluster, "queue.cancel", queue, None, {"id": id}))
+    return answer["state"] if answer else None
+
+
+async def cancel_by_key(cluster: Sender, queue: str, key: str) -> JobState | None:
+    answer = await unless_unknown(call(cluster, "queue.cancelByKey", queue, None, {"key": key}))
     return answer["state"] if answer else None
 
 

@@ -5,8 +5,11 @@ from datetime import datetime
 from typing import Any, Literal
 
 from ._errors import ParleyError
-from ._jobs import parse_time
+from ._jobs import parse_time, record
 from ._requests import encode
+
+Role = Literal["reader", "poster", "editor"]
+ChangeKind = Literal["message", "edited", "deleted", "users", "room_created", "room_deleted"]
 
 _MAX_DATA_BYTES = 4 << 10
 #: A node parses 64 levels, including those of the request around `data`.
@@ -37,14 +40,36 @@ class Message:
 class Event:
     """Something that has happened in a room, or a signal to a user."""
 
-    kind: Literal["message", "edited", "deleted", "signal", "joined", "left"]
-    #: The author of the message, the sender of the signal, or who has joined or left.
+    kind: Literal["message", "edited", "deleted", "signal", "joined", "left", "read"]
+    #: The author of the message, the sender of the signal, or who has joined, left or read.
     username: str
     #: For `message`, `edited` and `deleted`: the message as it is now.
     message: Message | None = None
     #: The name and the JSON value of a signal.
     name: str | None = None
     data: Any = field(default=None, hash=False)
+    #: For `read`: the room, and the user's new position in it.
+    room_id: str | None = None
+    position: "ReadPosition | None" = None
+
+
+@dataclass(frozen=True)
+class RoomChange:
+    """The event for which a source has sent a job. A `gap` stands for events that got no job."""
+
+    kind: ChangeKind | Literal["gap"]
+    #: The ID of the source.
+    source: str
+    room_id: str
+    room_name: str
+    #: The author of the message, the user whose entry has changed, or who has created or deleted
+    #: the room. None for a gap.
+    username: str | None
+    #: The message; for a gap, the first one to read again; otherwise the room's last.
+    sequence: int
+    revision: int
+    #: The room was deleted by this event, or during this gap.
+    room_deleted: bool
 
 
 @dataclass(frozen=True)
@@ -63,6 +88,21 @@ class RoomInfo:
     #: These two are also None if the request was not made for a user.
     read_sequence: int | None = None
     unread_count: int | None = None
+    #: The room is read-only.
+    closed: bool = False
+    #: That of the user for whom the request was made.
+    role: Role = "editor"
+    #: Only in an inbox.
+    last_message: Message | None = None
+
+
+@dataclass(frozen=True)
+class Inbox:
+    """A page of a user's rooms. The one with the newest message comes first."""
+
+    rooms: list[RoomInfo]
+    #: The value of `after` for the next page, if there is one.
+    next: str | None
 
 
 @dataclass(frozen=True)
@@ -117,7 +157,24 @@ def parse_signal(data: dict[str, Any]) -> Event:
     return Event("signal", data["username"], name=data["name"], data=data.get("data"))
 
 
+def parse_position(data: dict[str, Any]) -> ReadPosition:
+    return ReadPosition(data["read_sequence_number"], data["unread_count"])
+
+
+def parse_change(data: dict[str, Any], group: str | None) -> RoomChange | None:
+    """The group of a source's job is its room."""
+    if "source" not in data or "kind" not in data or not group or data.get("room_id") != group:
+        return None
+    return record(
+        RoomChange,
+        data,
+        sequence=data.get("sequence_number"),
+        room_deleted=data["kind"] == "room_deleted" or data.get("room_deleted", False),
+    )
+
+
 def parse_room(data: dict[str, Any]) -> RoomInfo:
+    last = data.get("last_message")
     return RoomInfo(
         id=data["room_id"],
         name=data["room_name"],
@@ -130,6 +187,9 @@ def parse_room(data: dict[str, Any]) -> RoomInfo:
         epoch=data.get("epoch", 0),
         read_sequence=data.get("read_sequence_number"),
         unread_count=data.get("unread_count"),
+        closed=data.get("closed", False),
+        role=data.get("role", "editor"),
+        last_message=parse_message(last) if last else None,
     )
 
 

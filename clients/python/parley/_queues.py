@@ -19,24 +19,27 @@ from ._transport import Outcome, Sender
 class JobID(str):
     """The result of `send`."""
 
-    #: No job was added, because of an earlier one with the same `dedup`. This is the ID of that
-    #: job, which may have ended or been canceled since.
+    #: No job was added, because of an earlier one with the same `dedup` or `key`. This is the ID
+    #: of that job, which may have ended or been canceled since.
     duplicate = False
+    #: The ID of the waiting job that `replace` has removed.
+    replaced: str | None = None
 
     def __reduce__(self) -> tuple[type[str], tuple[str]]:
         """Whoever reads a pickled ID need not have this library."""
         return str, (str(self),)
 
 
-def has_dedup(dedup: object) -> bool:
+def is_given(key: object) -> bool:
     """`dedup=is_retry and key` gives False for no key."""
-    return dedup is not None and dedup is not False
+    return key is not None and key is not False
 
 
 def send_request(
     queue: str, data: object, dedup: str | None, options: Mapping[str, Parameter]
 ) -> Request:
-    key = dedup if has_dedup(dedup) else new_key()
+    # A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
+    key = dedup if is_given(dedup) else new_key()
     return request_from("queue.send", queue, data, {**options, "dedup": key})
 
 
@@ -52,6 +55,7 @@ async def send_deduplicated(cluster: Sender, request: Request) -> JobID:
         answer = await cluster.send(request, retry)
     id = JobID(answer.json()["id"])
     id.duplicate = bool(answer.json().get("duplicate")) and not retry.in_doubt_since
+    id.replaced = answer.json().get("replaced")
     return id
 
 

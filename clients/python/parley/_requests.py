@@ -5,7 +5,7 @@ import json
 import re
 import time
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import datetime, timedelta
 from decimal import Decimal
 from typing import Any, NamedTuple
 from urllib.parse import quote
@@ -14,7 +14,7 @@ from ._arguments import BYTES, JSONDefault, json_body, seconds
 from ._errors import BY_STATUS, ParleyError
 from ._routes import ROUTES
 
-Parameter = str | int | float | bool | timedelta | None
+Parameter = str | int | float | bool | timedelta | datetime | None
 #: The longest wait of one request, in seconds, because proxies close silent connections.
 MAX_WAIT = 240.0
 JSON, PROBLEM = "application/json", "application/problem+json"
@@ -26,15 +26,15 @@ _SIGNATURES = [
     ("POST /batch", "answers"),
     ("[A-Z]+ /images", "next"),
     ("POST .*/signals", "status"),
-    ("GET /rooms$", "rooms"),
+    ("GET /(rooms|users/.*/inbox)$", "rooms"),
     ("[A-Z]+ /rooms", "room_id"),
 ]
 #: The operations that may share a bulk. Those that take a lock or a job go alone, so that canceling
 #: them closes their connection, upon which the node revokes the grant.
 _SHAREABLE = re.compile(
     r"(cache|register)\.(get|set|delete|increment)|lock\.(get|release)"
-    r"|queue\.(send|ack|nack|stats|job|cancel|retry)"
-    r"|room\.(publish|edit|deleteMessage|markRead|addUser|removeUser)"
+    r"|queue\.(send|ack|nack|stats|job|cancel|retry|jobByKey|cancelByKey)"
+    r"|room\.(publish|message|edit|deleteMessage|markRead|addUser|removeUser)"
 )
 #: A larger body would delay the other calls of its bulk.
 MAX_SHARED_BYTES = 64 << 10
@@ -287,6 +287,8 @@ def ack_request(queue: str, receipt: str) -> Request:
 
 
 def parameter_text(value: Parameter) -> str:
+    if isinstance(value, datetime):
+        return value.isoformat()
     return str(value).lower() if isinstance(value, bool) else str(seconds(value))
 
 

@@ -13,6 +13,7 @@ from ._messages import (
     RoomInfo,
     check_data,
     parse_message,
+    parse_position,
     parse_room,
     parse_signal,
     present,
@@ -118,7 +119,7 @@ class Membership(Subscription):
         await self.join()
         return self.id
 
-    async def send(self, text: str, data: object) -> int:
+    async def send(self, text: str, data: object, mark_read: bool) -> int:
         # A node would close the connection on a very long message, without giving a reason.
         if not isinstance(text, str) or len(text) > 100_000:
             raise ParleyError("A message must be a string of 1 to 5,000 characters.", 400)
@@ -127,6 +128,7 @@ class Membership(Subscription):
         if data is not None:
             check_data(data)
         message = present(username=self.user, content=text, data=data, client_message_id=new_key())
+        message |= present(mark_read=mark_read or None)
         retry = RetryState(self.cluster)
         while True:
             await retry.wait_for_attempt()
@@ -289,28 +291,34 @@ class Membership(Subscription):
 
 
 class Listening(Subscription):
-    """The signals to one user. They are dropped while the buffer is full."""
+    """The signals and read positions of one user. They are dropped while the buffer is full."""
 
     max_per_socket = 100
 
-    def __init__(self, cluster: Cluster, user: str) -> None:
+    def __init__(self, cluster: Cluster, user: str, read_positions: bool) -> None:
         super().__init__(cluster, f"signal stream of {user!r}")
         self._user = user
+        self._fields = present(username=user, read_positions=read_positions or None)
 
     async def _subscribe(self, chat: ChatConnection, retry: RetryState) -> None:
         # The node's refusal would not name this user, and so match no request.
         if not isinstance(self._user, str) or not 1 <= len(self._user.encode()) <= 255:
             raise ParleyError("The name of a user must be a string of 1 to 255 bytes.", 400)
         self._attach(chat, ("user", self._user))
-        await chat.request("listen", {"username": self._user}, retry.remaining)
+        await chat.request("listen", self._fields, retry.remaining)
 
     def _farewell(self) -> tuple[str, Data]:
         return "unlisten", {"username": self._user}
 
     def _on_event(self, kind: str, data: Data) -> None:
-        if kind == "signal" and len(self._unread) < _MAX_UNREAD:
+        if len(self._unread) >= _MAX_UNREAD:
+            return
+        if kind == "signal":
             self._unread.append(parse_signal(data))
-            self._notify()
+        elif kind == "marked_read":
+            room_id, position = data["room_id"], parse_position(data)
+            self._unread.append(Event("read", self._user, room_id=room_id, position=position))
+        self._notify()
 
     def _on_drained(self) -> None:
         """Dropped signals cannot be fetched again."""

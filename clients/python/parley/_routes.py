@@ -46,7 +46,7 @@ ROUTES: dict[str, Route] = {
         [], False),
     "queue.send": Route(
         "POST", "/queue/{name}",
-        ["delay", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group"],
+        ["delay", "at", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group", "key", "replace"],
         ["Idempotency-Key"], True),
     "queue.take": Route(
         "GET", "/queue/{name}",
@@ -116,6 +116,14 @@ ROUTES: dict[str, Route] = {
         "POST", "/queue/{name}/messages/{id}/retry",
         [],
         ["Idempotency-Key"], True),
+    "queue.jobByKey": Route(
+        "GET", "/queue/{name}/keys/{key}",
+        ["consistency"],
+        [], False),
+    "queue.cancelByKey": Route(
+        "DELETE", "/queue/{name}/keys/{key}",
+        [],
+        ["Idempotency-Key"], True),
     "queue.schedule": Route(
         "PUT", "/queue/{name}/schedules/{id}",
         ["start_at", "end_at", "paused", "overlap"],
@@ -139,6 +147,22 @@ ROUTES: dict[str, Route] = {
     "queue.settings": Route(
         "GET", "/queue/{name}/settings",
         ["consistency"],
+        [], False),
+    "queue.source": Route(
+        "PUT", "/queue/{name}/sources/{id}",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.getSource": Route(
+        "GET", "/queue/{name}/sources/{id}",
+        ["consistency"],
+        [], False),
+    "queue.deleteSource": Route(
+        "DELETE", "/queue/{name}/sources/{id}",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.sources": Route(
+        "GET", "/queue/{name}/sources",
+        ["after", "consistency"],
         [], False),
     "cache.get": Route(
         "GET", "/cache/{key}",
@@ -178,7 +202,7 @@ ROUTES: dict[str, Route] = {
         ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], False),
     "image.list": Route(
         "GET", "/images",
-        ["after", "unfinished", "consistency"],
+        ["after", "unfinished", "owner", "consistency"],
         [], False),
     "image.progress": Route(
         "HEAD", "/images/{id}",
@@ -240,6 +264,14 @@ ROUTES: dict[str, Route] = {
         "DELETE", "/rooms/{room}",
         ["username"],
         ["Idempotency-Key"], True),
+    "room.close": Route(
+        "POST", "/rooms/{room}/close",
+        ["username"],
+        ["Idempotency-Key"], True),
+    "room.reopen": Route(
+        "POST", "/rooms/{room}/reopen",
+        ["username"],
+        ["Idempotency-Key"], True),
     "room.publish": Route(
         "POST", "/rooms/{room}/messages",
         [],
@@ -247,6 +279,10 @@ ROUTES: dict[str, Route] = {
     "room.history": Route(
         "GET", "/rooms/{room}/messages",
         ["before", "after", "limit", "username", "epoch"],
+        [], False),
+    "room.message": Route(
+        "GET", "/rooms/{room}/messages/{sequence_number}",
+        ["username", "epoch"],
         [], False),
     "room.edit": Route(
         "PATCH", "/rooms/{room}/messages/{sequence_number}",
@@ -256,6 +292,10 @@ ROUTES: dict[str, Route] = {
         "DELETE", "/rooms/{room}/messages/{sequence_number}",
         ["username", "epoch"],
         ["Idempotency-Key"], True),
+    "room.changes": Route(
+        "GET", "/rooms/{room}/changes",
+        ["revision", "limit", "username", "epoch"],
+        [], False),
     "room.markRead": Route(
         "PUT", "/rooms/{room}/read",
         ["epoch"],
@@ -270,7 +310,7 @@ ROUTES: dict[str, Route] = {
         [], False),
     "room.addUser": Route(
         "PUT", "/rooms/{room}/users/{user}",
-        ["username"],
+        ["role", "username"],
         ["Idempotency-Key"], True),
     "room.removeUser": Route(
         "DELETE", "/rooms/{room}/users/{user}",
@@ -283,6 +323,10 @@ ROUTES: dict[str, Route] = {
     "user.signal": Route(
         "POST", "/users/{user}/signals",
         [],
+        [], False),
+    "user.inbox": Route(
+        "GET", "/users/{user}/inbox",
+        ["prefix", "after", "limit", "consistency"],
         [], False),
     "node.backup": Route(
         "GET", "/backup",

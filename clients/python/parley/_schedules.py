@@ -185,11 +185,7 @@ def _schedule(answer: dict[str, Any]) -> Schedule:
 
 def _query(**options: datetime | str | bool | None) -> dict[str, str]:
     """An older node would ignore these options in the body, but refuses them in the query."""
-    return {
-        name: value.isoformat() if isinstance(value, datetime) else parameter_text(value)
-        for name, value in options.items()
-        if value is not None
-    }
+    return {name: parameter_text(value) for name, value in options.items() if value is not None}
 
 
 async def _set(

@@ -203,7 +203,10 @@ class ChatConnection:
             return self._on_error(data)
         if kind == "signal_error":
             return log.warning("A signal was not sent: %s", data.get("error"))
-        if listener := self.listeners.get(data.get("room_id") or ("user", data.get("to_user"))):
+        topic = data.get("room_id") or ("user", data.get("to_user"))
+        if kind == "marked_read":
+            topic = "user", data["username"]
+        if listener := self.listeners.get(topic):
             listener(kind, data)
         if request := _REQUESTS.get(kind):
             pending = self._pending.get(key := _key(request, data))

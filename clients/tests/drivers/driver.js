@@ -16,6 +16,8 @@ const token = tokens && (() => (tokens.length > 1 ? tokens.shift() : tokens[0]))
 let room;
 /** @type {AsyncIterator<import("../../javascript/index.js").Message>} */
 let messages;
+/** @type {AsyncIterator<Json>} */
+let signals;
 
 /** @param {unknown} value */
 const print = (value) => console.log(JSON.stringify(value));
@@ -23,6 +25,12 @@ const print = (value) => console.log(JSON.stringify(value));
 /** @param {import("../../javascript/index.js").Job} job */
 async function handle(job) {
   const { data, attempts, group, schedule, signal } = job;
+  if (job.change) {
+    const { kind, roomName, username, sequence, roomDeleted: room_deleted } = job.change;
+    const messages = (await all(job.messages())).map((m) => [m.sequence, m.content, m.deleted]);
+    return print({ change: [kind, roomName, username, sequence], room_deleted, messages });
+  }
+  if (job.key) print({ key: job.key, messages: (await all(job.messages())).length });
   if (data.progress) await job.progress(data.progress);
   print({ job: data, attempts, group, schedule, due: seconds(job.scheduledAt) });
   while (data.until && !existsSync(data.until)) await sleep(50, undefined, { signal });
@@ -65,12 +73,23 @@ function options({ do: _, queue: _queue, id: _id, data: _data, time_limit, ...ot
   return { ...others, timeLimit: time_limit };
 }
 
-/** @param {AsyncIterable<{id: string}>} list */
-async function ids(list) {
-  const all = [];
-  for await (const { id } of list) all.push(id);
-  return all;
+/** @param {import("../../javascript/index.js").Source} source */
+function describeSource({ rooms, events, timeLimit, jobs, skipped }) {
+  return [rooms, events, timeLimit, jobs, skipped];
 }
+
+/**
+ * @template T
+ * @param {AsyncIterable<T>} list
+ */
+async function all(list) {
+  const items = [];
+  for await (const item of list) items.push(item);
+  return items;
+}
+
+/** @param {AsyncIterable<{id: string}>} list */
+const ids = async (list) => (await all(list)).map(({ id }) => id);
 
 /** @type {Record<string, (parley: Parley, command: Json) => Promise<unknown>>} */
 const commands = {
@@ -85,6 +104,16 @@ const commands = {
   send: (parley, command) => parley.send(command.queue, command.data, options(command)),
   submit: (parley, { queue, data, dedup }) =>
     parley.submit(queue, data, { dedup }).then(({ id, duplicate }) => [id, duplicate]),
+  async send_named(parley, { queue, data, key, replace, delay, at }) {
+    const options = { key, replace, delay, at: at && new Date(at * 1000) };
+    const { id, duplicate, replaced } = await parley.submit(queue, data, options);
+    return [id, duplicate, replaced];
+  },
+  async job_by_key(parley, { queue, key }) {
+    const job = await parley.jobByKey(queue, key);
+    return job && [job.id, job.key, seconds(job.at)];
+  },
+  cancel_by_key: (parley, { queue, key }) => parley.cancelByKey(queue, key),
   failures: async (parley, { queue, id }) =>
     (await parley.job(queue, id))?.history.map(({ worker, trace }) => [worker, trace]),
   async job(parley, { queue, id, wait }) {
@@ -109,6 +138,14 @@ const commands = {
   },
   schedules: (parley, { queue }) => ids(parley.schedules.list(queue)),
   unschedule: (parley, { queue, id }) => parley.schedules.delete(queue, id),
+  source: (parley, { rooms, ...command }) =>
+    parley.sources.set(command.queue, command.id, rooms, options(command)).then(describeSource),
+  async get_source(parley, { queue, id }) {
+    const source = await parley.sources.get(queue, id);
+    return source && describeSource(source);
+  },
+  sources: (parley, { queue }) => ids(parley.sources.list(queue)),
+  delete_source: (parley, { queue, id }) => parley.sources.delete(queue, id),
   call: (parley, { route, name }) => parley.call(route, name).then(() => null),
   lock: (parley, { name }) => parley.lock(name, ({ fence }) => fence),
   work: (parley, { queue, grace, lease }) => parley.work(queue, handle, { grace, lease }),
@@ -124,10 +161,39 @@ const commands = {
       if (message) return [kind, message.sequence, message.gap];
     }
   },
-  say: (_, { text }) => room.send(text),
+  say: (_, { text, mark_read }) => room.send(text, { markRead: mark_read }),
   next: async () => (await messages.next()).value.content,
   rooms: async (parley) => (await parley.rooms()).map(({ name }) => name),
-  upload: (parley, { text }) => parley.upload(new TextEncoder().encode(text)),
+  add_user: (parley, { room, user, role }) => parley.chat.addUser(room, user, { role }),
+  roles: (parley, { room }) => parley.chat.roles(room).then(Object.fromEntries),
+  close: (parley, { room }) => parley.chat.closeRoom(room),
+  reopen: (parley, { room }) => parley.chat.reopenRoom(room),
+  publish: (parley, { room, user, text, mark_read }) =>
+    parley.chat.publish(room, user, text, { markRead: mark_read }),
+  async inbox(parley, { user, prefix, after }) {
+    const { rooms, next = null } = await parley.chat.inbox(user, { prefix, limit: 2, after });
+    const states = rooms.map((room) => [room.id, room.unreadCount, room.role, room.closed]);
+    return { rooms: states, last: rooms.map(({ lastMessage }) => lastMessage?.content), next };
+  },
+  listen(parley, { user }) {
+    const stream = parley.chat.signals(user, { readPositions: true });
+    signals = stream[Symbol.asyncIterator]();
+    return stream.listening();
+  },
+  async heard() {
+    const { kind, name, roomId, readSequence, unreadCount } = (await signals.next()).value;
+    return kind === "read" ? [roomId, readSequence, unreadCount] : name;
+  },
+  upload: (parley, { text, name, room }) =>
+    parley.upload(new TextEncoder().encode(text), { name, room }),
+  async download_file(parley, { id }) {
+    const { name, type, content } = await parley.downloadFile(id);
+    return [name, type, new TextDecoder().decode(content)];
+  },
+  async images(parley, { owner }) {
+    const images = await all(parley.images({ owner }));
+    return images.map((each) => [each.id, each.name, each.length, each.complete, each.roomId]);
+  },
   download: async (parley, { id }) => new TextDecoder().decode(await parley.download(id)),
 };
 

@@ -9,10 +9,21 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 from typing import Any
 
-from parley import Job, JobInfo, Parley, ParleyError, PermanentError, Room, Schedule
+from parley import (
+    Job,
+    JobInfo,
+    Parley,
+    ParleyError,
+    PermanentError,
+    Room,
+    Schedule,
+    Signals,
+    Source,
+)
 
 options = json.loads(sys.argv[1])
 rooms: list[Room] = []
+streams: list[Signals] = []
 
 
 @functools.cache
@@ -30,6 +41,13 @@ def emit(**fields: object) -> None:
 def handle(job: Job) -> object:
     """Does what the job's data says."""
     data, due = job.data, job.scheduled_at and job.scheduled_at.timestamp()
+    if change := job.change:
+        event = [change.kind, change.room_name, change.username, change.sequence]
+        messages = [[each.sequence, each.content, each.deleted] for each in job.messages()]
+        emit(change=event, room_deleted=change.room_deleted, messages=messages)
+        return None
+    if job.key:
+        emit(key=job.key, messages=len([*job.messages()]))
     if "progress" in data:
         job.progress(data["progress"])
     emit(job=data, attempts=job.attempts, group=job.group, schedule=job.schedule, due=due)
@@ -70,15 +88,26 @@ def describe_schedule(schedule: Schedule) -> object:
     }
 
 
+def describe_source(source: Source) -> object:
+    return [source.rooms, source.events, source.time_limit, source.jobs, source.skipped]
+
+
 def run_on_queue(parley: Parley, queue: str, command: dict[str, Any]) -> object:
     options = {name: command[name] for name in command.keys() - {"do", "queue", "id", "data"}}
-    for name in options.keys() & {"start_at", "end_at"}:
+    for name in options.keys() & {"start_at", "end_at", "at"}:
         options[name] = datetime.fromtimestamp(options[name], UTC)
     match command:
         case {"do": "send", "data": data}:
             return parley.send(queue, data, **options)
         case {"do": "submit", "data": data}:
             return (sent := parley.send(queue, data, **options)), sent.duplicate
+        case {"do": "send_named", "data": data}:
+            return (sent := parley.send(queue, data, **options)), sent.duplicate, sent.replaced
+        case {"do": "job_by_key"}:
+            job = parley.job_by_key(queue, **options)
+            return job and [job.id, job.key, job.at and job.at.timestamp()]
+        case {"do": "cancel_by_key"}:
+            return parley.cancel_by_key(queue, **options)
         case {"do": "failures", "id": id}:
             job = parley.job(queue, id)
             return job and [(each.worker, each.trace) for each in job.history]
@@ -108,6 +137,44 @@ def run_on_queue(parley: Parley, queue: str, command: dict[str, Any]) -> object:
             return [schedule.id for schedule in parley.schedules.list(queue)]
         case {"do": "unschedule", "id": id}:
             parley.schedules.delete(queue, id)
+        case {"do": "source", "id": id}:
+            return describe_source(parley.sources.set(queue, id, **options))
+        case {"do": "get_source", "id": id}:
+            source = parley.sources.get(queue, id)
+            return source and describe_source(source)
+        case {"do": "sources"}:
+            return [source.id for source in parley.sources.list(queue)]
+        case {"do": "delete_source", "id": id}:
+            parley.sources.delete(queue, id)
+        case _:
+            sys.exit(f"unknown command: {command}")
+    return None
+
+
+def run_in_chat(parley: Parley, command: dict[str, Any]) -> object:
+    chat = parley.chat
+    match command:
+        case {"do": "add_user", "room": room, "user": user}:
+            chat.add_user(room, user, command.get("role"))
+        case {"do": "roles", "room": room}:
+            return chat.roles(room)
+        case {"do": "close", "room": room}:
+            chat.close_room(room)
+        case {"do": "reopen", "room": room}:
+            chat.reopen_room(room)
+        case {"do": "publish", "room": room, "user": user, "text": text}:
+            return chat.publish(room, user, text, mark_read=command.get("mark_read", False))
+        case {"do": "inbox", "user": user, "prefix": prefix}:
+            page = chat.inbox(user, prefix=prefix, limit=2, after=command.get("after"))
+            last = [each.last_message and each.last_message.content for each in page.rooms]
+            states = [[each.id, each.unread_count, each.role, each.closed] for each in page.rooms]
+            return {"rooms": states, "last": last, "next": page.next}
+        case {"do": "listen", "user": user}:
+            streams.append(chat.signals(user, read_positions=True))
+        case {"do": "heard"}:
+            event = next(streams[-1])
+            moved = event.position
+            return [event.room_id, moved.sequence, moved.unread_count] if moved else event.name
         case _:
             sys.exit(f"unknown command: {command}")
     return None
@@ -141,17 +208,22 @@ def run(parley: Parley, command: dict[str, Any]) -> object:
                 if message := event.message:
                     return [event.kind, message.sequence, message.gap]
         case {"do": "say", "text": text}:
-            return rooms[-1].send(text)
+            return rooms[-1].send(text, mark_read=command.get("mark_read", False))
         case {"do": "next"}:
             return next(rooms[-1]).content
         case {"do": "rooms"}:
             return [room.name for room in parley.rooms()]
         case {"do": "upload", "text": text}:
-            return parley.upload(text.encode())
+            return parley.upload(text.encode(), command.get("name"), room=command.get("room"))
         case {"do": "download", "id": image}:
             return parley.download(image).decode()
+        case {"do": "download_file", "id": image}:
+            file = parley.download_file(image)
+            return [file.name, file.type, file.content.decode()]
+        case {"do": "images", "owner": owner}:
+            return [[i.id, i.name, i.length, i.complete, i.room_id] for i in parley.images(owner)]
         case _:
-            sys.exit(f"unknown command: {command}")
+            return run_in_chat(parley, command)
     return None
 
 

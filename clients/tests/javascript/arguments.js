@@ -106,3 +106,10 @@ export async function zeroIsADedupKeyAndNullIsNoSequence() {
   const [last] = await receive(parley.room(name, { user: "ben", since: null, history: 1 }), 1);
   assert.deepEqual([last.content, logged], ["c", []]);
 }
+
+export async function mistakesThatWouldLoseJobsOrExposeImagesAreRefused() {
+  await fails(parley.sendMany(name, [{}, {}], { key: "k" }), "TypeError", /no key/);
+  await fails(parley.images({ owner: undefined }).next(), "TypeError", /owner/);
+  await fails(parley.upload(new Uint8Array(1), { roomId: "a" }), "TypeError", /roomId/);
+  await fails(parley.send(name, {}, { at: new Date(NaN) }), "ParleyError", /RFC 3339/);
+}

@@ -160,7 +160,7 @@ export async function anOlderNodeRefusesOnlyWhatIsNew() {
   const older = await mockNode((_, response) => {
     reply(response, 404, { title: "No such resource" });
   });
-  const error = await fails(connect(older.url).chat.findRoom(name), "ParleyError", /version 13/);
+  const error = await fails(connect(older.url).chat.findRoom(name), "ParleyError", /Update the/);
   assert.equal(error.status, 501);
 
   // The answer to a join has no `revision` there.

@@ -18,7 +18,8 @@ export async function visit({ nodes, token }) {
   await room.send("hello");
   const received = (await room[Symbol.asyncIterator]().next()).value.content;
   const file = new File(["GIF89a".repeat(20_000)], "a.gif");
-  const image = await parley.downloadBlob(await parley.upload(file, { pieceSize: 32_768 }));
+  const attachment = await parley.upload(file, { pieceSize: 32_768, room: room.id });
+  const image = await parley.downloadBlob(attachment);
   const streamed = await Promise.all([undefined, file.size].map(async (size) => {
     const id = await parley.upload(file.stream(), { size });
     return await (await parley.downloadBlob(id)).text() === await file.text();
@@ -30,6 +31,7 @@ export async function visit({ nodes, token }) {
     conflict: String(conflict).split(":")[0],
     job,
     received,
+    name: (await parley.downloadFile(attachment)).name,
     image: [image.type, await image.text() === await file.text()],
     streamed,
   };

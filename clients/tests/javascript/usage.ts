@@ -29,6 +29,15 @@ export async function program(file: File, signal: AbortSignal): Promise<unknown[
   for await (const event of parley.room("tea", { watch: true }).events()) {
     if (event.kind === "edited") await parley.chat.deleteMessage("id", event.message.sequence);
   }
+  await parley.sources.set("index", "chat", "ticket/", { events: ["message"] });
+  await parley.work("index", async (job) => {
+    const options = { key: job.change?.roomId, replace: true, at: new Date() };
+    for await (const { id } of job.messages()) await parley.send("reminders", { id }, options);
+  });
+  for await (const { name } of parley.chat.signals("ann")) if (name) break;
+  for await (const event of parley.chat.signals("ann", { readPositions: true })) {
+    if (event.kind === "read") await parley.upload(file, { room: event.roomId });
+  }
   const ids: string[] = await parley.sendMany("photos", [{ file: "a" }], { priority: 9 });
   (await parley.cache.getMany<number>(ids)).get("a")?.toFixed();
   const id: string = await parley.upload(file, { progress: (done, total) => done / total });

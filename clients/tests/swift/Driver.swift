@@ -41,6 +41,7 @@ private func makeClient(_ options: JSON) -> Parley {
 private struct Driver {
     let parley: Parley
     var room: Parley.Room?
+    var signals: Parley.Signals?
 
     private func nextEvent() async throws -> JSON {
         func describe(_ kind: JSON, _ message: Parley.Message) -> JSON {
@@ -83,12 +84,64 @@ private struct Driver {
             try await room!.join()
         case "position": return await room!.position.map(JSON.string) ?? .null
         case "event": return try await nextEvent()
-        case "say": return .int(try await room!.send(string("text")))
+        case "say":
+            return .int(
+                try await room!.send(string("text"), markRead: command["mark_read"] == true))
         case "next": return .string(try await room!.take(1)[0].content)
         case "rooms": return .array(try await parley.rooms().map { .string($0.name) })
-        case "upload": return .string(try await parley.upload(Data(string("text").utf8)))
+        case "upload":
+            return .string(
+                try await parley.upload(
+                    Data(string("text").utf8), name: command["name"].string,
+                    room: command["room"].string))
         case "download":
             return .string(String(decoding: try await parley.download(string("id")), as: UTF8.self))
+        case "download_file":
+            let file = try await parley.downloadFile(string("id"))
+            return [
+                json(file.name), json(file.type),
+                json(String(decoding: file.content, as: UTF8.self)),
+            ]
+        case "images":
+            return try await collect(parley.images(owner: string("owner"))) {
+                [json($0.id), json($0.name), json($0.length), json($0.complete), json($0.roomID)]
+            }
+        default: return try await runInChat(command)
+        }
+        return .null
+    }
+
+    private mutating func runInChat(_ command: JSON) async throws -> JSON {
+        func string(_ field: String) -> String { command[field].string! }
+        let chat = parley.chat
+        switch string("do") {
+        case "add_user":
+            let role = command["role"].string.flatMap(Parley.Role.init)
+            try await chat.addUser(string("room"), string("user"), role: role)
+        case "roles": return json(try await chat.roles(string("room")).mapValues(\.rawValue))
+        case "close": try await chat.closeRoom(string("room"))
+        case "reopen": try await chat.reopenRoom(string("room"))
+        case "publish":
+            return json(
+                try await chat.publish(
+                    string("room"), user: string("user"), string("text"),
+                    markRead: command["mark_read"] == true))
+        case "inbox":
+            let page = try await chat.inbox(
+                user: string("user"), prefix: string("prefix"), limit: 2,
+                after: command["after"].string)
+            let states: [JSON] = page.rooms.map {
+                [json($0.id), json($0.unreadCount), json($0.role.rawValue), json($0.closed)]
+            }
+            let last = page.rooms.map(\.lastMessage?.content)
+            return ["rooms": .array(states), "last": json(last), "next": json(page.next)]
+        case "listen":
+            signals = chat.signals(user: string("user"), readPositions: true)
+            try await signals!.listen()
+        case "heard":
+            let signal = try await signals!.makeAsyncIterator().next()!
+            guard let moved = signal.position else { return json(signal.name) }
+            return [json(moved.roomID), json(moved.sequence), json(moved.unreadCount)]
         case let other: fatalError("unknown command \(other)")
         }
         return .null

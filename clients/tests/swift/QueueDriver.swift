@@ -15,12 +15,24 @@ extension Parley {
             return .string(
                 try await send(
                     queue, command["data"], dedup: command["dedup"].string,
+                    key: command["key"].string, replace: command["replace"] == true,
                     attempts: command["attempts"].int, group: command["group"].string,
                     keep: command["keep"].double, timeLimit: command["time_limit"].double,
                     backoff: command["backoff"].double, limit: command["limit"].int))
         case "submit":
             let sent = try await submit(queue, command["data"], dedup: command["dedup"].string)
             return [.string(sent.id), .bool(sent.duplicate)]
+        case "send_named":
+            let sent = try await submit(
+                queue, command["data"], delay: command["delay"].double,
+                at: command["at"].double.map(Date.init(timeIntervalSince1970:)),
+                key: command["key"].string, replace: command["replace"] == true)
+            return [.string(sent.id), .bool(sent.duplicate), json(sent.replaced)]
+        case "job_by_key":
+            guard let job = try await jobByKey(queue, command["key"].string!) else { return .null }
+            return [json(job.id), json(job.key), json(job.at?.timeIntervalSince1970)]
+        case "cancel_by_key":
+            return json(try await cancelByKey(queue, command["key"].string!)?.rawValue)
         case "failures":
             return json(try await job(queue, id)?.history.map { [$0.worker, $0.trace] })
         case "work":
@@ -54,6 +66,15 @@ extension Parley {
             let ids = schedules.list(queue).map { JSON.string($0.id) }
             return .array(try await ids.reduce(into: []) { $0.append($1) })
         case "unschedule": try await schedules.delete(queue, id)
+        case "source":
+            return describe(
+                try await sources.set(
+                    queue, id, rooms: command["rooms"].string!,
+                    events: command["events"].array?.map { RoomChange.Kind(rawValue: $0.string!)! },
+                    timeLimit: command["time_limit"].double, limit: command["limit"].int))
+        case "get_source": return try await sources.get(queue, id).map(describe) ?? .null
+        case "sources": return try await collect(sources.list(queue)) { json($0.id) }
+        case "delete_source": try await sources.delete(queue, id)
         case let other: fatalError("unknown command \(other)")
         }
         return .null
@@ -62,6 +83,18 @@ extension Parley {
     /// Does what the job's data says.
     private func handle(_ job: Job<JSON>) async throws -> JSON {
         let data = job.data
+        let messages = try await collect(job.messages()) {
+            [json($0.sequence), json($0.content), json($0.deleted)]
+        }
+        if let change = job.change {
+            let event: JSON = [
+                json(change.kind.rawValue), json(change.roomName), json(change.username),
+                json(change.sequence),
+            ]
+            emit(["change": event, "room_deleted": json(change.roomDeleted), "messages": messages])
+            return .null
+        }
+        if let key = job.key { emit(["key": json(key), "messages": json(messages.array?.count)]) }
         if data["progress"] != .null { try await job.progress(data["progress"]) }
         emit([
             "job": data, "attempts": json(job.attempts), "group": json(job.group),
@@ -90,7 +123,15 @@ extension Parley {
     }
 }
 
-private func json(_ value: some Encodable) -> JSON {
+func collect<Element>(_ list: Parley.Listing<Element>, _ describe: (Element) -> JSON) async throws
+    -> JSON
+{
+    var all: [JSON] = []
+    for try await element in list { all.append(describe(element)) }
+    return .array(all)
+}
+
+func json(_ value: some Encodable) -> JSON {
     try! JSONDecoder().decode(JSON.self, from: JSONEncoder().encode(value))
 }
 
@@ -112,5 +153,12 @@ private func describe(_ schedule: Parley.Schedule) -> JSON {
             .string(schedule.overlap.rawValue),
         ],
         "next_run": json(schedule.nextRun?.timeIntervalSince1970),
+    ]
+}
+
+private func describe(_ source: Parley.Source) -> JSON {
+    [
+        json(source.rooms), json(source.events.map(\.rawValue)), json(source.timeLimit),
+        json(source.jobs), json(source.skipped),
     ]
 }

@@ -35,8 +35,8 @@ extension Parley.Answer {
         return (json["title"].string ?? "", detail)
     }
 
-    /// The job or schedule does not exist. The excluded title means that an older node lacks the
-    /// route.
+    /// What the request names does not exist. The excluded title means that an older node lacks
+    /// the route.
     var isUnknown: Bool { status == 404 && problem.title != "No such resource" }
 
     /// A retry may succeed.

@@ -1,24 +1,62 @@
 import Foundation
 
 extension Parley {
+    /// An entry in the list of images.
+    public struct ImageInfo: Sendable, Equatable {
+        public let id: String
+        public let name: String
+        public let length: Int
+        /// False for an unfinished upload.
+        public let complete: Bool
+        /// The issuer and the user of the token that uploaded it, such as "web/ann".
+        public let owner: String?
+        public let roomID: String?
+
+        fileprivate init?(_ json: JSON) {
+            guard let id = json["id"].string else { return nil }
+            (self.id, name, length) = (id, json["name"].string ?? "", json["length"].int ?? 0)
+            complete = json["complete"] == true
+            (owner, roomID) = (json["owner"].string, json["room_id"].string)
+        }
+    }
+
+    /// A downloaded image.
+    public struct File: Sendable, Equatable {
+        /// The uploader chose it, but a node has removed any directories.
+        public let name: String?
+        /// The media type. A node never reports one that can run a script.
+        public let type: String
+        public let content: Data
+
+        fileprivate init(_ content: Data, _ answer: Answer) {
+            // `filename*` comes last, and wins (RFC 6266, 4.3). A node puts no % or quote in `filename`.
+            let pattern = #/filename(?:="([^"]*)"|\*=UTF-8''([\w%.~\-]+))$/#
+            let found = answer.headers["content-disposition"]?.firstMatch(of: pattern)
+            name = (found?.1 ?? found?.2)?.removingPercentEncoding
+            (type, self.content) = (answer.headers["content-type"] ?? "", content)
+        }
+    }
+
     /// Uploads a file, and returns the image ID. After a failure it resumes at any node.
     ///
     /// The client's `timeout` restarts whenever the upload makes progress.
     ///
     /// - Parameters:
     ///   - name: its extension determines the image's `Content-Type`. Defaults to the file name.
+    ///   - room: a room's ID. Its readers may download the image, which is deleted with it.
     ///   - pieceSize: how many bytes are read and sent at a time.
     ///   - progress: receives the number of durable bytes, and the total.
     @discardableResult
     public func upload(
-        _ path: String, name: String? = nil, pieceSize: Int = 4 << 20,
+        _ path: String, name: String? = nil, room: String? = nil, pieceSize: Int = 4 << 20,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
         let url = URL(fileURLWithPath: path)
         let file = try FileHandle(forReadingFrom: url)
         defer { try? file.close() }
         return try await upload(
-            file, name: name ?? url.lastPathComponent, pieceSize: pieceSize, progress: progress)
+            file, name: name ?? url.lastPathComponent, room: room, pieceSize: pieceSize,
+            progress: progress)
     }
 
     /// Uploads the rest of an open file, such as `.standardInput`. The file stays open.
@@ -26,7 +64,7 @@ extension Parley {
     /// A pipe or a socket is first copied to a temporary file. Reading it blocks the task's thread.
     @discardableResult
     public func upload(
-        _ file: FileHandle, name: String? = nil, pieceSize: Int = 4 << 20,
+        _ file: FileHandle, name: String? = nil, room: String? = nil, pieceSize: Int = 4 << 20,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
         var source = file
@@ -40,7 +78,7 @@ extension Parley {
         }
         let start = try source.offset()
         let total = Int(max(start, try source.seekToEnd()) - start)
-        return try await upload(total, name, pieceSize, progress) { range in
+        return try await upload(total, name, room, pieceSize, progress) { range in
             try source.seek(toOffset: start + UInt64(range.lowerBound))
             guard let piece = try source.read(upToCount: range.count), piece.count == range.count
             else { throw ParleyError("\(name ?? "The file") was truncated during the upload.") }
@@ -55,7 +93,8 @@ extension Parley {
     ///   temporary file.
     @discardableResult
     public func upload<Chunks: AsyncSequence>(
-        _ chunks: Chunks, length: Int? = nil, name: String? = nil, pieceSize: Int = 4 << 20,
+        _ chunks: Chunks, length: Int? = nil, name: String? = nil, room: String? = nil,
+        pieceSize: Int = 4 << 20,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String where Chunks.Element == Data {
         guard let length else {
@@ -64,38 +103,56 @@ extension Parley {
             // A stream may end early when its task is cancelled.
             try Task.checkCancellation()
             try file.seek(toOffset: 0)
-            return try await upload(file, name: name, pieceSize: pieceSize, progress: progress)
+            return try await upload(
+                file, name: name, room: room, pieceSize: pieceSize, progress: progress)
         }
         guard length >= 0 else { throw ParleyError("length must be at least 0.") }
         var pieces = StreamPieces(chunks.makeAsyncIterator(), length: length)
         // An empty upload is complete as soon as it is created, so check the stream first.
         if length == 0 { _ = try await pieces.read(0..<0) }
-        return try await upload(length, name, pieceSize, progress) { try await pieces.read($0) }
+        return try await upload(length, name, room, pieceSize, progress) {
+            try await pieces.read($0)
+        }
     }
 
     /// Uploads bytes from memory.
     @discardableResult
     public func upload(
-        _ bytes: Data, name: String? = nil, pieceSize: Int = 4 << 20,
+        _ bytes: Data, name: String? = nil, room: String? = nil, pieceSize: Int = 4 << 20,
         progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
     ) async throws -> String {
-        try await upload(bytes.count, name, pieceSize, progress) {
+        try await upload(bytes.count, name, room, pieceSize, progress) {
             bytes.dropFirst($0.lowerBound).prefix($0.count)
         }
     }
 
     /// Downloads an image in pieces of 4 MiB. The client's `timeout` applies to each piece.
-    public func download(_ id: String) async throws -> Data {
+    public func download(_ id: String) async throws -> Data { try await downloadFile(id).content }
+
+    /// Downloads an image with its name and its media type.
+    public func downloadFile(_ id: String) async throws -> File {
         var bytes = Data()
         while true {
             let range = "bytes=\(bytes.count)-\(bytes.count + (4 << 20) - 1)"
-            let answer = try await cluster.perform(Request("image.get", id, ["Range": range]))
+            var answer = try await cluster.perform(Request("image.get", id, ["Range": range]))
             // An empty image satisfies no range.
-            if answer.status == 416, bytes.isEmpty { return bytes }
-            guard try answer.checked().status == 206 else { return answer.bytes }
+            if answer.status == 416, bytes.isEmpty {
+                answer = try await cluster.perform(Request("image.get", id))
+            }
+            guard try answer.checked().status == 206 else { return File(answer.bytes, answer) }
             let total = answer.headers["content-range"]?.split(separator: "/").last
             bytes += try answer.required(answer.bytes.isEmpty ? nil : answer.bytes)
-            if try bytes.count >= answer.required(total.flatMap { Int($0) }) { return bytes }
+            if try bytes.count >= answer.required(total.flatMap { Int($0) }) {
+                return File(bytes, answer)
+            }
+        }
+    }
+
+    /// The images and unfinished uploads of an owner, such as "web/ann".
+    public func images(owner: String) -> Listing<ImageInfo> {
+        Listing { [cluster] after in
+            let request = try Request("image.list", nil, ["owner": owner, "after": after])
+            return try await cluster.perform(request).page("images", ImageInfo.init)
         }
     }
 
@@ -105,11 +162,12 @@ extension Parley {
     }
 
     private func upload(
-        _ total: Int, _ name: String?, _ pieceSize: Int, _ progress: (Int, Int) -> Void,
+        _ total: Int, _ name: String?, _ room: String?, _ pieceSize: Int,
+        _ progress: (Int, Int) -> Void,
         read: (Range<Int>) async throws -> Data
     ) async throws -> String {
         guard pieceSize > 0 else { throw ParleyError("pieceSize must be greater than 0.") }
-        let id = try await begin(total, name)
+        let id = try await begin(total, name, room)
         progress(0, total)
         var (done, deadline, backoff) = (0, now() + cluster.timeout, Backoff())
         while done < total {
@@ -143,10 +201,11 @@ extension Parley {
     }
 
     /// Safe to retry: the cluster removes abandoned uploads.
-    private func begin(_ total: Int, _ name: String?) async throws -> String {
-        let metadata = name.flatMap {
-            $0.isEmpty ? nil : "filename " + Data($0.utf8).base64EncodedString()
+    private func begin(_ total: Int, _ name: String?, _ room: String?) async throws -> String {
+        let pairs = [("filename", name == "" ? nil : name), ("parley-room", room)].compactMap {
+            key, value in value.map { "\(key) \(Data($0.utf8).base64EncodedString())" }
         }
+        let metadata = pairs.isEmpty ? nil : pairs.joined(separator: ",")
         let request = try Request(
             "image.begin", nil, ["Upload-Length": total, "Upload-Metadata": metadata])
         let answer = try await cluster.perform(request).checked()

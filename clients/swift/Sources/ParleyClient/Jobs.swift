@@ -34,6 +34,9 @@ extension Parley {
         public let attempts: Int
         public let priority: Int
         public let group: String?
+        public let key: String?
+        /// The `at` with which it was sent, until that time has come.
+        public let at: Date?
         /// The ID of the schedule that sent the job.
         public let schedule: String?
         /// The due time for which the schedule sent it.
@@ -70,6 +73,14 @@ extension Parley {
         }
     }
 
+    /// Returns the unfinished job with this key, or its successor if it has one, or nil.
+    public func jobByKey(_ queue: String, _ key: String) async throws -> JobInfo? {
+        let answer = try await cluster.perform(Request("queue.jobByKey", queue, ["key": key]))
+        guard !answer.isUnknown else { return nil }
+        let job: JobInfo = try answer.checked().required(JobInfo(answer.json))
+        return job
+    }
+
     /// The jobs in one state, oldest first.
     public func jobs(_ queue: String, state: JobState = .ready) -> Listing<JobInfo> {
         Listing { [cluster] after in
@@ -84,7 +95,17 @@ extension Parley {
     /// Removes a job. Returns the state that it had, or nil if it is unknown.
     @discardableResult
     public func cancel(_ queue: String, _ id: String) async throws -> JobState? {
-        let answer = try await cluster.performOnce(Request("queue.cancel", queue, ["id": id]))
+        try await cancel(Request("queue.cancel", queue, ["id": id]))
+    }
+
+    /// Removes the unfinished job with this key, and its successor. Returns like `cancel`.
+    @discardableResult
+    public func cancelByKey(_ queue: String, _ key: String) async throws -> JobState? {
+        try await cancel(Request("queue.cancelByKey", queue, ["key": key]))
+    }
+
+    private func cancel(_ request: Request) async throws -> JobState? {
+        let answer = try await cluster.performOnce(request)
         guard !answer.isUnknown else { return nil }
         let state: JobState = try answer.checked().required(
             answer.json["state"].string.flatMap(JobState.init))
@@ -124,6 +145,7 @@ extension Parley.JobInfo {
         attempts = json["attempts"].int ?? 0
         priority = json["priority"].int ?? 0
         group = json["group"].string
+        (key, at) = (json["key"].string, Date(rfc3339: json["at"].string))
         schedule = json["schedule"].string
         scheduledAt = Date(rfc3339: json["scheduled_at"].string)
         age = json["age"].double ?? 0

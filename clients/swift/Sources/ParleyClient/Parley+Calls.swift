@@ -29,8 +29,8 @@ extension Parley {
     /// - Parameters:
     ///   - name: the lock, queue, key or ID in the path.
     ///   - body: `Data` is sent unchanged, anything else as JSON.
-    ///   - parameters: the routes of one job or schedule take its ID as `id`, and those of rooms
-    ///     take `sequence_number` or `user`.
+    ///   - parameters: the routes of one job, schedule or source take its `id` or `key`, and those
+    ///     of rooms take `sequence_number` or `user`.
     @discardableResult
     public func call(
         _ id: String, _ name: String? = nil, body: (any Encodable)? = nil,

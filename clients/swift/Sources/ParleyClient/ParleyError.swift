@@ -63,16 +63,16 @@ public struct PermanentError: Error, CustomStringConvertible, LocalizedError {
 
 /// Throw this in a handler to run the job again after `delay`, without using up an attempt.
 public struct Postpone: Error, CustomStringConvertible {
-    /// In seconds, up to 7 days. With any other value, the job fails.
+    /// In seconds, up to 3,660 days. With any other value, the job fails.
     public let delay: Double
 
     public init(_ delay: Double) { self.delay = delay }
 
-    var isValid: Bool { (0...7 * 86_400).contains(delay) }
+    var isValid: Bool { (0...3_660 * 86_400).contains(delay) }
 
     public var description: String {
         isValid
             ? "The job is postponed by \(delay) s."
-            : "A job can be postponed by 0 seconds to 7 days, not by \(delay)."
+            : "A job can be postponed by 0 seconds to 3,660 days, not by \(delay)."
     }
 }

@@ -11,10 +11,13 @@ extension Parley {
         /// The maximum number of deliveries. Nil with older nodes.
         public let attempts: Int?
         public let group: String?
+        public let key: String?
         /// The ID of the schedule that sent the job.
         public let schedule: String?
         /// The due time for which the schedule sent it.
         public let scheduledAt: Date?
+        /// What has happened in a room, if a source has sent the job.
+        public let change: RoomChange?
         let lease: Lease
         let receipt: Receipt
 
@@ -58,8 +61,11 @@ extension Parley {
     /// - Parameters:
     ///   - data: a value that encodes as a JSON object.
     ///   - delay: how long the message stays invisible to workers.
+    ///   - at: an absolute time, instead of `delay`.
     ///   - priority: 0 to 9; the highest is taken first.
     ///   - dedup: messages with the same key are deduplicated for five minutes.
+    ///   - key: names the job until it has ended. Another send with this key is a duplicate.
+    ///   - replace: instead, take the place of the waiting job, or follow the running one.
     ///   - attempts: it becomes a dead letter after this many deliveries, by default 5.
     ///   - group: the jobs of a group run one at a time, in the order of sending.
     ///   - keep: how long the job and its result can be looked up after it is done.
@@ -68,13 +74,16 @@ extension Parley {
     ///   - limit: the job is refused if the queue holds this many, by default a million.
     @discardableResult
     public func send(
-        _ queue: String, _ data: some Encodable, delay: Double? = nil, priority: Int? = nil,
-        dedup: String? = nil, attempts: Int? = nil, group: String? = nil, keep: Double? = nil,
+        _ queue: String, _ data: some Encodable, delay: Double? = nil, at: Date? = nil,
+        priority: Int? = nil,
+        dedup: String? = nil, key: String? = nil, replace: Bool = false, attempts: Int? = nil,
+        group: String? = nil, keep: Double? = nil,
         timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
     ) async throws -> String {
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts, "group": group,
             "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit,
+            "at": at, "key": key, "replace": replace ? true : nil,
         ]
         let request = try Request(sending: data, to: queue, dedup: dedup, parameters)
         return try await cluster.perform(request).jobID
@@ -85,31 +94,37 @@ extension Parley {
         public let id: String
         /// No job was added. `id` is that of the earlier one, which may have ended or been canceled.
         public let duplicate: Bool
+        /// The ID of the waiting job that `replace` has removed.
+        public let replaced: String?
     }
 
-    /// Like `send`, but also reports whether `dedup` has matched an earlier job.
+    /// Like `send`, but also reports whether `dedup` or `key` has matched an earlier job.
     public func submit(
-        _ queue: String, _ data: some Encodable, delay: Double? = nil, priority: Int? = nil,
-        dedup: String? = nil, attempts: Int? = nil, group: String? = nil, keep: Double? = nil,
+        _ queue: String, _ data: some Encodable, delay: Double? = nil, at: Date? = nil,
+        priority: Int? = nil,
+        dedup: String? = nil, key: String? = nil, replace: Bool = false, attempts: Int? = nil,
+        group: String? = nil, keep: Double? = nil,
         timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
     ) async throws -> Submission {
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts, "group": group,
             "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit,
+            "at": at, "key": key, "replace": replace ? true : nil,
         ]
         let request = try Request(sending: data, to: queue, dedup: dedup, parameters)
         var keyed = request
+        var detectsDuplicate = dedup != nil || key != nil
         // With an idempotency key, a retry gets the first response, and so is not a duplicate.
-        if dedup != nil { keyed.addKey() }
+        if detectsDuplicate { keyed.addKey() }
         var answer = try await cluster.perform(keyed)
-        var detectsDuplicate = dedup != nil
         // Unlike these keys, `dedup` has no limit.
         if answer.status == 429, answer.problem.title == "Too many keys", !answer.isRetryInDoubt {
             answer = try await cluster.perform(request)
             if answer.isRetryInDoubt { detectsDuplicate = false }
         }
         return Submission(
-            id: try answer.jobID, duplicate: detectsDuplicate && answer.json["duplicate"] == true)
+            id: try answer.jobID, duplicate: detectsDuplicate && answer.json["duplicate"] == true,
+            replaced: answer.json["replaced"].string)
     }
 
     /// Enqueues messages in order, each exactly once, and returns their IDs. The options are those
@@ -119,12 +134,13 @@ extension Parley {
     @discardableResult
     public func sendMany(
         _ queue: String, _ items: some Sequence<some Encodable>, delay: Double? = nil,
+        at: Date? = nil,
         priority: Int? = nil, attempts: Int? = nil, group: String? = nil, keep: Double? = nil,
         timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
     ) async throws -> [String] {
         let parameters: [String: Any?] = [
             "delay": delay, "priority": priority, "attempts": attempts, "group": group,
-            "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit,
+            "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit, "at": at,
         ]
         let requests = try items.map { try Request(sending: $0, to: queue, parameters) }
         let results = await cluster.perform(all: requests) { try $0.jobID }
@@ -224,6 +240,7 @@ extension Request {
         guard dedup != "" else {
             throw ParleyError("dedup is empty. Give it a value, or pass nil.")
         }
+        // A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
         try self.init(
             "queue.send", queue, parameters.merging(["dedup": dedup ?? uniqueName()]) { $1 })
         try setBody(data)

@@ -41,7 +41,7 @@ struct Route: Sendable {
             headers: [], takesKey: false),
         "queue.send": Route(
             method: "POST", path: "/queue/{name}",
-            query: ["delay", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group"],
+            query: ["delay", "at", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group", "key", "replace"],
             headers: ["Idempotency-Key"], takesKey: true),
         "queue.take": Route(
             method: "GET", path: "/queue/{name}",
@@ -111,6 +111,14 @@ struct Route: Sendable {
             method: "POST", path: "/queue/{name}/messages/{id}/retry",
             query: [],
             headers: ["Idempotency-Key"], takesKey: true),
+        "queue.jobByKey": Route(
+            method: "GET", path: "/queue/{name}/keys/{key}",
+            query: ["consistency"],
+            headers: [], takesKey: false),
+        "queue.cancelByKey": Route(
+            method: "DELETE", path: "/queue/{name}/keys/{key}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
         "queue.schedule": Route(
             method: "PUT", path: "/queue/{name}/schedules/{id}",
             query: ["start_at", "end_at", "paused", "overlap"],
@@ -134,6 +142,22 @@ struct Route: Sendable {
         "queue.settings": Route(
             method: "GET", path: "/queue/{name}/settings",
             query: ["consistency"],
+            headers: [], takesKey: false),
+        "queue.source": Route(
+            method: "PUT", path: "/queue/{name}/sources/{id}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.getSource": Route(
+            method: "GET", path: "/queue/{name}/sources/{id}",
+            query: ["consistency"],
+            headers: [], takesKey: false),
+        "queue.deleteSource": Route(
+            method: "DELETE", path: "/queue/{name}/sources/{id}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.sources": Route(
+            method: "GET", path: "/queue/{name}/sources",
+            query: ["after", "consistency"],
             headers: [], takesKey: false),
         "cache.get": Route(
             method: "GET", path: "/cache/{key}",
@@ -173,7 +197,7 @@ struct Route: Sendable {
             headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], takesKey: false),
         "image.list": Route(
             method: "GET", path: "/images",
-            query: ["after", "unfinished", "consistency"],
+            query: ["after", "unfinished", "owner", "consistency"],
             headers: [], takesKey: false),
         "image.progress": Route(
             method: "HEAD", path: "/images/{id}",
@@ -235,6 +259,14 @@ struct Route: Sendable {
             method: "DELETE", path: "/rooms/{room}",
             query: ["username"],
             headers: ["Idempotency-Key"], takesKey: true),
+        "room.close": Route(
+            method: "POST", path: "/rooms/{room}/close",
+            query: ["username"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "room.reopen": Route(
+            method: "POST", path: "/rooms/{room}/reopen",
+            query: ["username"],
+            headers: ["Idempotency-Key"], takesKey: true),
         "room.publish": Route(
             method: "POST", path: "/rooms/{room}/messages",
             query: [],
@@ -242,6 +274,10 @@ struct Route: Sendable {
         "room.history": Route(
             method: "GET", path: "/rooms/{room}/messages",
             query: ["before", "after", "limit", "username", "epoch"],
+            headers: [], takesKey: false),
+        "room.message": Route(
+            method: "GET", path: "/rooms/{room}/messages/{sequence_number}",
+            query: ["username", "epoch"],
             headers: [], takesKey: false),
         "room.edit": Route(
             method: "PATCH", path: "/rooms/{room}/messages/{sequence_number}",
@@ -251,6 +287,10 @@ struct Route: Sendable {
             method: "DELETE", path: "/rooms/{room}/messages/{sequence_number}",
             query: ["username", "epoch"],
             headers: ["Idempotency-Key"], takesKey: true),
+        "room.changes": Route(
+            method: "GET", path: "/rooms/{room}/changes",
+            query: ["revision", "limit", "username", "epoch"],
+            headers: [], takesKey: false),
         "room.markRead": Route(
             method: "PUT", path: "/rooms/{room}/read",
             query: ["epoch"],
@@ -265,7 +305,7 @@ struct Route: Sendable {
             headers: [], takesKey: false),
         "room.addUser": Route(
             method: "PUT", path: "/rooms/{room}/users/{user}",
-            query: ["username"],
+            query: ["role", "username"],
             headers: ["Idempotency-Key"], takesKey: true),
         "room.removeUser": Route(
             method: "DELETE", path: "/rooms/{room}/users/{user}",
@@ -278,6 +318,10 @@ struct Route: Sendable {
         "user.signal": Route(
             method: "POST", path: "/users/{user}/signals",
             query: [],
+            headers: [], takesKey: false),
+        "user.inbox": Route(
+            method: "GET", path: "/users/{user}/inbox",
+            query: ["prefix", "after", "limit", "consistency"],
             headers: [], takesKey: false),
         "node.backup": Route(
             method: "GET", path: "/backup",

@@ -72,10 +72,9 @@ extension Parley {
             ]
             var fields = try options.compactMapValues { $0 }.mapValues { try JSON.encode($0) }
             fields["data"] = try data as? Data ?? JSON.encode(data)
-            let style = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
             // An older node would ignore these options in the body, but refuses them in the query.
             let parameters: [String: Any?] = [
-                "id": id, "start_at": startAt.map(style.format), "end_at": endAt.map(style.format),
+                "id": id, "start_at": startAt, "end_at": endAt,
                 "paused": paused, "overlap": overlap?.rawValue,
             ]
             var request = try Request("queue.schedule", queue, parameters)

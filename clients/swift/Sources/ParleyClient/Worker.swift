@@ -200,8 +200,10 @@ final class Worker<Value: Decodable & Sendable> {
             }
             let job = Parley.Job(
                 id: delivery.id, data: try delivery.message.get(), deliveries: delivery.count,
-                attempts: delivery.attempts, group: delivery.group, schedule: delivery.schedule,
-                scheduledAt: delivery.scheduledAt, lease: lease, receipt: receipt)
+                attempts: delivery.attempts, group: delivery.group, key: delivery.key,
+                schedule: delivery.schedule,
+                scheduledAt: delivery.scheduledAt, change: delivery.change, lease: lease,
+                receipt: receipt)
             let output = try await handle(job, until: now() + (delivery.timeLimit ?? .infinity))
             let plain = try receipt.ack(result: output == .nothing ? .nothing : .dropped)
             settlement = (try receipt.ack(result: output), plain)
@@ -299,7 +301,7 @@ final class Worker<Value: Decodable & Sendable> {
 /// One message as the node delivers it. If it does not decode as `Value`, only this job fails.
 private struct Delivery<Value: Decodable & Sendable>: Decodable {
     enum CodingKeys: String, CodingKey {
-        case id, receipt, deliveries, message, attempts, group, schedule, backoff, provisional
+        case id, receipt, deliveries, message, attempts, group, key, schedule, backoff, provisional
         case scheduledAt = "scheduled_at"
         case timeLimit = "time_limit"
     }
@@ -310,6 +312,8 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
     let message: Result<Value, any Error>
     let attempts: Int?
     let group: String?
+    let key: String?
+    let change: Parley.RoomChange?
     let schedule: String?
     let scheduledAt: Date?
     let timeLimit: Double?
@@ -325,6 +329,11 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         message = Result { try fields.decode(Value.self, forKey: .message) }
         attempts = try fields.decodeIfPresent(Int.self, forKey: .attempts)
         group = try fields.decodeIfPresent(String.self, forKey: .group)
+        key = try fields.decodeIfPresent(String.self, forKey: .key)
+        // The group of a source's job is its room.
+        let found =
+            group == nil ? nil : try? fields.decode(Parley.RoomChange.self, forKey: .message)
+        change = found?.roomID == group ? found : nil
         schedule = try fields.decodeIfPresent(String.self, forKey: .schedule)
         scheduledAt = Date(rfc3339: try fields.decodeIfPresent(String.self, forKey: .scheduledAt))
         timeLimit = try fields.decodeIfPresent(Double.self, forKey: .timeLimit)

@@ -35,6 +35,14 @@ extension Parley {
             Listing { try await roomPage(["username": user, "after": $0]) }
         }
 
+        /// A page of the user's rooms, each with its last message and unread count.
+        public func inbox(
+            user: String, prefix: String? = nil, limit: Int? = nil, after: String? = nil
+        ) async throws -> InboxPage {
+            try await read("user.inbox", user, ["prefix": prefix, "limit": limit, "after": after])
+                .decodeChat(InboxPage.self)
+        }
+
         public func getRoom(_ id: String, user: String? = nil) async throws -> RoomSummary {
             try await read("room.get", id, ["username": user]).decodeChat(RoomSummary.self)
         }
@@ -43,15 +51,33 @@ extension Parley {
             try await change("room.delete", id, ["username": user])
         }
 
+        /// Makes a room read-only. A moderator can still delete it and its messages.
+        public func closeRoom(_ id: String) async throws { try await change("room.close", id) }
+
+        public func reopenRoom(_ id: String) async throws { try await change("room.reopen", id) }
+
         /// Sends a message exactly once, and returns its sequence number.
         @discardableResult
         public func publish(
-            _ room: String, user: String, _ text: String, data: JSON? = nil
+            _ room: String, user: String, _ text: String, data: JSON? = nil, markRead: Bool = false
         ) async throws -> Int {
             let answer = try await change(
                 "room.publish", room,
-                body: ["username": .string(user), "content": .string(text), "data": data ?? .null])
+                body: [
+                    "username": .string(user), "content": .string(text), "data": data ?? .null,
+                    "mark_read": markRead ? true : .null,
+                ])
             return try answer.required(answer.json["sequence_number"].int)
+        }
+
+        /// The message as it is now, or nil if it or its room no longer exists.
+        public func message(_ room: String, _ sequence: Int, user: String? = nil) async throws
+            -> Message?
+        {
+            let parameters: [String: Any?] = ["sequence_number": sequence, "username": user]
+            let answer = try await cluster.perform(Request("room.message", room, parameters))
+            guard !answer.isUnknown else { return nil }
+            return Message(try answer.checked().decodeChat(ChatEvent.Fields.self))
         }
 
         /// With `after`, the oldest messages after it. Otherwise the newest ones, before `before`.
@@ -121,8 +147,21 @@ extension Parley {
             }
         }
 
-        public func addUser(_ room: String, _ user: String) async throws {
-            try await change("room.addUser", room, ["user": user])
+        /// The role of each user of a private room.
+        public func roles(_ room: String, user: String? = nil) async throws -> [String: Role] {
+            let users = Listing<(String, Role)> {
+                let answer = try await read("room.users", room, ["username": user, "after": $0])
+                let roles = answer.json["roles"]
+                return try answer.page("users") { name in
+                    name.string.map { ($0, roles[$0].string.flatMap(Role.init) ?? .editor) }
+                }
+            }
+            return try await users.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        }
+
+        /// Without `role`, that of a listed user stays as it is, and a new user is an editor.
+        public func addUser(_ room: String, _ user: String, role: Role? = nil) async throws {
+            try await change("room.addUser", room, ["user": user, "role": role?.rawValue])
         }
 
         /// Also ends the delivery of the room's messages to this user.
@@ -144,9 +183,12 @@ extension Parley {
             try await signal("user.signal", recipient, user, name, data)
         }
 
-        /// The signals that are sent to this user.
-        public func signals(user: String) -> Signals {
-            Signals(Room(Membership(cluster, .listener, name: user, user: user, inbox: Inbox())))
+        /// The signals that are sent to this user, and optionally their new read positions.
+        public func signals(user: String, readPositions: Bool = false) -> Signals {
+            let membership = Membership(
+                cluster, .listener, name: user, user: user, inbox: Inbox(),
+                wantsPositions: readPositions)
+            return Signals(Room(membership))
         }
 
         private func signal(
@@ -162,11 +204,7 @@ extension Parley {
         private func roomPage(_ parameters: [String: Any?]) async throws
             -> Listing<RoomSummary>.Page
         {
-            struct Page: Decodable {
-                let rooms: [RoomSummary]
-                let next: String?
-            }
-            let page = try await read("room.list", nil, parameters).decodeChat(Page.self)
+            let page = try await read("room.list", nil, parameters).decodeChat(InboxPage.self)
             return (page.rooms, page.next)
         }
 

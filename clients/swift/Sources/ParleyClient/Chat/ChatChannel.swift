@@ -131,8 +131,9 @@ final class ChatChannel {
     }
 
     func receive(_ event: ChatEvent) {
+        let user = event.type == "marked_read" ? event.data.username : event.data.toUser
         let isForChannel =
-            if let user = event.data.toUser {
+            if let user {
                 topic == .user(Data(user.utf8))
             } else {
                 roomID != nil && roomID == event.data.roomId

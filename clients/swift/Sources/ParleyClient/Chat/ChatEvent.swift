@@ -24,6 +24,8 @@ struct ChatEvent: Decodable {
         var deleted: Bool?
         var name: String?
         var toUser: String?
+        var readSequenceNumber: Int?
+        var unreadCount: Int?
         var reason: String?
         var expiresIn: Double?
         var errorCode: String?

@@ -24,6 +24,7 @@ final class Membership {
     private let role: Role
     private let name: String
     private let mayCreate: Bool
+    private let wantsPositions: Bool
     private var inbox: Inbox
     private var roomID: String?
     private var members: [String] = []
@@ -44,11 +45,11 @@ final class Membership {
 
     nonisolated init(
         _ cluster: Cluster, _ role: Role, name: String, user: String, inbox: Inbox,
-        mayCreate: Bool = false, failure: ParleyError? = nil
+        mayCreate: Bool = false, wantsPositions: Bool = false, failure: ParleyError? = nil
     ) {
         (self.cluster, self.role, self.name, self.user) = (cluster, role, name, user)
         self.inbox = inbox
-        self.mayCreate = mayCreate
+        (self.mayCreate, self.wantsPositions) = (mayCreate, wantsPositions)
         self.failure = failure
     }
 
@@ -88,7 +89,7 @@ final class Membership {
         try link.post("signal", fields(["name": .string(name), "data": data ?? .null]))
     }
 
-    func send(_ text: String, data: JSON?) async throws -> Int {
+    func send(_ text: String, data: JSON?, markRead: Bool) async throws -> Int {
         guard role == .member else { throw ParleyError("A watcher cannot send messages.") }
         // The node would close the connection without giving a reason.
         guard text.utf8.count <= 100_000 else {
@@ -98,6 +99,10 @@ final class Membership {
         guard try await sending.acquire(until: retry.deadline) else { throw retry.failure }
         defer { sending.release() }
         let id = uniqueName()
+        let message: [String: JSON] = [
+            "content": "\(text)", "client_message_id": "\(id)", "data": data ?? .null,
+            "mark_read": markRead ? true : .null,
+        ]
         var mayRenewToken = cluster.token.isRenewable
         while true {
             let link = try await joinedLink(retry)
@@ -105,7 +110,7 @@ final class Membership {
                 guard hasUpdates || !retry.isInDoubt else { throw retry.failure }
                 try requireUpdates(for: "data", data: data)
             }
-            let answer = try await submit(text, data, id: id, over: link, until: retry.deadline)
+            let answer = try await submit(message, id: id, over: link, until: retry.deadline)
             if let sequence = answer?.data.sequenceNumber { return sequence }
             var error = answer?.error(from: link.node)
             if answer?.isThrottled == true || link.keepsLink(after: error) {
@@ -154,15 +159,13 @@ final class Membership {
 
     /// Returns nil if no response arrived.
     private func submit(
-        _ text: String, _ data: JSON?, id: String, over link: ChatChannel, until deadline: Double
+        _ message: [String: JSON], id: String, over link: ChatChannel, until deadline: Double
     ) async throws -> ChatEvent? {
         try Task.checkCancellation()
         pending = (id, nil)
         defer { pending = nil }
         changed.notify()
-        try link.post(
-            "send_message",
-            fields(["content": "\(text)", "client_message_id": "\(id)", "data": data ?? .null]))
+        try link.post("send_message", fields(message))
         try await changed.wait(until: min(deadline, now() + ChatLink.requestTimeout)) {
             pending?.answer != nil || !link.isOpen
         }
@@ -236,6 +239,7 @@ final class Membership {
     private var joinFields: [String: JSON] {
         var fields = fields(inbox.joinFields)
         if role == .member { fields["updates"] = true }
+        if wantsPositions { fields["read_positions"] = true }
         return fields
     }
 
@@ -286,7 +290,7 @@ final class Membership {
         switch event.type {
         case "new_message": inbox.onMessage(event.data)
         case "message_edited", "message_deleted": inbox.onChange(event.data)
-        case "signal": inbox.offer(.signal(Parley.Signal(event.data)))
+        case "signal", "marked_read": inbox.offer(.signal(Parley.Signal(event.data)))
         case "signal_error": cluster.log("A signal was not sent. \(event.error(from: link.node))")
         case "join_room_success", "watch_room_success": onJoined(event)
         case "join_room_error", "watch_room_error": throw event.error(from: link.node)

@@ -39,12 +39,30 @@ extension Parley {
         public let username: String
         public let name: String
         public let data: JSON
+        /// Only with `readPositions`: the user's position has moved, and `name` is empty.
+        public let position: ReadPosition?
 
         init(_ fields: ChatEvent.Fields) {
+            position = fields.readSequenceNumber.map {
+                ReadPosition(
+                    roomID: fields.roomId ?? "", sequence: $0, unreadCount: fields.unreadCount ?? 0)
+            }
             (username, name, data) = (
                 fields.username ?? "", fields.name ?? "", fields.data?.json ?? .null
             )
         }
+    }
+
+    /// How far a user has read a room.
+    public struct ReadPosition: Sendable, Equatable {
+        public let roomID: String
+        public let sequence: Int
+        public let unreadCount: Int
+    }
+
+    /// What a user of a private room may do. A reader cannot send, and a poster cannot edit or delete.
+    public enum Role: String, Sendable {
+        case reader, poster, editor
     }
 
     /// Something that happened in a room.
@@ -67,7 +85,18 @@ extension Parley {
             case isPrivate = "private"
             case lastSequence = "lastSequenceNumber"
             case readSequence = "readSequenceNumber"
+            case isClosed = "closed"
+            case roleName = "role"
+            case last = "lastMessage"
             case description, memberCount, unreadCount
+        }
+
+        private struct LastMessage: Decodable, Equatable {
+            let message: Message
+
+            init(from decoder: any Decoder) throws {
+                message = Message(try ChatEvent.Fields(from: decoder))
+            }
         }
 
         /// A UUID.
@@ -81,6 +110,23 @@ extension Parley {
         /// The read position of the acting user, if there is one.
         public let readSequence: Int?
         public let unreadCount: Int?
+        private let isClosed: Bool?
+        private let roleName: String?
+        private let last: LastMessage?
+
+        /// The room is read-only.
+        public var closed: Bool { isClosed == true }
+        /// That of the acting user.
+        public var role: Role { roleName.flatMap(Role.init) ?? .editor }
+        /// Only in an inbox.
+        public var lastMessage: Message? { last?.message }
+    }
+
+    /// A page of a user's rooms. The one with the newest message comes first.
+    public struct InboxPage: Decodable, Sendable, Equatable {
+        public let rooms: [RoomSummary]
+        /// The value of `after` for the next page, if there is one.
+        public let next: String?
     }
 
     /// Consecutive messages of a room, oldest first.

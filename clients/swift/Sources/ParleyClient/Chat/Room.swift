@@ -80,11 +80,13 @@ extension Parley {
         }
 
         /// Sends a message exactly once, even if responses are lost, and returns its sequence
-        /// number.
+        /// number. `markRead` also moves the user's read position to it.
         @discardableResult
-        public func send(_ text: String, data: JSON? = nil) async throws -> Int {
+        public func send(_ text: String, data: JSON? = nil, markRead: Bool = false) async throws
+            -> Int
+        {
             defer { withExtendedLifetime(self) {} }
-            return try await membership.send(text, data: data)
+            return try await membership.send(text, data: data, markRead: markRead)
         }
 
         /// What is nil stays as it is. `data: .null` removes the data.

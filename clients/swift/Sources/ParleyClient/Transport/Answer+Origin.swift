@@ -32,7 +32,8 @@ extension Parley.Answer {
         (" /lock/", "lock_name"), (" /queue/", "queue"), (" /cache/", "key"),
         (" /registers/", "key"),
         (" /batch", "answers"), (" /bulk", "responses"), (" /images", "next"),
-        ("/signals ", "status"), ("GET /rooms ", "rooms"), (" /rooms", "room_id"),
+        ("/signals ", "status"), ("GET /rooms ", "rooms"), ("/inbox ", "rooms"),
+        (" /rooms", "room_id"),
     ].map { (route: Data($0.0.utf8), field: Data("\"\($0.1)\"".utf8)) }
 
     private func hasSignature(of route: String) -> Bool {

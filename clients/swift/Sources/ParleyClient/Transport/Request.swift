@@ -8,6 +8,7 @@ struct Request: Sendable {
     private static let shareable: Set = [
         "cache.get", "cache.set", "cache.delete", "cache.increment", "register.get", "register.set",
         "queue.send", "queue.receive", "queue.ack", "queue.job", "room.publish",
+        "queue.jobByKey", "queue.cancelByKey", "room.message",
     ]
 
     let route: Route
@@ -49,7 +50,7 @@ struct Request: Sendable {
             let text = parts.map(Self.escaped).joined(separator: "/")
             var path = route.path.replacingCharacters(in: placeholder, with: text)
             // Some routes have a second parameter, such as a job's ID after the name of its queue.
-            for key in ["id", "sequence_number", "user"] where path.contains("{\(key)}") {
+            for key in ["id", "key", "sequence_number", "user"] where path.contains("{\(key)}") {
                 // A proxy would resolve "..", and so address the whole queue.
                 guard case let value?? = parameters.removeValue(forKey: key),
                     !["", ".", ".."].contains("\(value)")
@@ -105,7 +106,9 @@ struct Request: Sendable {
 
     private mutating func set(_ key: String, to value: Any) {
         func normalized(_ name: String) -> String { name.lowercased().filter(\.isLetter) }
-        let text = (value as? Double).map(Self.text) ?? "\(value)"
+        let time = (value as? Date)?.formatted(
+            Date.ISO8601FormatStyle(includingFractionalSeconds: true))
+        let text = time ?? (value as? Double).map(Self.text) ?? "\(value)"
         if let header = route.headers.first(where: { normalized($0) == normalized(key) }) {
             let isVersion = header.hasPrefix("If-") && UInt64(text) != nil
             headers[header] = isVersion ? "\"\(text)\"" : text
