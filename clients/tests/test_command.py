@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from test_attachments import begin, create_room
 from test_behaviors import FOREIGN, first, hosts, stats
 
 from cluster import PROGRAMS, Cluster, until
@@ -270,3 +271,56 @@ def test_schedules_and_counters(cluster: Cluster, name: str) -> None:
 
     assert parley(cluster.url(1), "cache", "increment", name, "--ttl", "10m") == "1"
     assert parley(cluster.url(1), "cache", "increment", name, "--by", "-3") == "-2"
+
+
+def test_roles_a_closed_room_and_an_inbox(cluster: Cluster, name: str) -> None:
+    def room(*words: str, code: int = 0) -> list[str]:
+        output = parley(cluster.nodes, "room", *words, code=code)
+        return [" ".join(line.split()) for line in output.splitlines()]
+
+    def publish(user: str, content: str = "hello") -> int:
+        body = {"username": user, "content": content}
+        return cluster.request("POST", f"/rooms/{busy}/messages", body)[0]
+
+    busy, quiet = (create_room(cluster, f"{name}/{number}", ["ann"]) for number in (1, 2))
+    room("add", busy, "b/en", "--role", "reader")
+    room("add", busy, "cat")
+    assert "poster" in room("add", busy, "cat", "--role", "owner", code=1)[0]
+    assert room("users", busy) == ["USER ROLE", "ann editor", "b/en reader", "cat editor"]
+    assert (publish("b/en"), publish("cat", "two\nlines")) == (403, 201)
+    room("remove", busy, "cat")
+    room("close", busy)
+    assert (publish("ann"), f"{busy} {name}/1 test 1 true" in room("list")) == (409, True)
+    assert room("inbox", "ann", "--prefix", f"{name}/")[1:] == [
+        f"{busy} {name}/1 1 cat: two lines",
+        f"{quiet} {name}/2 0",
+    ]
+    room("reopen", busy)
+    assert (publish("ann"), publish("cat")) == (201, 403)
+
+
+def test_attachments_are_listed_by_owner(closed_cluster: Cluster) -> None:
+    cluster = closed_cluster
+    ann = cluster.token("--user", "ann", "--write", "own-image*:")
+
+    def images(*words: str, token: str = cluster.access, given: str = "", code: int = 0) -> str:
+        return parley(cluster.nodes, "images", *words, given=given, code=code, PARLEY_ACCESS=token)
+
+    def rows(*words: str) -> list[list[str]]:
+        return sorted(line.split()[1:] for line in images(*words).splitlines()[1:])
+
+    room = create_room(cluster, "board", ["ann"])
+    images("send-image", "-", "--room", room, "--name", "a.gif", token=ann, given="GIF89a")
+    images("send-image", "-", "--name", "b.gif", given="GIF89a")
+    begin(cluster, ann, name="c.png", body=b"he")
+    # None of these may upload a file without its room.
+    images("send-image", "-", "--room", "", given="GIF89a", code=2)
+    images("--room", room, given=f"send-image {__file__}\n", code=2)
+    images(given=f"send-image {__file__} --room {room}\n", code=2)
+
+    attachment = ["6", "parley/ann", room, "a.gif"]
+    assert rows("list") == [attachment, ["6", "parley/test", "-", "b.gif"]]
+    unfinished = ["unfinished", "parley/ann", "-", "c.png"]
+    assert rows("list", "--owner", "parley/ann") == [attachment, unfinished]
+    assert [row[-3:] for row in rows("uploads", "--owner", "parley/ann")] == [unfinished[1:]]
+    assert rows("uploads", "--owner", "parley/test") == []

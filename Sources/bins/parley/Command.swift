@@ -7,10 +7,11 @@ let parley = Program(
     usage: parley COMMAND [options]
 
       chat         chat in a room, full screen or line by line
-      room         list and delete chat rooms
+      room         manage chat rooms and their users, or show an inbox
       lock         run a command while holding a lock, or list the locks
       queue        send, receive, inspect and cancel jobs
       schedule     manage recurring jobs
+      source       turn the events of chat rooms into jobs
       cache        get, set, increment and delete values
       images       upload, list, download and delete images
       status       show the status of each node
@@ -29,6 +30,7 @@ let parley = Program(
         .init("lock", LockCommand.usage, takesRawArguments: true, run: LockCommand.run),
         .init("queue", QueueCommand.usage, run: QueueCommand.run),
         .init("schedule", ScheduleCommand.usage, run: ScheduleCommand.run),
+        .init("source", SourceCommand.usage, run: SourceCommand.run),
         .init("cache", CacheCommand.usage, run: CacheCommand.run),
         .init("images", ImagesCommand.usage, takesRawArguments: true, run: ImagesCommand.run),
         .init("status", StatusCommand.usage, run: StatusCommand.run),

@@ -13,14 +13,17 @@ struct ImageUploader {
 
     private let path: String
     private let name: String
+    private let room: String?
     private var nodes: NodeClient
     private let startedAt = NodeClient.now
 
     /// - Parameters:
     ///   - path: A file, or `-` for standard input.
     ///   - name: The image's name. Defaults to the file's name, or `image` for standard input.
-    init(_ path: String, name: String?, _ nodes: NodeClient) {
+    ///   - room: The ID of the room that the image is attached to.
+    init(_ path: String, name: String?, room: String?, _ nodes: NodeClient) {
         self.path = path
+        self.room = room
         self.nodes = nodes
         let file = path == "-" ? "image" : path.split(separator: "/").last.map(String.init)
         self.name = name ?? file ?? path
@@ -64,9 +67,11 @@ struct ImageUploader {
         }
         defer { close(file) }
         let length = Int(status.st_size)
+        var metadata = "filename \(Base64.encode(Array(name.utf8)))"
+        if let room { metadata += ",\(NewImage.roomKey) \(Base64.encode(Array(room.utf8)))" }
         nodes.headers = [
             "Tus-Resumable": ImageEdge.version, "Upload-Length": "\(length)",
-            "Upload-Metadata": "filename \(Base64.encode(Array(name.utf8)))",
+            "Upload-Metadata": metadata,
         ]
         let created = try nodes.post(for: nodes.timeout) { _ in "/images" }
         guard created.status.code == 201, let location = created.fields["location"] else {

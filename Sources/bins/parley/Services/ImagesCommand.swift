@@ -20,6 +20,9 @@ enum ImagesCommand {
           delete-image ID       delete an image from all nodes
 
           --name NAME           the name of the uploaded image (default: its file name)
+          --room ID             attach the uploaded images to a room: its readers may download them,
+                                and they are deleted with it
+          --owner ISSUER/USER   list only what this user uploaded; list then includes unfinished uploads
 
         Without a COMMAND, reads commands from a prompt, which also accepts help and quit. Quote
         names that contain spaces. An interrupted upload resumes, on another node if necessary.
@@ -29,24 +32,42 @@ enum ImagesCommand {
         \(NodeClient.usage)
         """
 
+    /// The prompt takes none of these.
+    private struct Options {
+        var name: String?
+        var room: String?
+        var owner: String?
+    }
+
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         var command: [String] = []
-        var name: String?
+        var options = Options()
         var nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch argument {
             case "--": command += arguments.takeRemaining()
-            case "--name": name = try arguments.value(of: argument)
+            case "--name": options.name = try arguments.value(of: argument)
+            case "--room": options.room = try arguments.value(of: argument)
+            case "--owner": options.owner = try arguments.value(of: argument)
             case _ where argument.hasPrefix("-") && argument != "-": return false
             default: command.append(argument)
             }
             return true
         }
+        guard options.room == nil || command.first == "send-image" else {
+            throw UsageError("--room applies only to send-image")
+        }
+        if let room = options.room, UniqueID(room) == nil {
+            throw UsageError("--room expects the ID of a room, which parley room list shows")
+        }
+        guard options.owner == nil || command == ["list"] || command == ["uploads"] else {
+            throw UsageError("--owner applies only to list and uploads")
+        }
         if nodes.nodes.isEmpty, NodeClient.environmentNodes == nil { try findNodes(&nodes) }
         guard command.isEmpty else {
-            guard name == nil || command[0] == "send-image" && command.count == 2 else {
+            guard options.name == nil || command[0] == "send-image" && command.count == 2 else {
                 throw UsageError("--name applies only to send-image with a single path")
             }
-            guard let code = try perform(command, name: name, nodes) else {
+            guard let code = try perform(command, options, nodes) else {
                 throw UsageError("unknown images command '\(command[0])'")
             }
             return code
@@ -85,7 +106,11 @@ enum ImagesCommand {
                     Output.error(
                         "parley: - is not allowed here: commands are read from standard input")
                     exitCode = 2
-                } else if let code = try perform(words, name: nil, nodes) {
+                } else if words.contains(where: { $0 == "--room" || $0.hasPrefix("--room=") }) {
+                    // As a path it would fail, but only after the others were sent without a room.
+                    Output.error("parley: --room works only on the command line")
+                    exitCode = 2
+                } else if let code = try perform(words, Options(), nodes) {
                     exitCode = code
                 } else {
                     print("Unknown command: \(SystemString.displayString(name)) (type 'help')")
@@ -122,7 +147,7 @@ enum ImagesCommand {
 
     /// Runs one command and returns its exit code; nil if the command is unknown.
     private static func perform(
-        _ words: [String], name: String?, _ nodes: NodeClient
+        _ words: [String], _ options: Options, _ nodes: NodeClient
     ) throws -> Int32? {
         func reportUsage(_ synopsis: String) -> Int32 {
             Output.error("Usage: \(synopsis)")
@@ -140,27 +165,13 @@ enum ImagesCommand {
         case ("send-image", 1...):
             var code: Int32 = 0
             for path in words.dropFirst().flatMap(expand) {
-                var uploader = ImageUploader(path, name: name, nodes)
+                var uploader = ImageUploader(path, name: options.name, room: options.room, nodes)
                 code = max(code, try uploader.send())
             }
             return code
         case ("send-image", _): return reportUsage("send-image <path>")
-        case ("list", 0):
-            return try nodes.list("/images", ["ID", "BYTES", "NAME"], of: "images") {
-                [
-                    $0.string("id") ?? "", "\($0.int64("length") ?? 0)", $0.string("name") ?? "",
-                ]
-            }
-        case ("uploads", 0):
-            return try nodes.list(
-                "/images?unfinished=true", ["ID", "BYTES", "OF", "NODES", "NAME"], of: "uploads"
-            ) {
-                [
-                    $0.string("id") ?? "", "\($0.int64("offset") ?? 0)",
-                    "\($0.int64("length") ?? 0)",
-                    ($0.strings("nodes") ?? []).joined(separator: ","), $0.string("name") ?? "",
-                ]
-            }
+        case ("list", 0): return try listImages(of: options.owner, nodes)
+        case ("uploads", 0): return try listUploads(of: options.owner, nodes)
         case ("get-image", 1...2):
             return try get(
                 try SystemString.validated(words[1]), to: words.dropFirst(2).first, nodes)
@@ -179,6 +190,34 @@ enum ImagesCommand {
             return reportUsage("\(words[0]), without '\(SystemString.displayString(words[1]))'")
         default: return nil
         }
+    }
+
+    private static func listImages(of owner: String?, _ nodes: NodeClient) throws -> Int32 {
+        let query = owner.map { "?owner=\(pathSegment($0))" } ?? ""
+        let header = ["ID", "BYTES", "OWNER", "ROOM", "NAME"]
+        return try nodes.list("/images" + query, header, of: "images") { image in
+            let isUnfinished = image.bool("complete") == false
+            let length = isUnfinished ? "unfinished" : "\(image.int64("length") ?? 0)"
+            return [image.string("id") ?? "", length] + ownerRoomAndName(of: image)
+        }
+    }
+
+    private static func listUploads(of owner: String?, _ nodes: NodeClient) throws -> Int32 {
+        let query = owner.map { "&owner=\(pathSegment($0))" } ?? ""
+        let header = ["ID", "BYTES", "OF", "NODES", "OWNER", "ROOM", "NAME"]
+        return try nodes.list("/images?unfinished=true" + query, header, of: "uploads") { upload in
+            let cells: [String] = [
+                upload.string("id") ?? "", "\(upload.int64("offset") ?? 0)",
+                "\(upload.int64("length") ?? 0)",
+                (upload.strings("nodes") ?? []).joined(separator: ","),
+            ]
+            return cells + ownerRoomAndName(of: upload)
+        }
+    }
+
+    /// A dash for a missing value keeps the fields in place for `awk`.
+    private static func ownerRoomAndName(of image: JSONReader) -> [String] {
+        [image.string("owner") ?? "-", image.string("room_id") ?? "-", image.string("name") ?? ""]
     }
 
     /// `Node 3` for `node3`.

@@ -8,8 +8,9 @@ enum JobCommand {
 
     static let synopsis = """
                parley queue jobs NAME [--state ready|delayed|active|dead|done]
-               parley queue job NAME ID [--wait TIME]
-               parley queue cancel|retry NAME ID
+               parley queue job NAME (ID | --key KEY) [--wait TIME]
+               parley queue cancel NAME (ID | --key KEY)
+               parley queue retry NAME ID
                parley queue pause|resume|settings NAME
                parley queue limit NAME COUNT|none [--per TIME]
         """
@@ -18,7 +19,8 @@ enum JobCommand {
         jobs      list the jobs in one state (default ready)
         job       show one job; times are in seconds. With --wait, wait for its end, and exit with
                   code 1 unless it is done
-        cancel    remove a job; a worker that holds it is told when it next extends it
+        cancel    remove a job; a worker that holds it is told when it next extends it.
+                  With --key, also remove the job that was to run after it
         retry     make a dead letter ready again
         pause     deliver nothing until resume; sending still works
         limit     deliver at most COUNT jobs in --per (default 1s), to all workers together
@@ -28,11 +30,13 @@ enum JobCommand {
     static func run(_ action: String, _ arguments: inout Arguments) throws -> Int32 {
         var positional: [String] = []
         var state = "ready"
+        var key: String?
         var maxWait = Interval.zero
         var settings = RequestFields()
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch (action, argument) {
             case ("jobs", "--state"): state = try arguments.value(of: argument)
+            case ("job", "--key"), ("cancel", "--key"): key = try arguments.value(of: argument)
             case ("job", "--wait"):
                 maxWait = try arguments.duration(of: argument, upTo: .seconds(3_600))
             case ("limit", "--per"):
@@ -44,17 +48,25 @@ enum JobCommand {
             return true
         }
         if positional.count == 2 { positional[1] = positional[1].withoutSurroundingSpace }
+        if let key { positional.append(key) }
         try positional.forEach(RequestFields.checkSegment)
         let queue = "/queue/\(pathSegment(positional.first ?? ""))"
-        let job = "\(queue)/messages/\(pathSegment(positional.last ?? ""))"
+        let jobs = queue + (key == nil ? "/messages" : "/keys")
+        let job = "\(jobs)/\(pathSegment(positional.last ?? ""))"
         switch (action, positional.count) {
         case ("jobs", 1):
             return try nodes.list(
                 "\(queue)/messages?limit=100&state=\(pathSegment(state))", of: "messages",
                 columns: [
-                    "ID": "id", "DELIVERIES": "deliveries", "GROUP": "group", "MESSAGE": "message",
-                    "ERROR": "error",
+                    "ID": "id", "DELIVERIES": "deliveries", "KEY": "key", "GROUP": "group",
+                    "MESSAGE": "message", "ERROR": "error",
                 ])
+        case ("job", 2) where key != nil && maxWait > .zero:
+            // A job loses its key when it ends, so nodes wait only by ID.
+            let found = try nodes.request("GET", job)
+            guard found.status == .ok else { return try nodes.show(found) { _ in "" } }
+            let id = pathSegment(JSONObject(found.body).cell("id"))
+            return try show("\(queue)/messages/\(id)", within: maxWait, nodes)
         case ("job", 2): return try show(job, within: maxWait, nodes)
         case ("cancel", 2): return try nodes.show("DELETE", job) { _ in "" }
         case ("retry", 2): return try nodes.show("POST", job + "/retry") { _ in "" }
@@ -70,8 +82,10 @@ enum JobCommand {
             try settings.add("rate", json: rate)
             // The node would keep the period of an earlier limit.
             if rate != "null", !settings.has("per") { settings.add("per", seconds: .seconds(1)) }
-        case ("job", _), ("cancel", _), ("retry", _):
-            throw UsageError("\(action) expects a queue name and a job ID")
+        case ("job", _), ("cancel", _):
+            throw UsageError(
+                "\(action) expects a queue name and a job ID, or --key instead of the ID")
+        case ("retry", _): throw UsageError("retry expects a queue name and a job ID")
         case ("limit", _): throw UsageError("limit expects a queue name and a number of jobs")
         default: throw UsageError("\(action) expects a queue name")
         }
@@ -92,9 +106,9 @@ enum JobCommand {
                     + Output.sanitized("\(worker): \(failure.cell("error"))\(trace)")
             }
             return job.lines([
-                "id", "state", "message", "group", "schedule", "deliveries", "attempts", "age",
-                "started_ago", "finished_ago", "due_in", "progress", "result", "result_dropped",
-                "error",
+                "id", "key", "state", "message", "group", "schedule", "deliveries", "attempts",
+                "age", "started_ago", "finished_ago", "due_in", "at", "progress", "result",
+                "result_dropped", "error",
             ]) + failures.joined()
         }
         guard code == 0, maxWait > .zero else { return code }

@@ -37,6 +37,7 @@ extension HTTPResponse {
     private static let signatures = [
         ("/lock/", "lock_name"), ("/queue/", "queue"), ("/cache/", "key"), ("/registers/", "key"),
         ("/batch", "answers"), ("/images", "next"), ("/rooms/", "room_id"), ("/rooms", "rooms"),
+        ("/users/", "rooms"),
     ]
 
     private func hasSignature(of path: String) -> Bool {

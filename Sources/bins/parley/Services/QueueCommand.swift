@@ -8,7 +8,8 @@ import TerminalClient
 /// `parley queue`: sends, receives and acknowledges messages.
 enum QueueCommand {
     static let usage = """
-        usage: parley queue send NAME [JSON] [--delay TIME] [job options]
+        usage: parley queue send NAME [JSON] [--delay TIME | --at DATE] [--key KEY [--replace]]
+                                 [job options]
                parley queue receive NAME [--wait TIME] [--visibility TIME] [--max N]
                parley queue ack NAME RECEIPT [--result JSON]
                parley queue nack NAME RECEIPT [--error TEXT] [--trace TEXT] [--worker NAME]
@@ -34,6 +35,9 @@ enum QueueCommand {
 
         For JSON or TEXT, - reads standard input.
 
+          --at DATE           not before this time, such as 2027-01-31T09:00:00Z
+          --key KEY           name the job until it ends. If a job has the key, send nothing and print its ID
+          --replace           replace that job instead, or if it is running, run this one after it
         \(JobOptions.usage)
 
         \(NodeClient.usage)
@@ -51,10 +55,15 @@ enum QueueCommand {
         var refunds = false
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch (action, argument) {
-            case ("send", "--delay"), ("nack", "--delay"), ("receive", "--visibility"),
-                ("extend", "--visibility"):
+            case ("send", "--delay"), ("nack", "--delay"):
+                let time = try arguments.duration(of: argument, upTo: Queues.maxJobDelay)
+                query.append("delay=\(time.inSeconds)")
+            case ("send", "--at"), ("send", "--key"):
+                job.fields.add("\(argument.dropFirst(2))", text: try arguments.value(of: argument))
+            case ("send", "--replace"): job.fields.add("replace", text: "true")
+            case ("receive", "--visibility"), ("extend", "--visibility"):
                 let time = try arguments.duration(of: argument, upTo: .seconds(7 * 86_400))
-                query.append("\(argument.dropFirst(2))=\(time.inSeconds)")
+                query.append("visibility=\(time.inSeconds)")
             case ("receive", "--wait"):
                 maxWait = try arguments.duration(of: argument, upTo: .seconds(3_600))
             case ("receive", "--max"):
@@ -151,6 +160,8 @@ enum QueueCommand {
                 let response = try nodes.request("POST", target, message)
                 // A proxy returns 502 or 504 when the node behind it has failed.
                 guard [502, 504].contains(response.status.code), NodeClient.now < deadline else {
+                    // A retry may be a duplicate of its own first attempt.
+                    if unknownReason == nil, !nodes.isJSON { reportDuplicate(response) }
                     return response
                 }
                 unknownReason = response.detail
@@ -161,6 +172,13 @@ enum QueueCommand {
             }
             usleep(200_000)
         }
+    }
+
+    private static func reportDuplicate(_ response: HTTPResponse) {
+        guard response.status == .ok else { return }
+        let answer = JSONObject(response.body)
+        guard answer.cell("duplicate") == "true" else { return }
+        Output.error("parley: job \(answer.cell("id")) has this key, so no other was sent")
     }
 
     /// Sends each line of standard input as soon as it arrives.

@@ -28,6 +28,12 @@ struct RequestFields {
         add(name, "\(seconds.inSeconds)", isJSON: true)
     }
 
+    mutating func add(_ name: String, list: [String]) {
+        var writer = JSONWriter()
+        writer.value(list)
+        add(name, String(decoding: writer.bytes, as: UTF8.self), isJSON: true)
+    }
+
     /// The value is sent as typed, so that numbers keep their digits.
     mutating func add(_ name: String, json: String) throws(UsageError) {
         let json = try data(json)
@@ -55,16 +61,20 @@ struct RequestFields {
     }
 }
 
-/// The options of a job, whether it is sent directly or by a schedule.
+/// The options of a job, whether it is sent directly, by a schedule or by a source.
 struct JobOptions {
     var fields = RequestFields()
 
     static let usage = """
+        \(usageWithoutGroup)
+          --group NAME        the jobs of a group run one at a time, in order
+        """
+
+    static let usageWithoutGroup = """
           --priority 0-9      higher priorities are delivered first (default 0)
           --attempts N        deliveries before the job becomes a dead letter (default 5)
           --backoff TIME      wait this long after the first failure, and twice as long after each further one
           --time-limit TIME   end a delivery after this time, even if it is extended
-          --group NAME        the jobs of a group run one at a time, in order
           --keep TIME         keep the finished job and its result for this time
         """
 

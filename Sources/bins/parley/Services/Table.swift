@@ -75,7 +75,8 @@ extension NodeClient {
         }
     }
 
-    private func list(
+    /// Like `list(_:_:of:_:)`, but `addRows` gets each page, both parsed and as bytes.
+    func list(
         _ path: String, _ header: [String], addRows: (JSONReader, [UInt8], inout Table) -> Void
     ) throws -> Int32 {
         guard !isJSON else { return try show("GET", path) { _ in "" } }
