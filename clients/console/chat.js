@@ -5,14 +5,16 @@ import { confirmUser, statusOf, store, stored, tokenUser } from "./access.js";
 import { Conversation, visit } from "./conversation.js";
 import { element, h } from "./dom.js";
 import { number } from "./format.js";
-import { discountRequest, hasChatRoutes, parley } from "./nodes.js";
-import { action, link, errorMessage, formValue } from "./page.js";
+import { inboxCard, inboxView, roomLink } from "./inbox.js";
+import { discountRequest, hasChatRoutes, hasRoles, parley } from "./nodes.js";
+import { action, confirmed, link, errorMessage, formValue } from "./page.js";
 import { badge, card, empty, field, listCard, nodeOption, table } from "./parts.js";
 
 /**
  * @typedef {import("./page.js").Route} Route
  * @typedef {import("../javascript/index.js").RoomInfo} RoomInfo
  * @typedef {import("../javascript/index.js").Message} Message
+ * @typedef {import("../javascript/index.js").Role} Role
  */
 
 const ROOMS_PER_PAGE = 50;
@@ -25,7 +27,11 @@ let chosenName = stored("user");
 const userName = () => tokenUser() || chosenName;
 
 /** @param {Route} route */
-export const chatView = (route) => (route.name ? oneRoom(route) : allRooms(route));
+export function chatView(route) {
+  const user = route.query.get("inbox");
+  if (route.name) return oneRoom(route);
+  return user ? inboxView(route, user) : allRooms(route);
+}
 
 const NAME = { required: true, maxlength: 100, pattern: String.raw`.*\S.*` };
 
@@ -78,10 +84,7 @@ function allRooms(route) {
   const row = (room) => ({
     key: room.id,
     cells: [
-      [
-        h("a", { href: link("chat", room.name) }, room.name),
-        room.private && [" ", badge("private")],
-      ],
+      roomLink(room),
       room.description || "–",
       room.creator,
       number(room.memberCount),
@@ -103,7 +106,9 @@ function allRooms(route) {
       return { items: rooms.slice(0, ROOMS_PER_PAGE), next: rooms[ROOMS_PER_PAGE]?.name ?? "" };
     },
     draw: (page) => [
-      card("Open a room", "It is created if it does not exist", roomForm()),
+      h("div.halves", {},
+        card("Open a room", "It is created if it does not exist", roomForm()),
+        hasRoles() && inboxCard()),
       listCard("Rooms", route, page,
         table(["Room", "Description", "Created by", "#Members"], page.items.map(row)),
         empty("There are no rooms", "Open one above, or from a terminal:",
@@ -118,8 +123,10 @@ function allRooms(route) {
  */
 function oneRoom({ name }) {
   const conversation = new Conversation(name);
-  /** @type {string[] | undefined} Who may use the room, if it is private. */
-  let users;
+  /** @type {Map<string, Role> | undefined} Who may use the room, if it is private. */
+  let roles;
+  /** @type {boolean | undefined} No event announces a change, so it is polled. */
+  let isClosed;
   return {
     title: name,
     async load(signal) {
@@ -129,24 +136,29 @@ function oneRoom({ name }) {
       const { id = "", state, private: isPrivate } = conversation.room ?? {};
       if (isPrivate && state === "joined") {
         discountRequest();
-        users = await parley.chat.users(id, { signal, timeout: 4 });
+        roles = await parley.chat.roles(id, { signal, timeout: 4 });
+      }
+      if (state === "joined" && !conversation.mustJoin && hasRoles()) {
+        discountRequest();
+        isClosed = (await parley.chat.getRoom(id, { signal, timeout: 4 })).closed;
       }
       return conversation;
     },
-    draw: () => room(conversation, users),
+    draw: () => room(conversation, roles, isClosed),
     close: () => conversation.leave(),
   };
 }
 
 /**
  * @param {Conversation} conversation
- * @param {string[] | undefined} users
+ * @param {Map<string, Role> | undefined} roles
+ * @param {boolean | undefined} isClosed Undefined if that is not known.
  */
-function room(conversation, users) {
+function room(conversation, roles, isClosed) {
   if (!conversation.room) {
     return card("Join this room", "It cannot be watched without joining", nameForm("Join"));
   }
-  const { state, error, members } = conversation.room;
+  const { id = "", state, error, members } = conversation.room;
   if (statusOf(error) === 404 && conversation.messages.length === 0) return noRoom(conversation);
   const hasEnded = state === "deleted" || (state === "closed" && statusOf(error) !== 401);
   const stateBadge = state === "joined"
@@ -154,12 +166,59 @@ function room(conversation, users) {
     : badge(state, state === "connecting" ? "warn" : "bad");
   return h("div.room", {},
     card("Messages",
-      [conversation.room.private && badge("private"), h("span", { role: "status" }, stateBadge)],
+      h("div.buttons", {},
+        conversation.room.private && badge("private"),
+        h("span", { role: "status" }, stateBadge),
+        isClosed !== undefined && !hasEnded &&
+          h("button.small", { onclick: action(() => setClosed(id, !isClosed)) },
+            isClosed ? "Reopen the room" : "Close the room")),
       log(conversation),
       hasEnded
         ? h("p.problem", { role: "alert" }, error ? errorMessage(error) : "The room was deleted.")
+        : isClosed
+        ? h("p.notice.warn", {}, h("b", {}, "This room is closed. "), "Nobody can write in it.")
         : userName() ? composer(conversation) : nameForm("Write")),
-    h("div.view", {}, people("Members", members), users && people("Allowed users", users)));
+    h("div.view", {},
+      people("Members", members),
+      roles && people("Allowed users", [...roles.keys()], roles),
+      roles && !hasEnded && hasRoles() && roleCard(id)));
+}
+
+/**
+ * @param {string} id
+ * @param {boolean} isClosed
+ */
+async function setClosed(id, isClosed) {
+  await (isClosed ? parley.chat.closeRoom(id) : parley.chat.reopenRoom(id));
+  return `${isClosed ? "Closed" : "Reopened"} the room.`;
+}
+
+/** @param {string} id */
+function roleCard(id) {
+  const onsubmit = action(async (form) => {
+    const [user, role] = [formValue(form, "user"), /** @type {Role} */ (formValue(form, "role"))];
+    await parley.chat.addUser(id, user, { role });
+    form.reset();
+    return `${user} now has the role ${role}.`;
+  });
+  const onclick = action(async ({ form }) => {
+    if (!form.reportValidity()) return;
+    const user = formValue(form, "user");
+    if (!await confirmed(`Remove ${user}?`, "They can no longer read the room.", "Remove")) return;
+    await parley.chat.removeUser(id, user);
+    form.reset();
+    return `Removed ${user}.`;
+  });
+  return card("Add or change a user", null,
+    h("form.row", { onsubmit },
+      field("User", { name: "user", required: true }),
+      h("label.field", {}, h("span", {}, "Role"),
+        h("select", { name: "role" },
+          h("option", { value: "reader" }, "reader: cannot post"),
+          h("option", { value: "poster" }, "poster: cannot edit"),
+          h("option", { value: "editor" }, "editor"))),
+      h("button", {}, "Set the role"),
+      h("button.danger", { type: "button", onclick }, "Remove")));
 }
 
 /** @param {Conversation} conversation */
@@ -196,13 +255,17 @@ function composer(conversation) {
 /**
  * @param {string} title
  * @param {readonly string[]} names
+ * @param {Map<string, Role>} [roles]
  */
-const people = (title, names) =>
+const people = (title, names, roles) =>
   card(title, number(names.length),
     h("ul.members", { "aria-label": title }, [...new Set(names)].slice(0, MEMBERS_SHOWN).map(
-      (name) => h("li", { key: name }, avatar(name), name))),
+      (name) => h("li", { key: name }, avatar(name), name, roleBadge(roles?.get(name))))),
     names.length > MEMBERS_SHOWN &&
       h("p.note", {}, `and ${number(names.length - MEMBERS_SHOWN)} more`));
+
+/** @param {Role} role */
+const roleBadge = (role = "editor") => role !== "editor" && badge(role);
 
 /**
  * The style sheet keeps the log scrolled to the bottom, unless the user has scrolled up.

@@ -34,6 +34,13 @@ export function duration(seconds) {
 }
 
 /**
+ * In the browser's time zone.
+ * @param {string} time
+ */
+export const localTime = (time) =>
+  new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });
+
+/**
  * Quotes a string as one shell word.
  * @param {string} text
  */

@@ -3,15 +3,16 @@
 import { checkUnauthorized } from "./access.js";
 import { element, h } from "./dom.js";
 import { bytes, shellQuote } from "./format.js";
-import { parley, read } from "./nodes.js";
-import { action, confirmed, link, errorMessage, redraw, refresh } from "./page.js";
-import { badge, card, empty, nodeOption, pager, readPage } from "./parts.js";
+import { discountRequest, hasRoles, parley, read } from "./nodes.js";
+import { action, confirmed, link, errorMessage, formValue, redraw, refresh } from "./page.js";
+import { badge, card, empty, field, nodeOption, pager, readPage } from "./parts.js";
 import { Previews } from "./previews.js";
 
 /**
  * @typedef {import("./page.js").Route} Route
  * @typedef {import("./previews.js").Picture} Picture
- * @typedef {{key: number, file: File, done: number, id?: string, error?: string}} Upload
+ * @typedef {{key: number, file: File, room: string, done: number, id?: string,
+ *   error?: string}} Upload
  */
 
 /** A download is buffered in the page's memory. */
@@ -33,38 +34,82 @@ addEventListener("beforeunload", (event) => {
 });
 
 /** @param {Route} route */
-export const imagesView = (route) => (route.name ? oneImage(route.name) : gallery(route));
+export function imagesView(route) {
+  const owner = route.query.get("owner") ?? "";
+  return route.name ? oneImage(route.name, owner) : gallery(route, owner);
+}
+
+/** Looks up the name of each room once. It is empty until then, and if the lookup fails. */
+function roomNames() {
+  /** @type {Map<string, string>} */
+  const names = new Map();
+  /** @param {string} id */
+  return (id) => {
+    if (!names.has(id)) {
+      names.set(id, "");
+      discountRequest();
+      parley.chat.getRoom(id).then(({ name }) => names.set(id, name), () => {}).then(redraw);
+    }
+    return names.get(id);
+  };
+}
 
 /**
  * @param {Route} route
+ * @param {string} owner Empty for the images of all.
  * @returns {import("./page.js").View<import("./parts.js").Page<Picture>>}
  */
-function gallery(route) {
+function gallery(route, owner) {
   const previews = new Previews(400);
+  const roomName = roomNames();
   /** @param {Picture} picture */
   const tile = (picture) =>
-    h("li", { key: picture.id }, h("a", { href: link("images", picture.id) },
+    h("li", { key: picture.id }, h("a", { href: link("images", picture.id, { owner }) },
       previews.frame(picture, ""),
       h("span.name", {}, picture.name || picture.id),
-      h("span.note", {}, bytes(picture.length))));
+      h("span.note", {}, bytes(picture.length)),
+      picture.owner && h("span.note.excerpt", {}, `by ${picture.owner}`),
+      picture.room_id &&
+        h("span.note.excerpt", {}, `in ${roomName(picture.room_id) || picture.room_id}`)));
   return {
     title: "Images",
     load(signal) {
       previews.resume();
-      return readPage({ id: "image.list", items: "images", key: "id", size: 24 }, route, signal);
+      const list = { id: "image.list", items: "images", key: "id", size: 24 };
+      return readPage({ ...list, owner: owner || undefined }, route, signal);
     },
     draw: (page) => [
       dropZone(),
       uploads.length > 0 && uploadList(),
-      card("Stored images", null,
+      card("Stored images", ownerForm(owner),
         page.items.length > 0
           ? h("ul.gallery", {}, page.items.map(tile))
+          : owner
+          ? empty("Nothing found", "An owner is written as ISSUER/USER, such as web/ann.")
           : empty("There are no images", "Drop one above, or send it from a shell:",
             `parley images send-image cat.png ${nodeOption()}`),
         pager(route, page)),
     ],
     close: () => previews.close(),
   };
+}
+
+/** @param {string} owner */
+function ownerForm(owner) {
+  const onsubmit = action((form) => {
+    location.hash = link("images", "", { owner: formValue(form, "owner") });
+  });
+  return h("form.search", { role: "search", onsubmit },
+    h("input", {
+      name: "owner",
+      type: "search",
+      value: owner,
+      placeholder: "Owner: issuer/user",
+      "aria-label": "Owner",
+      autocomplete: "off",
+      autocapitalize: "off",
+    }),
+    h("button", {}, "Find"));
 }
 
 let isDragging = false;
@@ -89,6 +134,8 @@ function dropZone() {
   return h("div.drop", { class: isDragging && "over", ...handlers },
     h("p", {}, h("b", {}, "Drop images here"), " to upload them, or"),
     h("button", { onclick: () => element("files").click() }, "Choose files"),
+    // An older node would ignore the room, and store an ordinary image.
+    hasRoles() && field("Attach them to the room", { id: "room", placeholder: "none" }),
     h("input", { id: "files", type: "file", multiple: true, hidden: true, onchange }));
 }
 
@@ -97,9 +144,10 @@ function dropZone() {
  * @param {File[]} files
  */
 function upload(files) {
+  const room = /** @type {HTMLInputElement | null} */ (element("room"))?.value ?? "";
   for (const file of files) {
     /** @type {Upload} */
-    const entry = { key: uploadCount++, file, done: 0 };
+    const entry = { key: uploadCount++, file, room, done: 0 };
     uploads.push(entry);
     lastUpload = lastUpload.then(() => transfer(entry));
   }
@@ -114,7 +162,9 @@ async function transfer(entry) {
     redraw();
   };
   try {
-    entry.id = await parley.upload(entry.file, { progress, timeout: 60 });
+    const room = entry.room ? await parley.chat.findRoom(entry.room) : undefined;
+    if (entry.room && !room) throw new Error("There is no such room.");
+    entry.id = await parley.upload(entry.file, { room: room?.id, progress, timeout: 60 });
   } catch (error) {
     checkUnauthorized(error);
     entry.error = errorMessage(error);
@@ -129,10 +179,10 @@ function uploadList() {
   };
   return card("Uploads",
     uploads.some(isFinished) && h("button", { onclick: clear }, "Clear the list"),
-    h("ul.uploads", { "aria-live": "polite" }, uploads.map(({ key, file, done, id, error }) =>
+    h("ul.uploads", { "aria-live": "polite" }, uploads.map(({ key, file, room, done, id, error }) =>
       h("li", { key },
         h("span.name", {}, id ? h("a", { href: link("images", id) }, file.name) : file.name),
-        h("span.note", {}, bytes(file.size)),
+        h("span.note", {}, bytes(file.size), room && ` in ${room}`),
         id && badge("stored", "good"),
         error && h("span.problem", {}, error),
         !id && !error &&
@@ -141,15 +191,22 @@ function uploadList() {
 
 /**
  * @param {string} id
+ * @param {string} owner Only the list of an owner has unfinished uploads.
  * @returns {import("./page.js").View<Picture | null>}
  */
-function oneImage(id) {
+function oneImage(id, owner) {
   const previews = new Previews(1600);
+  const roomName = roomNames();
+  /** @param {string} room */
+  const roomLink = (room, name = roomName(room)) =>
+    name ? h("a", { href: link("chat", name) }, name) : room;
   return {
     title: "Image",
     async load(signal) {
       previews.resume();
-      const { images: [first] } = await read("image.list", undefined, { after: id, signal });
+      const { images: [first] } = await read("image.list", undefined, {
+        after: id, owner: owner || undefined, signal,
+      });
       if (first?.id !== id) return null;
       this.title = first.name || id;
       return first;
@@ -162,10 +219,14 @@ function oneImage(id) {
       const file = shellQuote(picture.name.replace(/^.*\//, "") || id);
       return card("Preview",
         h("div.buttons", {},
-          picture.length <= MAX_DOWNLOAD_SIZE &&
+          picture.complete !== false && picture.length <= MAX_DOWNLOAD_SIZE &&
             h("button", { onclick: action(() => download(picture)) }, "Download"),
-          h("button.danger", { onclick: action(() => remove(picture)) }, "Delete the image")),
+          h("button.danger", { onclick: action(() => remove(picture, owner)) },
+            "Delete the image")),
         h("div.large", {}, previews.frame(picture, `Preview of ${picture.name || id}`)),
+        picture.owner && h("p", {}, "Uploaded by ",
+          h("a", { href: link("images", "", { owner: picture.owner }) }, picture.owner)),
+        picture.room_id && h("p", {}, "Attached to the room ", roomLink(picture.room_id)),
         h("p.note", {}, `${bytes(picture.length)}. From a shell: `,
           h("code", {}, `parley images get-image ${id} ${file} ${nodeOption()}`)));
     },
@@ -182,11 +243,14 @@ async function download({ id, name }) {
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
-/** @param {Picture} picture */
-async function remove({ id, name }) {
+/**
+ * @param {Picture} picture
+ * @param {string} owner The list to return to.
+ */
+async function remove({ id, name }, owner) {
   if (!await confirmed(`Delete ${name || id}?`, "All nodes will remove it.", "Delete")) return;
   await parley.deleteImage(id);
   uploads = uploads.filter((each) => each.id !== id);
-  location.hash = link("images");
+  location.hash = link("images", "", { owner });
   return `Deleted ${name || id}.`;
 }

@@ -2,10 +2,10 @@
 
 import { statusOf } from "./access.js";
 import { h } from "./dom.js";
-import { duration, number } from "./format.js";
+import { duration, localTime, number } from "./format.js";
 import { parley, read } from "./nodes.js";
-import { action, confirmed, errorMessage, link } from "./page.js";
-import { badge, card, empty, longText, table, tiles } from "./parts.js";
+import { action, confirmed, errorMessage, formValue, link } from "./page.js";
+import { badge, card, empty, field, longText, table, tiles } from "./parts.js";
 
 /**
  * @typedef {import("./page.js").Route} Route
@@ -22,6 +22,8 @@ import { badge, card, empty, longText, table, tiles } from "./parts.js";
  * @property {number} deliveries
  * @property {number} attempts
  * @property {number} priority
+ * @property {string} [key]
+ * @property {string} [at]
  * @property {string | null} group
  * @property {string | null} schedule
  * @property {number} age
@@ -124,6 +126,7 @@ export function jobTable({ name, query }, state, { jobs, next, problem }) {
   const all = [
     ["Job", (job) => (problem ? `#${job.id}` : jobLink(name, job.id)), true],
     ["Message", (job) => excerpt(job.message), true],
+    ["Key", (job) => job.key ?? "–", jobs.some((job) => job.key)],
     ["Group", (job) => job.group ?? "–", jobs.some((job) => job.group)],
     ["Last error", (job) => h("span.excerpt.problem", {}, job.error), jobs.some((job) => job.error)],
     ["#Deliveries", (job) => number(job.deliveries), true],
@@ -168,7 +171,7 @@ export function oneJob(queue, id) {
  */
 function details(job, back) {
   const { label, tone, due } = STATES[job.state];
-  /** @type {[string, Content][]} */
+  /** @type {[string, Content, Content?][]} */
   const facts = [
     ["State", badge(label, tone)],
     ["Deliveries", `${number(job.deliveries)} of ${number(job.attempts)}`],
@@ -176,7 +179,7 @@ function details(job, back) {
     ["Last started", ago(job.started_ago)],
     job.finished_ago === null ? ["Priority", job.priority] : ["Finished", ago(job.finished_ago)],
   ];
-  if (due) facts.push([due, duration(job.due_in)]);
+  if (due) facts.push([due, duration(job.due_in), job.at && localTime(job.at)]);
   const traced = job.history.filter(({ trace }) => trace).pop();
   /**
    * @param {string} title
@@ -194,7 +197,11 @@ function details(job, back) {
     traced?.trace &&
       card("Stack trace", `Delivery ${traced.delivery}`, longText(traced.trace, "Stack trace")),
     card("Message",
-      [job.group && badge(`group ${job.group}`), job.schedule && badge(`schedule ${job.schedule}`)],
+      [
+        job.key && badge(`key ${job.key}`),
+        job.group && badge(`group ${job.group}`),
+        job.schedule && badge(`schedule ${job.schedule}`),
+      ],
       longText(JSON.stringify(job.message, null, 2), "Message")),
     json("Progress", job.progress),
     json("Result", job.result),
@@ -233,4 +240,36 @@ async function cancel(job) {
   await parley.call("queue.cancel", queue, { id });
   location.hash = link("queues", queue, { state: job.state });
   return `Removed job #${id}.`;
+}
+
+/** @param {string} queue */
+export const keyCard = (queue) =>
+  card("Jobs by key", null,
+    h("form.row", { onsubmit: action((form) => findByKey(queue, formValue(form, "key"))) },
+      field("Key of an unfinished job", { name: "key", required: true }),
+      h("button", {}, "Find"),
+      h("button.danger", { type: "button", onclick: action(({ form }) => cancelByKey(queue, form)) },
+        "Cancel by key")));
+
+/**
+ * @param {string} queue
+ * @param {string} key
+ */
+async function findByKey(queue, key) {
+  const { id } = await parley.call("queue.jobByKey", queue, { key });
+  location.hash = link("queues", queue, { job: id });
+}
+
+/**
+ * @param {string} queue
+ * @param {HTMLFormElement} form
+ */
+async function cancelByKey(queue, form) {
+  if (!form.reportValidity()) return;
+  const key = formValue(form, "key");
+  const text = "This also removes the job that was to run after it, and cannot be undone.";
+  if (!await confirmed(`Cancel the job ${key}?`, text, "Remove the job")) return;
+  await parley.call("queue.cancelByKey", queue, { key });
+  form.reset();
+  return `Removed the job ${key}.`;
 }

@@ -117,6 +117,9 @@ export const statuses = () => answering().flatMap((each) => each.status ?? []);
 /** False during a rolling update from a release that has chat only over WebSocket. */
 export const hasChatRoutes = () => lowestVersion >= 13;
 
+/** False until all members know roles, closed rooms, inboxes and attachments. */
+export const hasRoles = () => lowestVersion >= 17;
+
 /** The lowest cluster version that the nodes reported when any of them last answered. */
 let lowestVersion = Infinity;
 

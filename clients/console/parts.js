@@ -91,15 +91,17 @@ export function longText(text, label) {
 
 /**
  * Reads the page of a sorted list that the route's `prefix` and `from` select.
- * @param {{id: string, items: string, key: string, name?: string, size?: number}} list
+ * @param {{id: string, items: string, key: string, name?: string, size?: number,
+ *   owner?: string}} list
  *   The operation, the field of its answer that has the items, and the field that orders them.
  * @param {Route} route
  * @param {AbortSignal} signal
  * @returns {Promise<Page<any>>}
  */
-export async function readPage({ id, items, key, name, size = 50 }, { query }, signal) {
+export async function readPage({ id, items, key, name, size = 50, owner }, { query }, signal) {
   const prefix = query.get("prefix") ?? "";
-  const answer = await read(id, name, { after: query.get("from") || prefix || undefined, signal });
+  const after = query.get("from") || prefix || undefined;
+  const answer = await read(id, name, { after, owner, signal });
   /** @type {Record<string, string>[]} */
   const found = answer[items].filter((/** @type {any} */ item) => item[key].startsWith(prefix));
   const next = found[size]?.[key] ?? answer.next ?? "";
@@ -112,10 +114,11 @@ export async function readPage({ id, items, key, name, size = 50 }, { query }, s
  * @param {Page<unknown>} page
  */
 export function pager({ view, name, query }, { next }) {
-  const prefix = query.get("prefix") ?? "";
+  /** @param {string} from */
+  const href = (from) => link(view, name, { ...Object.fromEntries(query), from });
   return (next || query.has("from")) && h("nav.pager", { "aria-label": "Pages" },
-    query.has("from") && h("a.button", { href: link(view, name, { prefix }) }, "First page"),
-    next && h("a.button", { href: link(view, name, { prefix, from: next }) }, "Next page"));
+    query.has("from") && h("a.button", { href: href("") }, "First page"),
+    next && h("a.button", { href: href(next) }, "Next page"));
 }
 
 /**
@@ -129,7 +132,8 @@ export function pager({ view, name, query }, { next }) {
 export function listCard(title, route, page, content, whenEmpty) {
   const isFiltered = route.query.has("prefix") || route.query.has("from");
   const onsubmit = action((form) => {
-    location.hash = link(route.view, "", { prefix: formValue(form, "prefix") });
+    const query = { ...Object.fromEntries(route.query), from: "" };
+    location.hash = link(route.view, "", { ...query, prefix: formValue(form, "prefix") });
   });
   const search = h("form.search", { role: "search", onsubmit },
     h("input", {

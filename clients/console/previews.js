@@ -6,7 +6,10 @@ import { h } from "./dom.js";
 import { addressInUse, discountRequest, parley } from "./nodes.js";
 import { redraw } from "./page.js";
 
-/** @typedef {{id: string, name: string, length: number}} Picture */
+/**
+ * @typedef {{id: string, name: string, length: number, complete?: boolean, owner?: string | null,
+ *   room_id?: string | null}} Picture
+ */
 
 const MAX_BYTES = 16 << 20;
 const MAX_PIXELS = 64e6;
@@ -44,6 +47,7 @@ export class Previews {
    * @param {string} alt
    */
   frame(picture, alt) {
+    if (picture.complete === false) return h("div.preview", {}, "Unfinished upload");
     const isLarge = picture.length > MAX_BYTES;
     const { url, placeholder } = this.#previews.get(picture.id) ?? {};
     /** @param {Element} frame */

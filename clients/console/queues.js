@@ -1,8 +1,8 @@
-// All queues, and one queue with its jobs, schedules and settings.
+// All queues, and one queue with its jobs, schedules, sources and settings.
 
 import { h } from "./dom.js";
 import { bytes, pluralize, duration, number, shellQuote } from "./format.js";
-import { jobReader, jobTable, oneJob, STATES, states } from "./jobs.js";
+import { jobReader, jobTable, keyCard, oneJob, STATES, states } from "./jobs.js";
 import { parley, read } from "./nodes.js";
 import { action, confirmed, link, formValue } from "./page.js";
 import {
@@ -10,12 +10,14 @@ import {
 } from "./parts.js";
 import { QueueRates } from "./queue-rates.js";
 import { schedulesCard } from "./schedules.js";
+import { sourcesCard } from "./sources.js";
 
 /**
  * @typedef {import("./page.js").Route} Route
  * @typedef {import("./jobs.js").State} State
  * @typedef {import("./jobs.js").JobPage} JobPage
  * @typedef {import("./schedules.js").Schedule} Schedule
+ * @typedef {import("./sources.js").Source} Source
  * @typedef {Statistics & import("./queue-rates.js").Counters} Queue
  * @typedef {object} Statistics
  * @property {number} depth
@@ -27,6 +29,7 @@ import { schedulesCard } from "./schedules.js";
  * @property {number | null} oldest_ready_age
  * @property {number} bytes
  * @property {number} schedules
+ * @property {number} sources
  * @property {boolean} paused
  * @property {number | null} rate
  * @property {number | null} per
@@ -98,7 +101,7 @@ function allQueues(route) {
 
 /**
  * @param {Route} route
- * @returns {import("./page.js").View<[Queue, State, JobPage, Schedule[]]>}
+ * @returns {import("./page.js").View<[Queue, State, JobPage, Schedule[], Source[]]>}
  */
 function oneQueue(route) {
   const { name } = route;
@@ -118,9 +121,12 @@ function oneQueue(route) {
       const { schedules } = queue.schedules > 0 && !jobs.problem
         ? await read("queue.schedules", name, { signal })
         : { schedules: [] };
-      return [queue, state, jobs, schedules];
+      const { sources } = queue.sources > 0 && !jobs.problem
+        ? await read("queue.sources", name, { signal })
+        : { sources: [] };
+      return [queue, state, jobs, schedules, sources];
     },
-    draw: ([queue, state, jobs, schedules]) => [
+    draw: ([queue, state, jobs, schedules, sources]) => [
       queue.paused && h("p.notice.warn", {}, h("b", {}, "This queue is paused. "),
         "It accepts jobs, but delivers none."),
       tiles([
@@ -137,10 +143,13 @@ function oneQueue(route) {
         tabs(queue, state),
         jobTable(route, state, jobs)),
       queue.schedules > 0 && schedulesCard(name, queue.schedules, schedules),
+      queue.sources > 0 && sourcesCard(name, queue.sources, sources),
       h("div.halves", {}, sendCard(name), settingsCard(queue)),
-      size(queue) > 0 && card("Purge",
-        h("button.danger", { onclick: action(() => purge(queue)) }, "Purge the queue"),
-        h("p.note", {}, `It has ${pluralize(size(queue), "message")}, ${bytes(queue.bytes)}.`)),
+      size(queue) > 0 && h("div.halves", {},
+        keyCard(name),
+        card("Purge",
+          h("button.danger", { onclick: action(() => purge(queue)) }, "Purge the queue"),
+          h("p.note", {}, `It has ${pluralize(size(queue), "message")}, ${bytes(queue.bytes)}.`))),
     ],
   };
 }
@@ -164,6 +173,9 @@ const sendCard = (name) =>
       field("Message, a JSON object", {
         name: "message", class: "code", required: true, placeholder: '{"file": "cat.png"}',
       }),
+      field("Not before", { name: "at", type: "datetime-local" }),
+      field("Key", { name: "key", placeholder: "none" }),
+      h("label.check", {}, h("input", { name: "replace", type: "checkbox" }), "Replace its job"),
       h("button.solid", {}, "Send")),
     h("p.note", {}, "To take one: ",
       h("code", {}, `parley queue receive ${shellQuote(name)} ${nodeOption()}`)));
@@ -209,9 +221,16 @@ async function setRate(queue, form) {
 async function send(name, form) {
   // Sent as typed, so that numbers keep their digits. The node validates it.
   const body = new TextEncoder().encode(formValue(form, "message"));
-  const { id } = await parley.call("queue.send", name, { body });
+  const time = formValue(form, "at");
+  const { id, duplicate, replaced } = await parley.call("queue.send", name, {
+    body,
+    at: time ? new Date(time).toISOString() : undefined,
+    key: formValue(form, "key") || undefined,
+    replace: formValue(form, "replace") ? true : undefined,
+  });
+  if (duplicate) throw new Error(`Job #${id} has this key, so no other was sent.`);
   form.reset();
-  return `Sent message #${id}.`;
+  return `Sent message #${id}${replaced ? `, which replaces #${replaced}` : ""}.`;
 }
 
 /**

@@ -1,7 +1,7 @@
 // The schedules of a queue.
 
 import { h } from "./dom.js";
-import { duration, number, pluralize, shellQuote } from "./format.js";
+import { duration, localTime, number, pluralize, shellQuote } from "./format.js";
 import { excerpt, jobLink } from "./jobs.js";
 import { parley } from "./nodes.js";
 import { action, confirmed } from "./page.js";
@@ -55,13 +55,6 @@ const row = (schedule) => ({
     }, "Delete"),
   ],
 });
-
-/**
- * In the browser's time zone.
- * @param {string} time
- */
-const localTime = (time) =>
-  new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });
 
 /** @param {Schedule} schedule */
 const timing = ({ cron, timezone, every, start_at, end_at, overlap }) => [

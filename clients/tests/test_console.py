@@ -12,8 +12,9 @@ import shutil
 import subprocess
 import time
 from collections.abc import Callable, Iterator
+from datetime import datetime, timedelta
 from pathlib import Path
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 import pytest
 from console import (
@@ -28,7 +29,8 @@ from console import (
     png,
     stats,
 )
-from playwright.sync_api import Browser, Locator, Route, expect, sync_playwright
+from playwright.sync_api import Browser, FilePayload, Locator, Route, expect, sync_playwright
+from test_attachments import begin, create_room
 
 from cluster import NODES, Cluster, until
 
@@ -288,6 +290,9 @@ def test_chat_needs_no_new_route_during_an_update(
     expect(page.locator(".unsent")).to_have_count(0)
     console.sees("ann", "hello", within=".log")
     expect(page.locator(".members li")).to_have_count(0)
+    console.go("/images")
+    console.sees("Drop images here")
+    expect(page.get_by_label("Attach them to the room")).to_have_count(0)
     page.unroute_all(behavior="ignoreErrors")
 
 
@@ -369,6 +374,123 @@ def test_jobs_schedules_and_settings(own_cluster: Cluster, new_console: Opener) 
 
     until(shows_rate, "the rate of sends")
     console.inspect("rates")
+
+
+def test_sources_and_keys(closed_cluster: Cluster, new_console: Opener) -> None:
+    cluster, console = closed_cluster, new_console(closed_cluster)
+    page, admin = console.page, cluster.token("--user", "admin", "--write", "*")
+    source = f"/queue/index/sources/{quote(MARKUP, '')}"
+    creator = cluster.call("PUT", source, {"rooms": "ticket/", "limit": 1})["creator"]
+    console.open(admin)
+    console.go("/queues/index")
+    expect(console.row(MARKUP)).to_contain_text("active")
+    for number in range(3):
+        create_room(cluster, f"ticket/{number}")
+    expect(console.row(MARKUP).locator(".number")).to_have_text(["1", "2", "2"])
+    expect(console.row(MARKUP)).to_contain_text("behind")
+
+    message = {"Message, a JSON object": "{}", "Key": MARKUP}
+    console.submit(message)
+    console.sees("Sent message", within="#toast")
+    console.submit(message)
+    console.sees("has this key", within="#toast")
+    at = (datetime.now() + timedelta(days=400)).replace(second=0, microsecond=0)
+    page.get_by_label("Not before").fill(at.isoformat(timespec="minutes"))
+    page.get_by_label("Replace its job").check()
+    console.press("Send")
+    console.sees("which replaces #", within="#toast")
+    job = cluster.call("GET", f"/queue/index/keys/{quote(MARKUP, '')}")
+    assert datetime.fromisoformat(job["at"]) == at.astimezone()
+    console.go("/queues/index?state=delayed")
+    expect(console.row(f"#{job['id']}")).to_contain_text(MARKUP)
+    console.inspect("sources")
+    console.submit({"Key of an unfinished job": MARKUP})
+    console.sees(f"key {MARKUP}", "400 days", f"{at.year}")
+    console.inspect("named-job")
+    page.go_back()
+    page.get_by_label("Key of an unfinished job").fill(MARKUP)
+    console.press("Cancel by key", confirm="Remove the job")
+    console.sees("No delayed jobs")
+
+    cluster.call("POST", f"/access/revoked/{quote(creator, '')}")
+    expect(console.row(MARKUP)).to_contain_text("creator revoked")
+    console.press(f"Delete the source {MARKUP}", confirm="Delete")
+    expect(console.row(MARKUP)).to_have_count(0)
+
+
+def test_roles_closing_and_the_inbox(own_cluster: Cluster, new_console: Opener) -> None:
+    cluster, console = own_cluster, new_console(own_cluster)
+    page = console.page
+    path = f"/rooms/{create_room(cluster, 'ticket/7', ['ann', 'ben'])}"
+    for number in range(51):
+        create_room(cluster, f"tea {number}")
+    cluster.call("POST", f"{path}/messages", {"username": "ann", "content": MARKUP})
+    console.open("/chat/ticket%2F7")
+    allowed = page.get_by_role("list", name="Allowed users").get_by_role("listitem")
+    page.get_by_role("combobox").select_option("poster")
+    console.submit({"User": MARKUP})
+    expect(allowed).to_have_text([f"{MARKUP}poster", "ann", "ben"])
+    page.get_by_label("User", exact=True).fill("ben")
+    console.press("Remove", confirm="Remove")
+    expect(allowed).to_have_count(2)
+    console.press("Close the room")
+    console.sees("This room is closed")
+    assert cluster.call("GET", path)["closed"]
+    console.inspect("closed-room")
+
+    console.go("/chat?prefix=ticket")
+    expect(console.row("ticket/7 private closed")).to_be_visible()
+    console.inspect("rooms")
+    console.submit({"User": MARKUP})
+    first = page.get_by_role("row").nth(1)
+    expect(first).to_contain_text(f"ticket/7 private closedposterann {MARKUP}")
+    expect(first.locator("[data-title='Unread']")).to_have_text("1")
+    page.get_by_role("link", name="Next page").click()
+    expect(page.get_by_role("rowheader")).to_have_text(["tea 1", "tea 0"])
+    console.submit({"Name begins with": "ti"})
+    expect(page.get_by_role("rowheader")).to_have_text(["ticket/7 private closed"])
+    expect(page).to_have_title(f"Inbox of {MARKUP} · Parley")
+    console.inspect("inbox")
+    page.get_by_role("link", name="ticket/7").click()
+    console.press("Reopen the room")
+    console.submit({"Your name": "ann"})
+    console.submit({"Message": "again"})
+    expect(page.locator(".unsent")).to_have_count(0)
+    expect(page.locator(".message p")).to_have_text([MARKUP, "again"])
+
+
+def test_attachments_and_owners(closed_cluster: Cluster, new_console: Opener) -> None:
+    cluster, console = closed_cluster, new_console(closed_cluster)
+    page, tiles = console.page, console.page.locator(".gallery li")
+
+    def upload(room: str) -> None:
+        page.get_by_label("Attach them to the room").fill(room)
+        file: FilePayload = {"name": "a.png", "mimeType": "image/png", "buffer": png("navy")}
+        page.locator("#files").set_input_files(file)
+
+    room, ann = create_room(cluster, MARKUP), cluster.token("--user", "ann", "--write", "*")
+    begin(cluster, cluster.access, name="other.png")
+    begin(cluster, ann, name="half.png", body=b"he")
+    console.open(ann)
+    console.go("/images")
+    upload("missing")
+    console.sees("There is no such room")
+    upload(MARKUP)
+    expect(tiles.filter(has_text="a.png")).to_contain_text(f"by parley/annin {MARKUP}")
+    images = cluster.call("GET", "/images")["images"]
+    assert {each["name"]: each["room_id"] for each in images} == {"a.png": room, "other.png": None}
+    console.submit({"Owner": "parley/ann"})
+    console.sees("Unfinished upload")
+    expect(tiles).to_have_count(2)
+    expect(page.locator(".preview img")).to_have_count(1)
+    console.inspect("owner")
+    tiles.filter(has_text="half.png").click()
+    console.press("Delete the image", confirm="Delete")
+    expect(tiles).to_have_text([re.compile("a.png")])
+    tiles.click()
+    console.sees("Uploaded by parley/ann", f"Attached to the room {MARKUP}")
+    expect(page.locator(".preview img")).to_have_count(1)
+    console.inspect("attachment")
 
 
 def test_keyboard_and_refresh(own_cluster: Cluster, new_console: Opener) -> None:

@@ -1,0 +1,67 @@
+// A user's rooms by latest message, with their unread counts.
+
+import { h } from "./dom.js";
+import { localTime, number } from "./format.js";
+import { discountRequest, parley } from "./nodes.js";
+import { action, formValue, link } from "./page.js";
+import { badge, card, empty, field, listCard, table } from "./parts.js";
+
+/** @typedef {import("../javascript/index.js").RoomInfo} RoomInfo */
+
+/** @param {RoomInfo} room */
+export const roomLink = (room) => [
+  h("a", { href: link("chat", room.name) }, room.name),
+  room.private && [" ", badge("private")],
+  room.closed && [" ", badge("closed", "warn")],
+];
+
+export function inboxCard() {
+  const onsubmit = action((form) => {
+    location.hash = link("chat", "", { inbox: formValue(form, "user") });
+  });
+  return card("Show an inbox", null,
+    h("form.row", { onsubmit },
+      field("User", { name: "user", required: true }),
+      h("button", {}, "Show")));
+}
+
+/**
+ * @param {import("./page.js").Route} route
+ * @param {string} user
+ * @returns {import("./page.js").View<import("./parts.js").Page<RoomInfo>>}
+ */
+export function inboxView(route, user) {
+  const [prefix, after] = ["prefix", "from"].map((name) => route.query.get(name) || undefined);
+  return {
+    title: `Inbox of ${user}`,
+    // The node sorts the user's rooms for each request.
+    interval: 5,
+    async load(signal) {
+      discountRequest();
+      const { rooms, next } = await parley.chat.inbox(user, { prefix, after, signal, timeout: 4 });
+      return { items: rooms, next: next ?? "" };
+    },
+    draw: (page) =>
+      listCard("Rooms", route, page,
+        table(["Room", "Role", "Last message", "#Sent", "#Unread"], page.items.map(row)),
+        empty("This inbox is empty", "It has the rooms that the user may read.")),
+  };
+}
+
+/** @param {RoomInfo} room */
+function row(room) {
+  const last = room.lastMessage;
+  const text = last?.deleted ? h("i", {}, "deleted") : last?.content.slice(0, 200);
+  return {
+    key: room.id,
+    cells: [
+      roomLink(room),
+      room.role === "editor" ? "–" : badge(room.role),
+      last
+        ? h("span.excerpt", {}, h("b", {}, h("bdi", {}, last.username)), " ", h("bdi", {}, text))
+        : "–",
+      last ? localTime(last.timestamp) : "–",
+      room.unreadCount ? badge(number(room.unreadCount), "accent") : "0",
+    ],
+  };
+}
