@@ -404,20 +404,20 @@ public struct Images: Service {
     private func page(of lookup: ImageLookup, from start: TextKey)
         -> (images: [(id: String, image: Image)], next: String?)
     {
-        var ids: [String] = []
+        var found: [String] = []
         if let owner = lookup.owner.map({ TextKey($0) }) {
             for (key, _) in byOwner.elements(from: Pair(owner, start)) {
-                guard key.first == owner, ids.count <= listLimit else { break }
-                ids.append(key.second.text)
+                guard key.first == owner, found.count <= listLimit else { break }
+                found.append(key.second.text)
             }
         } else {
             for (key, _) in (lookup.query == .list ? complete : unfinished).elements(from: start) {
-                guard ids.count <= listLimit else { break }
-                ids.append(key.text)
+                guard found.count <= listLimit else { break }
+                found.append(key.text)
             }
         }
-        let next = ids.count > listLimit ? ids.removeLast() : nil
-        return (ids.compactMap { id in self[id].map { (id, $0) } }, next)
+        let next = found.count > listLimit ? found.removeLast() : nil
+        return (found.compactMap { id in self[id].map { (id, $0) } }, next)
     }
 
     // MARK: - Snapshots
