@@ -70,7 +70,8 @@ public enum HostEvent<Message: Equatable & Sendable, Request: Equatable & Sendab
     case linkUp(NodeID)
     /// Messages to and from this peer may have been lost, and new ones are dropped.
     case linkDown(NodeID)
-    /// Arrives only while the link to the peer is up.
+    /// Arrives only while the link to the peer is up, and was sent over that link. The peer may have
+    /// crashed since, but nothing from its earlier process arrives after the next `linkUp`.
     case message(from: NodeID, Message)
     /// A client's request. Answer it once, with `respond`; a client gives up after its timeout.
     case request(RequestID, Request)
@@ -85,7 +86,8 @@ public enum HostEffect<Message: Equatable & Sendable, Response: Equatable & Send
     /// Sends a message to a peer. It may be lost, delayed, duplicated or reordered, and it is
     /// dropped while the link is down.
     case send(to: NodeID, Message)
-    /// Answers a request. An answer to an unknown or abandoned request is dropped.
+    /// Answers a request. An answer to an unknown or abandoned request is dropped. So is a second
+    /// answer, which fails a simulation if it differs from the first.
     case respond(to: RequestID, Response)
     /// Performs file operations in order, after those of earlier effects, and then reports
     /// `diskDone`. Only what was synced survives a power loss. A failed operation stops the host.

@@ -1,6 +1,10 @@
 import SimCore
 
 /// The kinds of faults that a simulation may inject.
+///
+/// Up to a quarter of the messages is lost, duplicates are up to 10 seconds apart, and delays reach
+/// 2 seconds. Partitions, pauses and downtime last up to half of the duration, and slowness up to
+/// 8 seconds.
 public struct FaultKinds: OptionSet, Sendable, CustomStringConvertible {
     public let rawValue: UInt32
 
@@ -23,15 +27,29 @@ public struct FaultKinds: OptionSet, Sendable, CustomStringConvertible {
     /// Each clock is up to 5% fast or slow.
     public static let clockDrift = FaultKinds(rawValue: 1 << 7)
 
-    public static let all = FaultKinds(named.map(\.kind))
+    /// Messages outlive their link, and may arrive after the sender or the receiver has restarted
+    /// and reconnected. `LiveHost` never delivers those, but UDP or a message broker does.
+    public static let staleMessages = FaultKinds(rawValue: 1 << 8)
+    /// A file operation fails, which stops the host. Its unsynced writes may be lost.
+    public static let diskErrors = FaultKinds(rawValue: 1 << 9)
+    /// A write finds the disk full, which stops the host. Part of an append may remain.
+    public static let fullDisks = FaultKinds(rawValue: 1 << 10)
+
+    /// The default: all kinds except `staleMessages`, `diskErrors` and `fullDisks`.
+    public static let all = known.subtracting([.staleMessages, .diskErrors, .fullDisks])
+
+    private static let known = FaultKinds(named.map(\.kind))
 
     /// The kinds that are a property of the whole run, and not an entry of its plan.
-    static let continuous: FaultKinds = [.messageLoss, .duplication, .delays, .clockDrift]
+    static let continuous: FaultKinds = [
+        .messageLoss, .duplication, .delays, .clockDrift, .staleMessages,
+    ]
 
     static let named: [(kind: FaultKinds, name: String)] = [
         (.messageLoss, "messageLoss"), (.duplication, "duplication"), (.delays, "delays"),
         (.partitions, "partitions"), (.crashes, "crashes"), (.pauses, "pauses"),
-        (.slowDisks, "slowDisks"), (.clockDrift, "clockDrift"),
+        (.slowDisks, "slowDisks"), (.clockDrift, "clockDrift"), (.staleMessages, "staleMessages"),
+        (.diskErrors, "diskErrors"), (.fullDisks, "fullDisks"),
     ]
 
     /// The set as a Swift literal.
@@ -42,7 +60,7 @@ public struct FaultKinds: OptionSet, Sendable, CustomStringConvertible {
 
     /// Draws the kinds of one seed: each with a chance of one half, and at least one.
     func drawSubset(from prng: inout Prng) -> FaultKinds {
-        let allowed = intersection(.all)
+        let allowed = intersection(.known)
         while !allowed.isEmpty {
             let subset = allowed.intersection(
                 FaultKinds(rawValue: UInt32(truncatingIfNeeded: prng.next())))
@@ -58,6 +76,8 @@ struct HostScenario: PlannedRun {
     let hosts: Int
     var plan = Plan()
     var background: FaultKinds
+    /// Nil if the clients draw their requests.
+    var requests: [ScriptedRequest]?
     /// The faults stop `settling` before the end of `duration`.
     var duration: Interval
     var settling = Interval.seconds(1)
@@ -73,7 +93,9 @@ struct HostScenario: PlannedRun {
     init<M>(_ simulation: Simulation<M>, seed: UInt64) {
         self.seed = seed
         hosts = simulation.hostCount
-        duration = simulation.faultDuration + settling
+        requests = simulation.scriptedRequests
+        let usual = simulation.scriptedFaults == nil ? Self.drawDuration(seed) : .seconds(3)
+        duration = (simulation.faultDuration ?? usual) + settling
         background = simulation.faultKinds
         if let script = simulation.scriptedFaults {
             plan.faults = script.map(\.planned)
@@ -84,6 +106,14 @@ struct HostScenario: PlannedRun {
         let kinds = simulation.faultKinds.drawSubset(from: &prng)
         background = kinds.intersection(.continuous)
         plan = drawPlan(kinds, from: &prng)
+    }
+
+    /// Many protocols are most vulnerable while they start. A short run puts all its faults there,
+    /// and costs less.
+    private static func drawDuration(_ seed: UInt64) -> Interval {
+        let choices: [Int64] = [100, 200, 400, 800, 1_500, 3_000]
+        var prng = Stream.focus.prng(seed)
+        return .milliseconds(choices[prng.int(in: choices.indices)])
     }
 
     /// The seed alone decides latencies and rates, so a script with the same seed repeats them.
@@ -116,6 +146,7 @@ struct HostScenario: PlannedRun {
         (.crashes, [.crash, .crashMidStep, .crashOfAll]),
         (.pauses, [.pause, .slowNode]),
         (.slowDisks, [.diskSlow, .diskStall]),
+        (.diskErrors, [.syncFailed]), (.fullDisks, [.diskFull]),
     ]
 
     /// Faults scale with the run: each kind strikes about one to eight times, for up to half of it.
@@ -144,6 +175,33 @@ struct HostScenario: PlannedRun {
             drawn.at = max(drawn.at - .milliseconds(lead), .zero)
             return drawn.at < faultDuration ? ScriptedFault(drawn)?.planned : nil
         }
+        if kinds.contains(.crashes), prng.chance(3, in: 4) {
+            plan.faults += drawAimedCrashes(from: &prng)
+            plan.sortByTime()
+        }
         return plan
+    }
+
+    /// Draws power losses during or just after one of a host's next two sends or writes, from the
+    /// start of the run on. The host returns within 8 ms, while the others are in the same round.
+    private func drawAimedCrashes(from prng: inout Prng) -> [PlannedFault] {
+        // A broadcast begins a phase of most protocols, and a crash lets only some peers see it.
+        let steps: [ScriptedFault.Step] = [.broadcast, .broadcast, .send, .write]
+        let step = steps[prng.int(in: steps.indices)]
+        let meanGap = faultDuration / Int64(prng.int(in: 2..<9))
+        var faults: [PlannedFault] = []
+        for host in 0..<hosts {
+            var at = Interval.zero
+            while at < faultDuration {
+                let action = FaultAction.ambush(
+                    host, step.kind, after: prng.int(in: 0..<2), .drawn,
+                    prng.chance(1, in: 2) ? .power : .unsynced,
+                    downtime: .milliseconds(1 << Int64(prng.below(4))))
+                faults.append(PlannedFault(at: at, action, salt: UInt32(prng.below(10_000))))
+                at =
+                    at + .milliseconds(prng.interval(from: .zero, to: meanGap * 2).milliseconds + 1)
+            }
+        }
+        return faults
     }
 }

@@ -44,6 +44,7 @@ struct FileLengths {
         guard !hasSeparator, !["", ".", "..", "lock"].contains(name) else {
             return "the name is reserved, or has a slash"
         }
+        guard name.utf8.count <= 255 else { return "the name is longer than 255 bytes" }
         lengths[name] = length
         return nil
     }

@@ -5,6 +5,8 @@ enum BuiltInProperty {
     static let determinism = "determinism"
     static let linearizability = "linearizability"
     static let undecided = "decidable history"
+    static let responsiveness = "responsiveness"
+    static let encoding = "message encoding"
     static let start = "start"
     static let halt = "halt"
     static let effects = "valid effects"
@@ -28,26 +30,33 @@ struct HostRun<M: HostMachine>: Driver {
         var completed: UInt64 = 0
         /// The files as they will be after all writes.
         var files = FileLengths()
-        /// The call of each request, by its ID minus 1; nil once it is answered.
-        var requests: [Int?] = []
+        /// The call of each request, by its ID minus 1.
+        var requests: [Int] = []
     }
 
     private(set) var simulation: Simulation<M>
     var environment: Environment
     private(set) var hosts: [SimulatedHost<M>] = []
     var processes: [Process]
-    var clients: [ClientState] = []
+    var clients: [ClientState]
     var calls: [ClientCall<M.Request, M.Response>] = []
     /// Counts invocations and responses, to order them.
     var historyLength = 0
-    var responses = Pool<M.Response?>(empty: nil)
-    /// How often each invariant was evaluated.
-    private(set) var exercised: [Int]
-    private(set) var checkedResponses = 0
+    /// When the clients stop sending probes, their requests after the faults; nil before they have begun.
+    var probeDeadline: Int64?
+    /// Whether a probe has been served, and not just refused.
+    var isServing = false
+    var messages = Pool<M.Message?>(empty: nil)
+    /// Nil unless messages outlive their links.
+    var stale: StaleMessages<M.Message>?
+    /// For each host, the fault that waits for its next write.
+    var diskFaults: [PlannedFault?]
+    /// Ends the run with this violation when the response to this call arrives.
+    var badResponse: (call: Int, violation: Violation)?
+    var coverage: Coverage
     var twins: Twins<M>?
     var log: RunLog?
 
-    private var messages = Pool<M.Message?>(empty: nil)
     private var outbox = Outbox<M.Effect>()
     private var seeds: [Prng]
     private var openGoals: [Simulation<M>.Property]
@@ -61,9 +70,14 @@ struct HostRun<M: HostMachine>: Driver {
         environment = Environment(
             seed: scenario.seed, options: scenario.options, plan: scenario.plan)
         processes = Array(repeating: Process(), count: scenario.hosts)
-        exercised = Array(repeating: 0, count: simulation.invariants.count)
+        diskFaults = Array(repeating: nil, count: scenario.hosts)
+        coverage = Coverage(simulation)
         seeds = (0..<scenario.hosts).map { Stream.cluster($0).prng(scenario.seed) }
         openGoals = simulation.goals
+        clients = simulation.clients.indices.map { ClientState($0, scenario) }
+        if scenario.background.contains(.staleMessages) {
+            stale = StaleMessages(prng: Stream.cuts.prng(scenario.seed))
+        }
         if checksDeterminism { twins = Twins() }
         if records { log = RunLog(hosts: scenario.hosts) }
         for host in environment.hosts where host.clock.drift != 0 {
@@ -96,11 +110,12 @@ struct HostRun<M: HostMachine>: Driver {
         for host in processes.indices { guard createMachine(host) else { return } }
         for host in processes.indices { step(host, .start) }
         environment.scheduleNextFault()
-        startClients()
+        for client in clients.indices { pause(client) }
         while let event = environment.nextEvent() {
             process(event)
             log?.inspect(environment)
         }
+        coverage.statistics = environment.statistics
     }
 
     mutating func fail(_ property: String, _ message: String) {
@@ -136,7 +151,9 @@ struct HostRun<M: HostMachine>: Driver {
                 hosts[host].isUp = true
             }
             try twins?.create(host, start, simulation.makeMachine)
-            log?.started(host, label: simulation.makeLabel?(machine), at: environment.now)
+            log?.started(
+                host, on: environment.hosts[host].disk, label: simulation.makeLabel?(machine),
+                at: environment.now)
             return true
         } catch {
             fail(BuiltInProperty.start, "\(id) cannot start: \(error)")
@@ -153,7 +170,7 @@ struct HostRun<M: HostMachine>: Driver {
         hosts[host].isUp = false
         processes[host] = Process()
         if loss.isPowerLoss { restartClock(host) }
-        log?.crashed(host, loss, at: environment.now)
+        log?.crashed(host, loss, leaving: environment.hosts[host].disk, at: environment.now)
         disconnectClients(of: host)
         checkInvariants { "after \(NodeID(index: host)) crashed" }
     }
@@ -182,14 +199,7 @@ struct HostRun<M: HostMachine>: Driver {
     mutating func handle(_ event: Scheduled) {
         let host = Int(event.host)
         switch event.kind {
-        case .peerMessage:
-            let message = messages.take(event.payload)
-            let arrives = environment.canReceive(event)
-            log?.timeline.finish(
-                slot: event.payload, arrives ? .arrived : .linkClosed, at: environment.now)
-            if arrives, let message {
-                step(host, .message(from: NodeID(index: Int(event.other)), message))
-            }
+        case .peerMessage: onMessage(event)
         case .logWritten: if environment.isWriteDue(event) { performWrite(host) }
         case .persisted:
             if event.epoch == environment.hosts[host].processEpoch { completeWrite(host) }
@@ -197,15 +207,10 @@ struct HostRun<M: HostMachine>: Driver {
         case .clientRequest: onRequest(event)
         case .clientMessage: onResponse(event)
         case .liveness: settle()
-        case .checkConverged: checkGoals()
+        case .checkConverged:
+            if let probeDeadline { checkProbes(until: probeDeadline) } else { checkGoals() }
         default: preconditionFailure("\(event.kind) is never scheduled")
         }
-    }
-
-    mutating func discard(_ event: Scheduled) {
-        guard event.kind == .peerMessage else { return }
-        _ = messages.take(event.payload)
-        log?.timeline.finish(slot: event.payload, .receiverDown, at: environment.now)
     }
 
     // MARK: Steps
@@ -233,7 +238,11 @@ struct HostRun<M: HostMachine>: Driver {
             return fail(BuiltInProperty.halt, "The machine halts at \(location()): \(reason)")
         }
         checkInvariants { "after \(location())" }
+        perform(effects, host)
+    }
 
+    private mutating func perform(_ effects: [M.Effect], _ host: Int) {
+        coverage.effects += effects.count
         var surviving: SurvivingEffects?
         if let kind = environment.hosts[host].ambush?.kind, isStep(kind, effects) {
             surviving = environment.triggerAmbush(host, effects: effects.count)
@@ -247,6 +256,7 @@ struct HostRun<M: HostMachine>: Driver {
                 if surviving?.includes(position, isWrite: false) == false { continue }
                 respond(host, request, response)
             case .disk(let operations, let token):
+                guard accept(operations, host) else { return }
                 // Only the first write can have begun when the host crashes.
                 if surviving != nil, processes[host].writes.count > processes[host].performed {
                     continue
@@ -258,81 +268,19 @@ struct HostRun<M: HostMachine>: Driver {
                 }
             }
         }
-        if surviving == nil { environment.scheduleTick(host) } else { crashMidStep(host) }
+        guard surviving == nil else { return crashMidStep(host) }
+        environment.scheduleTick(host)
+        if stale != nil { releaseStaleMessages(to: host) }
     }
 
     private func isStep(_ kind: StepKind, _ effects: [M.Effect]) -> Bool {
         switch ScriptedFault.Step(kind) {
         case .anyStep: true
         case .write: effects.contains { if case .disk = $0 { true } else { false } }
+        case .send: effects.contains { if case .send = $0 { true } else { false } }
+        case .broadcast: effects.count { if case .send = $0 { true } else { false } } > 1
         case .response: effects.contains { if case .respond = $0 { true } else { false } }
         }
-    }
-
-    private mutating func send(_ message: M.Message, from: Int, to peer: NodeID) {
-        let to = Int(peer.rawValue) - 1
-        guard hosts.indices.contains(to), to != from else {
-            return fail(
-                BuiltInProperty.effects, "\(hosts[from].id) sends to \(peer), which is not a peer")
-        }
-        guard let epoch = environment.sendingEpoch(from, to) else {
-            log?.lost(message, from, to, .linkClosed, at: environment.now)
-            return
-        }
-        func post(at time: Int64, isCopy: Bool) {
-            let slot = messages.put(message)
-            environment.push(
-                .peerMessage, at: time, host: to, other: from, payload: slot, epoch: epoch)
-            log?.sent(message, from, to, slot: slot, isCopy: isCopy, at: environment.now)
-        }
-        switch environment.send(from, to) {
-        case .lost:
-            let isCut = environment.network.paths[environment.network.path(from, to)].isCut
-            log?.lost(message, from, to, isCut ? .cut : .lost, at: environment.now)
-        case .arrives(let time): post(at: time, isCopy: false)
-        case .arrivesTwice(let first, let second):
-            post(at: first, isCopy: false)
-            post(at: second, isCopy: true)
-        }
-    }
-
-    // MARK: Disk
-
-    private mutating func submit(_ write: Write, _ host: Int) {
-        for operation in write.operations {
-            guard let problem = processes[host].files.apply(operation) else { continue }
-            return fail(
-                BuiltInProperty.effects,
-                "\(hosts[host].id) cannot perform \(RunLog.text(operation)): \(problem)")
-        }
-        processes[host].writes.append(write)
-        let number = processes[host].completed + UInt64(processes[host].writes.count)
-        log?.timeline.write(
-            host, token: number, RunLog.text(write.operations), at: environment.now)
-        if processes[host].writes.count == processes[host].performed + 1 { scheduleWrite(host) }
-    }
-
-    private mutating func scheduleWrite(_ host: Int) {
-        let time = environment.now + environment.diskDelay(host)
-        environment.push(
-            .logWritten, at: time, host: host, epoch: environment.hosts[host].processEpoch)
-    }
-
-    private mutating func performWrite(_ host: Int) {
-        for operation in processes[host].writes[processes[host].performed].operations {
-            environment.hosts[host].disk.perform(operation)
-        }
-        processes[host].performed += 1
-        if processes[host].performed < processes[host].writes.count { scheduleWrite(host) }
-        arrive(.persisted, host)
-    }
-
-    private mutating func completeWrite(_ host: Int) {
-        let write = processes[host].writes.removeFirst()
-        processes[host].performed -= 1
-        processes[host].completed += 1
-        log?.timeline.written(host, token: processes[host].completed, at: environment.now)
-        step(host, .diskDone(token: write.token))
     }
 
     // MARK: Properties
@@ -349,7 +297,7 @@ struct HostRun<M: HostMachine>: Driver {
         readClocks()
         for (index, invariant) in simulation.invariants.enumerated() {
             guard invariant.premise?(hosts) ?? true else { continue }
-            exercised[index] += 1
+            coverage.invariants[index] += 1
             if !invariant.condition(hosts) {
                 return fail(invariant.name, "The invariant does not hold \(location()).")
             }
@@ -373,34 +321,46 @@ struct HostRun<M: HostMachine>: Driver {
             readClocks()
             let hosts = hosts
             openGoals.removeAll { $0.condition(hosts) }
-            if isLate || openGoals.isEmpty { return finish() }
+            if openGoals.isEmpty, !clients.isEmpty {
+                // Not before the goals, because a request could set a stuck machine going again.
+                startProbes()
+            } else if isLate || openGoals.isEmpty {
+                return finish()
+            }
         }
         environment.push(.checkConverged, after: .milliseconds(100))
     }
 
+    private mutating func checkProbes(until deadline: Int64) {
+        let isBusy = clients.contains { $0.call != nil || $0.script?.isEmpty == false }
+        guard isBusy || unresponsiveness != nil, environment.now < deadline else { return finish() }
+        environment.push(.checkConverged, after: .milliseconds(100))
+    }
+
     private mutating func finish() {
-        switch simulation.model?.check(calls) {
-        case .found(let responses): checkedResponses = responses
-        case .impossible(let index):
-            let call = calls[index]
-            fail(
-                BuiltInProperty.linearizability,
-                "No order of the requests explains client \(call.client), operation "
-                    + "\(call.number): \(hosts[call.host].id) answered "
-                    + "\(RunLog.text(call.request)) with \(call.response.map(RunLog.text) ?? "").")
-            log?.endTrace(atCall: index)
-        case .undecided(let unknown):
-            fail(
-                BuiltInProperty.undecided,
-                "The history of \(calls.count) requests, \(unknown) of them with an unknown "
-                    + "outcome, may or may not be linearizable. Use fewer clients, a shorter "
-                    + "duration, a longer timeout, or a higher searchLimit.")
-        case nil: break
+        for (index, model) in simulation.models.enumerated() where environment.verdict == nil {
+            switch model.check(calls) {
+            case .found(let responses): coverage.models[index] = responses
+            case .impossible:
+                fail(
+                    BuiltInProperty.linearizability,
+                    "No order of the requests explains the history.")
+            case .undecided(let unknown):
+                fail(
+                    BuiltInProperty.undecided,
+                    "The history of \(calls.count) requests, \(unknown) of them with an unknown "
+                        + "outcome, may or may not be linearizable. Use fewer clients, a shorter "
+                        + "duration, a longer timeout, or a higher searchLimit.")
+            }
         }
         if let goal = openGoals.first {
             fail(
                 goal.name,
                 "The goal is not reached \(simulation.settleLimit.text) after the faults ended.")
+        }
+        if probeDeadline != nil, retriesProbes, let problem = unresponsiveness {
+            if simulation.requiresResponses { fail(BuiltInProperty.responsiveness, problem) }
+            coverage.unresponsiveness = "In seed \(environment.seed), \(problem)"
         }
         if environment.verdict == nil { environment.verdict = .held }
     }

@@ -8,16 +8,31 @@ struct ClientCall<Request: Equatable, Response: Equatable> {
     var request: Request
     var invoked: Int
     var returned = Int.max
-    /// Nil if the client gave up.
+    /// Nil if none has reached the client.
     var response: Response?
+    /// The machine's response, from the moment that it is emitted.
+    var emitted: Response?
+    var sentAt = Interval.zero
+    /// How long the request and the response each travel.
+    var latency = Interval.zero
+}
+
+/// Why a history is not linearizable. Calls are given by their index.
+struct Conflict<Response> {
+    /// The first call whose response no order explains.
+    var call: Int
+    /// Earlier calls whose responses suffice to rule it out.
+    var others: [Int]
+    /// Some responses that would have been legal.
+    var legal: [Response]
 }
 
 /// What a search for a linearization found.
 enum Linearization: Equatable {
     /// An order explains all responses, of which there were this many.
     case found(responses: Int)
-    /// No order exists. None gets past the call with this index.
-    case impossible(call: Int)
+    /// No order exists.
+    case impossible
     /// The search reached its limit.
     case undecided(unknown: Int)
 }
@@ -29,13 +44,21 @@ struct SequentialModel<State: Hashable, Request: Equatable, Response: Equatable>
     var isUnknown: (Response) -> Bool
     var apply: (inout State, Request) -> Response
 
-    func check(_ calls: [ClientCall<Request, Response>], limit: Int) -> Linearization {
+    func isDefinite(_ response: Response?) -> Bool {
+        response.map { !isIgnored($0) && !isUnknown($0) } ?? false
+    }
+
+    /// `observe` sees each response of the model, with the index of its call.
+    func check(
+        _ calls: [ClientCall<Request, Response>], limit: Int,
+        observe: (Int, Response) -> Void = { _, _ in }
+    ) -> Linearization {
         var search = LinearizationSearch(limit: limit)
         var isKnown = [Bool](repeating: false, count: calls.count)
         for (index, call) in calls.enumerated() {
             if let response = call.response, isIgnored(response) { continue }
             var entry = LinearizationSearch.Entry(call: index, invoked: call.invoked)
-            if let response = call.response, !isUnknown(response) {
+            if isDefinite(call.response) {
                 entry.returned = call.returned
                 isKnown[index] = true
                 search.known.append(entry)
@@ -50,12 +73,62 @@ struct SequentialModel<State: Hashable, Request: Equatable, Response: Equatable>
         return search.run { number, call in
             var state = states[number]
             let response = apply(&state, calls[call].request)
+            observe(call, response)
             if isKnown[call], response != calls[call].response { return nil }
             if let found = numbers[state] { return found }
             numbers[state] = states.count
             states.append(state)
             return states.count - 1
         }
+    }
+
+    /// Explains a history that is not linearizable.
+    ///
+    /// Calls are never removed, only their responses: without its write, any read looks wrong.
+    func conflict(in calls: [ClientCall<Request, Response>], limit: Int) -> Conflict<Response> {
+        func history(through last: Int) -> [ClientCall<Request, Response>] {
+            let end = calls[last].returned
+            var history = Array(calls.prefix { $0.invoked < end })
+            for index in history.indices
+            where history[index].returned > end && isDefinite(history[index].response) {
+                history[index].response = nil
+            }
+            return history
+        }
+        let answered = calls.indices.filter { isDefinite(calls[$0].response) }
+            .sorted { calls[$0].returned < calls[$1].returned }
+        var (low, high) = (0, answered.count - 1)
+        while low < high {
+            let middle = (low + high) / 2
+            if check(history(through: answered[middle]), limit: limit) == .impossible {
+                high = middle
+            } else {
+                low = middle + 1
+            }
+        }
+        let bad = answered[low]
+        var relaxed = history(through: bad)
+
+        var candidates: [Response] = []
+        _ = check(relaxed, limit: limit) { call, response in
+            guard call == bad, candidates.count < 32, !candidates.contains(response) else { return }
+            candidates.append(response)
+        }
+        let legal = candidates.filter { response in
+            var corrected = relaxed
+            corrected[bad].response = response
+            return if case .found = check(corrected, limit: limit) { true } else { false }
+        }
+
+        var others: [Int] = []
+        for index in answered[..<low] {
+            relaxed[index].response = nil
+            // A low limit, because each call without a response can double the search.
+            if check(relaxed, limit: min(limit, 10_000)) == .impossible { continue }
+            relaxed[index].response = calls[index].response
+            others.append(index)
+        }
+        return Conflict(call: bad, others: others, legal: legal)
     }
 }
 
@@ -108,15 +181,11 @@ struct LinearizationSearch {
     mutating func run(step: (_ state: Int, _ call: Int) -> Int?) -> Linearization {
         push(Prefix(used: Array(repeating: 0, count: (unknown.count + 63) / 64)), streak: 0)
         remaining += known.count
-        var furthest = (count: -1, call: 0)
         while remaining > 0 {
             if let (prefix, streak) = stack.popLast() {
                 let position = prefix.position
                 guard position.first < known.count else { return .found(responses: known.count) }
-                let (candidates, urgent) = candidates(position)
-                let count = position.first + position.ahead.count
-                if count > furthest.count { furthest = (count, urgent.call) }
-                for index in candidates.reversed() {
+                for index in candidates(position).indexes.reversed() {
                     guard let state = step(position.state, known[index].call) else { continue }
                     push(extended(prefix, by: index, to: state), streak: 0)
                 }
@@ -125,7 +194,7 @@ struct LinearizationSearch {
             } else if let streak = deferred.firstIndex(where: { !$0.isEmpty }) {
                 extendByUnknown(deferred[streak].removeLast(), streak: streak + 1, step)
             } else {
-                return .impossible(call: furthest.call)
+                return .impossible
             }
         }
         return .undecided(unknown: unknown.count)

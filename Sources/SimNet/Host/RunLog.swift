@@ -10,8 +10,10 @@ struct RunLog {
     private(set) var operations: [Timeline.Operation] = []
     /// For each call, the index of its request or response in the timeline's messages.
     private var callMessages: [Int] = []
-    /// For each call, the length of the trace when it ended.
-    private var callEnds: [Int] = []
+    /// For each call, its client and number, as traces and failures name it.
+    private var callNames: [String] = []
+    /// Each host's disk as it would be if all of its machine's writes were performed.
+    private var intendedDisks: [Disk]
     private var spans: [Timeline.Span]
     /// All labels in order of appearance, which selects their colors.
     private var labels: [String] = []
@@ -19,6 +21,7 @@ struct RunLog {
     init(hosts: Int) {
         timeline = Timeline(nodes: hosts, kinds: ["message", "request", "reply"])
         spans = (0..<hosts).map { Timeline.Span(host: $0, status: 1) }
+        intendedDisks = Array(repeating: Disk(), count: hosts)
     }
 
     mutating func inspect(_ environment: borrowing Environment) {
@@ -33,23 +36,42 @@ struct RunLog {
         add(text, at: now)
     }
 
-    private mutating func add(_ text: String, at now: Int64) {
+    mutating func add(_ text: String, at now: Int64) {
         lines.append("\(Environment.timeText(now)) \(text)")
     }
 
     // MARK: Hosts
 
-    mutating func started(_ host: Int, label: String?, at now: Int64) {
+    mutating func started(_ host: Int, on disk: Disk, label: String?, at now: Int64) {
+        intendedDisks[host] = disk
         spans[host].status = 0
         spans[host].boot += 1
         setLabel(label, of: host, at: now)
     }
 
-    mutating func crashed(_ host: Int, _ loss: Loss, at now: Int64) {
-        let isPowerLoss = loss == .power || loss == .unsynced
-        note("\(NodeID(index: host)) crashes\(isPowerLoss ? ", power lost" : "")", at: now)
+    mutating func submitted(_ operations: [FileOperation], _ host: Int) {
+        for operation in operations { intendedDisks[host].perform(operation) }
+    }
+
+    mutating func crashed(_ host: Int, _ loss: Loss, leaving disk: Disk, at now: Int64) {
+        var text = "\(NodeID(index: host)) crashes\(loss.isPowerLoss ? ", power lost" : "")"
+        let lost = Self.lostWrites(intendedDisks[host], disk)
+        if !lost.isEmpty { text += "; loses " + lost.joined(separator: ", ") }
+        note(text, at: now)
         spans[host].status = 1
         timeline.observe(spans[host], at: now)
+    }
+
+    private static func lostWrites(_ intended: Disk, _ actual: Disk) -> [String] {
+        let lost: [String] = intended.listing.compactMap { name in
+            guard let bytes = actual.read(name) else { return "the file \(name)" }
+            guard let wanted = intended.read(name), wanted != bytes else { return nil }
+            return wanted.starts(with: bytes)
+                ? "the last \(wanted.count - bytes.count) of \(wanted.count) bytes of \(name)"
+                : "changes to \(name)"
+        }
+        return lost
+            + actual.listing.filter { intended.read($0) == nil }.map { "the removal of \($0)" }
     }
 
     mutating func stepped<Message, Request, Response>(
@@ -103,12 +125,15 @@ struct RunLog {
 
     // MARK: Clients
 
-    mutating func invoked(_ client: Int, _ host: Int, _ request: some Any, at now: Int64) {
-        let text = Self.text(request)
-        operations.append(Timeline.Operation(client: client, invoked: now, text: text, host: host))
+    mutating func invoked<Request, Response>(_ call: ClientCall<Request, Response>, at now: Int64) {
+        let (text, client, host) = (Self.text(call.request), call.client, call.host)
+        operations.append(
+            Timeline.Operation(
+                client: client, invoked: now, text: "\(call.number): \(text)", host: host))
         callMessages.append(
             timeline.send("request", text, from: timeline.nodes + client, to: host, at: now))
-        callEnds.append(lines.count)
+        callNames.append("client \(client), operation \(call.number): \(text)")
+        add("\(callNames[callNames.count - 1]) to \(NodeID(index: host))", at: now)
     }
 
     mutating func requestArrived(_ call: Int, at now: Int64) {
@@ -129,13 +154,15 @@ struct RunLog {
         operations[call].returned = now
         operations[call].outcome = outcome
         operations[call].result = response ?? "given up"
-        let operation = operations[call]
-        add("client \(operation.client) \(operation.text) => \(operation.result)", at: now)
-        callEnds[call] = lines.count
+        add("\(callNames[call]) => \(operations[call].result)", at: now)
     }
 
-    /// Drops the trace after the end of this call, which cannot have caused its response.
-    mutating func endTrace(atCall call: Int) { lines.removeSubrange(callEnds[call]...) }
+    /// One line for a call that has returned.
+    func summary(ofCall call: Int) -> String {
+        let operation = operations[call]
+        return "\(Environment.timeText(operation.invoked)) to "
+            + "\(Environment.timeText(operation.returned)) \(callNames[call]) => \(operation.result)"
+    }
 
     // MARK: Descriptions
 

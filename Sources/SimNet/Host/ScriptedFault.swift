@@ -22,6 +22,10 @@ public struct ScriptedFault: Equatable, Sendable, CustomStringConvertible {
         case write
         /// A step with a `respond` effect.
         case response
+        /// A step with a `send` effect.
+        case send
+        /// A step with several `send` effects.
+        case broadcast
     }
 
     let planned: PlannedFault
@@ -43,9 +47,8 @@ public struct ScriptedFault: Equatable, Sendable, CustomStringConvertible {
         _ host: Int, during step: Step, skipping: Int = 0, after: Interval,
         for duration: Interval? = nil, losing loss: DataLoss = .allUnsynced, variant: UInt32 = 0
     ) -> Self {
-        let kind: StepKind = step == .write ? .entries : step == .response ? .answer : .any
         let action = FaultAction.ambush(
-            host - 1, kind, after: skipping, .drawn, loss.loss, downtime: duration)
+            host - 1, step.kind, after: skipping, .drawn, loss.loss, downtime: duration)
         return Self(after, action, variant)
     }
 
@@ -119,6 +122,20 @@ public struct ScriptedFault: Equatable, Sendable, CustomStringConvertible {
         Self(at, .stallDisk(host - 1, lasting: duration))
     }
 
+    /// Fails an operation of the host's next write. The host stops, and restarts after the duration.
+    public static func failDisk(
+        _ host: Int, after: Interval, for duration: Interval? = nil, variant: UInt32 = 0
+    ) -> Self {
+        Self(after, .failSync(host - 1, downtime: duration), variant)
+    }
+
+    /// Fails the host's next write that needs space. The host stops, and restarts after the duration.
+    public static func fillDisk(
+        _ host: Int, after: Interval, for duration: Interval? = nil, variant: UInt32 = 0
+    ) -> Self {
+        Self(after, .fillDisk(host - 1, downtime: duration), variant)
+    }
+
     // MARK: Plans
 
     private init(_ at: Interval, _ action: FaultAction, _ variant: UInt32 = 0) {
@@ -137,15 +154,14 @@ public struct ScriptedFault: Equatable, Sendable, CustomStringConvertible {
     /// The function and its arguments; nil for an argument that has its default value.
     private static func call(_ planned: PlannedFault) -> (String, [String?])? {
         let at = "at: \(planned.at.literal)"
+        let after = "after: \(planned.at.literal)"
+        let variant = planned.salt == 0 ? nil : "variant: \(planned.salt)"
         func list(_ hosts: [Int]) -> String { hosts.map { "\($0 + 1)" }.joined(separator: ", ") }
         func time(_ duration: Interval?) -> String? { duration.map { "for: \($0.literal)" } }
         func links(_ closes: Bool) -> String? { closes ? "closesLinks: true" : nil }
         func details(_ loss: Loss) -> [String?] {
             let name = loss == .power ? "someUnsynced" : "nothing"
-            return [
-                loss == .unsynced ? nil : "losing: .\(name)",
-                planned.salt == 0 ? nil : "variant: \(planned.salt)",
-            ]
+            return [loss == .unsynced ? nil : "losing: .\(name)", variant]
         }
         switch planned.action {
         case .crash(let hosts, let loss, let downtime) where loss != .torn:
@@ -154,7 +170,7 @@ public struct ScriptedFault: Equatable, Sendable, CustomStringConvertible {
         where loss != .torn:
             let arguments = [
                 list([host]), "during: .\(Step(kind))", count == 0 ? nil : "skipping: \(count)",
-                "after: \(planned.at.literal)", time(downtime),
+                after, time(downtime),
             ]
             return ("crash", arguments + details(loss))
         case .pause(let host, let duration): return ("pause", [list([host]), at, time(duration)])
@@ -177,8 +193,30 @@ public struct ScriptedFault: Equatable, Sendable, CustomStringConvertible {
             return ("slowDisk", [list([host]), "factor: \(factor)", at, time(duration)])
         case .stallDisk(let host, let duration):
             return ("stallDisk", [list([host]), at, time(duration)])
+        case .failSync(let host, let downtime):
+            return ("failDisk", [list([host]), after, time(downtime), variant])
+        case .fillDisk(let host, let downtime):
+            return ("fillDisk", [list([host]), after, time(downtime), variant])
         default: return nil
         }
+    }
+}
+
+/// One request that a shrunk run keeps. Its description is the Swift expression that creates it.
+public struct ScriptedRequest: Equatable, Sendable, CustomStringConvertible {
+    let number: Int
+    let client: Int
+    let host: Int
+    let at: Interval
+
+    /// The request that the seed generates for this operation of this client. It is sent at `at`,
+    /// or when the client's previous one has ended.
+    public static func operation(_ number: Int, client: Int, to host: Int, at: Interval) -> Self {
+        Self(number: number, client: client, host: host, at: at)
+    }
+
+    public var description: String {
+        ".operation(\(number), client: \(client), to: \(host), at: \(at.literal))"
     }
 }
 
@@ -192,11 +230,24 @@ extension ScriptedFault.DataLoss {
     }
 }
 
+// A plan names the steps of Parley's nodes. Two kinds that only Raft has stand in for the sends.
 extension ScriptedFault.Step {
+    var kind: StepKind {
+        switch self {
+        case .anyStep: .any
+        case .write: .entries
+        case .response: .answer
+        case .send: .hardState
+        case .broadcast: .snapshot
+        }
+    }
+
     init(_ kind: StepKind) {
         switch kind {
         case .any: self = .anyStep
-        case .hardState, .entries, .snapshot: self = .write
+        case .entries: self = .write
+        case .snapshot: self = .broadcast
+        case .hardState: self = .send
         case .answer: self = .response
         }
     }

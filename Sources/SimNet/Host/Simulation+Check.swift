@@ -6,54 +6,57 @@ extension Simulation {
     /// Unlike `run`, it reads no environment variable, prints nothing and writes no report.
     @discardableResult
     public func check(seeds: some Sequence<UInt64>) throws(SimulationFailure) -> SimulationResult {
-        var result = SimulationResult()
-        var statistics = Statistics()
-        var exercised = Array(repeating: 0, count: invariants.count)
-        var checkedResponses = 0
-        for seed in seeds {
-            let scenario = HostScenario(self, seed: seed)
-            // The check more than doubles the cost of a run.
-            let checksDeterminism = result.seeds < 16 || result.seeds % 64 == 0
-            var run = HostRun(self, scenario, checksDeterminism: checksDeterminism)
-            run.run()
-            if let violation = run.violation { throw explain(violation, of: run, scenario) }
-            result.seeds += 1
-            result.requests += run.calls.count
-            result.responses += run.calls.count { $0.response != nil }
-            statistics.add(run.environment.statistics)
-            for index in exercised.indices { exercised[index] += run.exercised[index] }
-            checkedResponses += run.checkedResponses
+        try check(seeds: seeds, batchSize: 1) { _, run in run(0) }
+    }
+
+    /// Gives the same result for any `batchSize`. `execute` must call `run` once with each index of
+    /// its seeds, and may do so concurrently.
+    package func check(
+        seeds: some Sequence<UInt64>, batchSize: Int,
+        execute: (_ seeds: [UInt64], _ run: (_ index: Int) -> Void) -> Void
+    ) throws(SimulationFailure) -> SimulationResult {
+        var coverage = Coverage(self)
+        var remaining = seeds.makeIterator()
+        while true {
+            var batch: [UInt64] = []
+            while batch.count < batchSize, let seed = remaining.next() { batch.append(seed) }
+            if batch.isEmpty { return coverage.result(of: self) }
+            var outcomes = [Outcome?](repeating: nil, count: batch.count)
+            outcomes.withUnsafeMutableBufferPointer { buffer in
+                execute(batch) { [batch, buffer, first = coverage.seeds] index in
+                    buffer[index] = outcome(of: batch[index], position: first + index)
+                }
+            }
+            for case (let seed, let outcome?) in zip(batch, outcomes) {
+                coverage.add(outcome.coverage)
+                guard let violation = outcome.violation else { continue }
+                var failure: SimulationFailure?
+                execute([seed]) { _ in
+                    failure = explain(violation, at: outcome.end, HostScenario(self, seed: seed))
+                }
+                if let failure { throw failure }
+            }
         }
-        if result.seeds == 0 { result.warnings.append("No seed was run.") }
-        result.steps = Int(statistics.events)
-        for (fault, count) in zip(Fault.allCases, statistics.faults)
-        where count > 0 && !fault.isConsequence {
-            result.faults["\(fault)"] = Int(count)
-        }
-        for (invariant, count) in zip(invariants, exercised) where count == 0 {
-            result.warnings.append(
-                "The invariant \"\(invariant.name)\" was never exercised: its premise never held.")
-        }
-        if model != nil, checkedResponses == 0 {
-            result.warnings.append("Linearizability was never exercised: no response was checked.")
-        } else if clients != nil, result.responses == 0 {
-            result.warnings.append("No request was ever answered.")
-        }
-        for fault in scriptedFaults ?? [] where fault.planned.at >= faultDuration {
-            result.warnings.append(
-                "\(fault) never strikes: the faults end at \(faultDuration.text).")
-        }
-        return result
+    }
+
+    private typealias Outcome = (coverage: Coverage, violation: Violation?, end: Interval)
+
+    private func outcome(of seed: UInt64, position: Int) -> Outcome {
+        // The check more than doubles the cost of a run.
+        let checksDeterminism = position < 16 || position % 64 == 0
+        var run = HostRun(
+            self, HostScenario(self, seed: seed), checksDeterminism: checksDeterminism)
+        run.run()
+        return (run.coverage, run.violation, Interval(nanoseconds: run.environment.now))
     }
 
     /// Shrinks a failed run, and repeats it for its trace and report.
-    private func explain(_ violation: Violation, of failed: HostRun<M>, _ scenario: HostScenario)
+    private func explain(_ violation: Violation, at time: Interval, _ scenario: HostScenario)
         -> SimulationFailure
     {
         var violation = violation
         var shrinker = HostShrinker(
-            simulation: self, property: violation.checker, best: scenario,
-            failsAt: Interval(nanoseconds: failed.environment.now))
+            simulation: self, property: violation.checker, best: scenario, failsAt: time)
         // Shrinking relies on determinism, and an undecided history is too slow to repeat often.
         if ![BuiltInProperty.determinism, BuiltInProperty.undecided].contains(violation.checker) {
             // Until nothing changes, so that the printed scenario does not shrink further.
@@ -63,12 +66,19 @@ extension Simulation {
                 shrinker.shrink()
             } while shrinker.best != before
         }
-        var run = failed
+        // Not for other properties: without its requests, a correct machine may miss a goal too.
+        if violation.checker == BuiltInProperty.linearizability { shrinker.shrinkRequests() }
+        let fresh = HostRun(self, shrinker.best, checksDeterminism: true, records: true)
+        var run = fresh
         // A machine that is not deterministic may need several attempts to fail again.
-        for _ in 0..<8 {
-            run = HostRun(self, shrinker.best, checksDeterminism: true, records: true)
+        for _ in 0..<8 where run.violation == nil {
+            run = fresh
             run.run()
-            if run.violation != nil { break }
+        }
+        if let badResponse = run.findBadResponse() {
+            run = fresh
+            run.badResponse = badResponse
+            run.run()
         }
         if let repeated = run.violation {
             violation = repeated
@@ -86,11 +96,39 @@ extension Simulation {
 }
 
 extension HostRun {
+    /// The first response that is not linearizable, and why; nil if the run failed otherwise.
+    fileprivate func findBadResponse() -> (call: Int, violation: Violation)? {
+        guard violation?.checker == BuiltInProperty.linearizability, let log,
+            let model = simulation.models.first(where: { $0.check(calls) == .impossible })
+        else { return nil }
+        let conflict = model.conflict(calls)
+        let call = calls[conflict.call]
+        var lines = [
+            "No order of the requests explains client \(call.client), operation \(call.number): "
+                + "\(hosts[call.host].id) answered \(RunLog.text(call.request)) with "
+                + "\(log.operations[conflict.call].result)."
+        ]
+        if !conflict.legal.isEmpty {
+            let legal = conflict.legal.prefix(8).map { RunLog.text($0) }.joined(separator: ", ")
+            lines.append("Legal responses: \(legal)\(conflict.legal.count > 8 ? ", …" : "")")
+        }
+        let shown = conflict.others.suffix(8)
+        if !shown.isEmpty {
+            let hidden = conflict.others.count - shown.count
+            lines.append(
+                "These operations\(hidden > 0 ? " and \(hidden) earlier ones" : "") conflict:")
+            lines += (shown + [conflict.call]).map { "    " + log.summary(ofCall: $0) }
+        }
+        return (
+            conflict.call, Violation(BuiltInProperty.linearizability, lines.joined(separator: "\n"))
+        )
+    }
+
     /// The data for the HTML report; nil if the run was not recorded.
     fileprivate func report(_ violation: Violation, _ scenario: HostScenario) -> ReportData? {
         guard let log else { return nil }
         var statistics = environment.statistics
-        statistics.checkers = zip(simulation.invariants, exercised).map {
+        statistics.checkers = zip(simulation.invariants, coverage.invariants).map {
             Statistics.Count(name: $0.name, count: UInt64($1))
         }
         var data = ReportData(
@@ -109,8 +147,9 @@ extension HostScenario {
     var source: [String] {
         let faults = (script ?? []).map { "    \($0)," }
         let end = background.isEmpty ? "])" : "], background: \(background))"
-        return (faults.isEmpty ? [".script([" + end] : [".script(["] + faults + [end])
-            + [".duration(\(faultDuration.literal))", ".run(seed: \(seed))"]
+        var lines = faults.isEmpty ? [".script([" + end] : [".script(["] + faults + [end]
+        if let requests { lines += [".requests(["] + requests.map { "    \($0)," } + ["])"] }
+        return lines + [".duration(\(faultDuration.literal))", ".run(seed: \(seed))"]
     }
 }
 
@@ -142,6 +181,24 @@ private struct HostShrinker<M: HostMachine>: PlanShrinker {
         } while best != before
         simplifyFaults()
         shrinkFaults()
+    }
+
+    /// Fixes the time and host of each request, so that removing one does not move the others. The
+    /// faults stay as they are, so that their script fails without this list too.
+    mutating func shrinkRequests() {
+        (runs, steps) = (0, 0)
+        var run = HostRun(simulation, best)
+        run.run()
+        var candidate = best
+        candidate.requests = run.calls.map {
+            .operation($0.number, client: $0.client, to: $0.host + 1, at: $0.sentAt)
+        }
+        guard best.requests != nil || tryCandidate(candidate) else { return }
+        deltaDebug {
+            $0.requests?.count ?? 0
+        } removing: {
+            $0.requests?.removeSubrange($1)
+        }
     }
 
     mutating func tryCandidate(_ candidate: HostScenario) -> Bool {

@@ -10,8 +10,15 @@ import SimCore
 /// ```
 ///
 /// Each seed gives one run. For the run's `duration`, faults strike and clients send requests. Then
-/// the run settles: all faults end, all hosts restart, and the goals must be reached. The same seed
-/// always gives the same run.
+/// the run settles: all faults end, all hosts restart, and the goals must be reached. Finally, each
+/// client sends a request to each host. The same seed always gives the same run.
+///
+/// `Wire` messages are encoded and decoded. One that a live host would drop, because it exceeds
+/// 8 MiB or cannot be decoded, fails the run. Other messages are passed as values.
+///
+/// A run fails as `endless` after 65,536 events within 500 ms, usually because a `deadline` does not
+/// move. The first 16 seeds, every 64th and each failure run two copies of each machine, which must
+/// behave alike.
 public struct Simulation<M: HostMachine> {
     /// A statement about all hosts, which are in the order of their IDs.
     public typealias Condition = (_ hosts: [SimulatedHost<M>]) -> Bool
@@ -22,28 +29,31 @@ public struct Simulation<M: HostMachine> {
         var condition: Condition
     }
 
-    struct Clients {
-        var count: Int
+    struct Client {
         var timeout: Interval
         var pause: Interval
-        var request: (inout Prng) -> M.Request
+        var request: (inout Prng, Int, Int) -> M.Request
     }
 
     struct Model {
         var isIgnored: (M.Response) -> Bool
-        var isUnknown: (M.Response) -> Bool
+        var isDefinite: (M.Response?) -> Bool
         var check: ([ClientCall<M.Request, M.Response>]) -> Linearization
+        var conflict: ([ClientCall<M.Request, M.Response>]) -> Conflict<M.Response>
     }
 
     let hostCount: Int
     let makeMachine: (HostStart) throws -> M
+    let wireType = M.Message.self as? any Wire.Type
     private(set) var invariants: [Property] = []
     private(set) var goals: [Property] = []
-    private(set) var clients: Clients?
-    private(set) var model: Model?
+    private(set) var clients: [Client] = []
+    private(set) var scriptedRequests: [ScriptedRequest]?
+    private(set) var models: [Model] = []
+    private(set) var requiresResponses = false
     private(set) var faultKinds = FaultKinds.all
     private(set) var scriptedFaults: [ScriptedFault]?
-    private(set) var faultDuration = Interval.seconds(3)
+    private(set) var faultDuration: Interval?
     private(set) var settleLimit = Interval.seconds(30)
     private(set) var makeLabel: ((M) -> String)?
 
@@ -78,7 +88,8 @@ public struct Simulation<M: HostMachine> {
 
     // MARK: Clients
 
-    /// Adds from 1 to 32 clients. Each sends one request at a time, to a random host that is up.
+    /// Adds clients, up to 32 in all. Each sends one request at a time, to a host that is up, even
+    /// across a partition. Call it again for clients of another kind.
     ///
     /// - Parameters:
     ///   - timeout: How long a client waits for a response. It also gives up if the host crashes.
@@ -88,18 +99,45 @@ public struct Simulation<M: HostMachine> {
         _ count: Int, timeout: Interval = .seconds(1), pause: Interval = .milliseconds(100),
         request: @escaping (_ random: inout Prng) -> M.Request
     ) -> Self {
-        precondition((1...32).contains(count), "a simulation has from 1 to 32 clients")
+        clients(count, timeout: timeout, pause: pause) { prng, _, _ in request(&prng) }
+    }
+
+    /// Adds clients whose requests can be unique. `client` counts all clients of the simulation, and
+    /// `operation` the requests of that client, both from 0.
+    public func clients(
+        _ count: Int, timeout: Interval = .seconds(1), pause: Interval = .milliseconds(100),
+        request: @escaping (_ random: inout Prng, _ client: Int, _ operation: Int) -> M.Request
+    ) -> Self {
+        precondition(count > 0 && clients.count + count <= 32, "a simulation has 1 to 32 clients")
         precondition(timeout > .zero && pause >= .zero, "timeout and pause must be positive")
-        return with {
-            $0.clients = Clients(count: count, timeout: timeout, pause: pause, request: request)
-        }
+        let client = Client(timeout: timeout, pause: pause, request: request)
+        return with { $0.clients += repeatElement(client, count: count) }
+    }
+
+    /// Makes the clients send only these of their requests, as a shrunk failure lists them.
+    public func requests(_ requests: [ScriptedRequest]) -> Self {
+        precondition(
+            requests.allSatisfy {
+                clients.indices.contains($0.client) && (1...hostCount).contains($0.host)
+            }, "these requests name a client or a host that the simulation does not have")
+        return with { $0.scriptedRequests = requests }
+    }
+
+    /// Requires that each host answers each client once the faults have ended and the goals are
+    /// reached. A host may refuse, but some response must be one that a `linearizable` model neither
+    /// ignores nor treats as unknown.
+    ///
+    /// Clients keep trying for the time of `settle`, and at least three times at each host.
+    public func responsive() -> Self {
+        with { $0.requiresResponses = true }
     }
 
     /// Requires that the clients' history is linearizable: the responses are those of a single copy
     /// of the state, to which each request is applied at some moment while its client waits.
     ///
     /// A request without a response may take effect at any later time, or never. A history that is
-    /// too large to decide fails the run.
+    /// too large to decide fails the run. A response that comes after the client's timeout is checked
+    /// too. Each call adds a model, and each model checks the whole history.
     ///
     /// - Parameters:
     ///   - ignoring: Selects responses that promise that the request had no effect.
@@ -115,15 +153,17 @@ public struct Simulation<M: HostMachine> {
             initial: initial, isIgnored: ignoring ?? { _ in false },
             isUnknown: unknown ?? { _ in false }, apply: apply)
         return with {
-            $0.model = Model(isIgnored: model.isIgnored, isUnknown: model.isUnknown) {
-                model.check($0, limit: searchLimit)
-            }
+            $0.models.append(
+                Model(
+                    isIgnored: model.isIgnored, isDefinite: model.isDefinite,
+                    check: { model.check($0, limit: searchLimit) },
+                    conflict: { model.conflict(in: $0, limit: searchLimit) }))
         }
     }
 
     // MARK: Faults
 
-    /// Restricts the kinds of faults. Each seed enables some of them, and draws how often they
+    /// Sets the kinds of faults. Each seed enables some of them, and draws how often they
     /// strike: a bug that one fault exposes is often hidden by another (Groce and others, "Swarm
     /// testing", 2012).
     public func faults(_ kinds: FaultKinds) -> Self {
@@ -133,7 +173,7 @@ public struct Simulation<M: HostMachine> {
     /// Injects exactly these faults in place of drawn ones. They must strike within `duration`.
     ///
     /// - Parameter background: Faults that strike at random throughout the run. Only `messageLoss`,
-    ///   `duplication`, `delays` and `clockDrift` can.
+    ///   `duplication`, `delays`, `clockDrift` and `staleMessages` can.
     public func script(_ faults: [ScriptedFault], background: FaultKinds = []) -> Self {
         precondition(background.isSubset(of: .continuous), "these faults must be scripted")
         precondition(
@@ -142,9 +182,11 @@ public struct Simulation<M: HostMachine> {
         return with { ($0.faultKinds, $0.scriptedFaults) = (background, faults) }
     }
 
-    /// Sets how long faults strike and clients send requests: 3 seconds by default.
+    /// Sets how long faults strike and clients send requests. By default, each seed draws a time of
+    /// up to 3 seconds, and a script has 3 seconds.
     ///
-    /// - Parameter settle: How long the goals may take after that: 30 seconds by default.
+    /// - Parameter settle: How long the goals may take after that: 30 seconds by default. Both
+    ///   together are at most two hours.
     public func duration(_ duration: Interval, settle: Interval? = nil) -> Self {
         let settle = settle ?? settleLimit
         precondition(duration >= .zero && settle >= .zero, "a duration cannot be negative")

@@ -12,7 +12,7 @@ public struct SimulationResult: Equatable, Sendable, CustomStringConvertible {
     public internal(set) var responses = 0
     /// How often each kind of fault took effect, by a name such as "crash" or "messageLost".
     public internal(set) var faults = SortedMap<String, Int>()
-    /// Checks that passed only because they were never exercised.
+    /// Checks that passed only because they were never exercised, and signs of a broken machine.
     public internal(set) var warnings: [String] = []
 
     public var description: String {
@@ -34,6 +34,8 @@ public struct SimulationFailure: Error, CustomStringConvertible {
     public let script: [ScriptedFault]
     public let background: FaultKinds
     public let duration: Interval
+    /// The shrunk requests of a linearizability failure; nil if the run has all drawn ones.
+    public let requests: [ScriptedRequest]?
     /// One line for each step and fault of the shrunk run, up to the failure.
     public let trace: [String]
     /// The HTML report of the shrunk run; nil if none was written.
@@ -53,6 +55,7 @@ public struct SimulationFailure: Error, CustomStringConvertible {
         (seed, property, message) = (scenario.seed, violation.checker, violation.message)
         (script, background) = (scenario.script ?? [], scenario.background)
         (duration, source) = (scenario.faultDuration, scenario.source)
+        requests = scenario.requests
         self.drawnFaults = drawnFaults
         self.trace = trace
         earlier = milestones.filter { $0 < trace.count - Self.shownLines }.suffix(12).map {

@@ -104,7 +104,7 @@ struct ContractProbe: HostMachine {
         guard let id = write.request else { return }
         out.emit(.respond(to: id, write.bytes[0]))
         // The host must drop both of these.
-        out.emit(.respond(to: id, ~write.bytes[0]))
+        out.emit(.respond(to: id, write.bytes[0]))
         out.emit(.respond(to: RequestID(.max), 0))
     }
 

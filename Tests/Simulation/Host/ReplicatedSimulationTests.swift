@@ -86,6 +86,7 @@ private func simulation(hosts: Int) -> Simulation<Replicated<Journal>> {
                 sum += command
                 return sum
             }
+            .responsive()
             .check(seeds: 0..<15)
         #expect(result.warnings.isEmpty)
     }

@@ -67,7 +67,7 @@ private struct Careless: HostMachine {
     enum Mistake: CaseIterable {
         case storedDictionary, temporaryDictionary, unseededRandom
         case appendsToMissingFile, sendsToItself, neverSleeps, refusesToStart
-        case halts, overwritesTooMuch
+        case halts, overwritesTooMuch, usesLongName
     }
     struct Refusal: Error {}
 
@@ -105,6 +105,7 @@ private struct Careless: HostMachine {
         case .overwritesTooMuch:
             let bytes = [UInt8](repeating: 0, count: 513)
             out.emit(.disk([.create("state"), .overwrite("state", bytes)], token: 0))
+        case .usesLongName: out.emit(.disk([.create(String(repeating: "a", count: 256))], token: 0))
         }
     }
 }
@@ -203,6 +204,34 @@ private struct Sleeper: HostMachine {
         #expect(try pingers.check(seeds: [3]) == results[3])
     }
 
+    @Test("each seed draws its duration, unless one is set or the faults are scripted")
+    func durations() {
+        func durations(_ simulation: Simulation<Pinger>) -> Set<Interval> {
+            Set((0..<50).map { HostScenario(simulation, seed: $0).faultDuration })
+        }
+        let drawn = durations(Simulation(hosts: 2))
+        #expect(drawn.count > 3 && drawn.max() == .seconds(3))
+        #expect(durations(pingers) == [.seconds(1)])
+        #expect(durations(Simulation(hosts: 2).script([])) == [.seconds(3)])
+    }
+
+    @Test(
+        "a failed write stops the host, which keeps what it has synced",
+        arguments: [(FaultKinds.diskErrors, "syncFailed"), (.fullDisks, "diskFull")])
+    func failedWrites(kind: FaultKinds, name: String) throws {
+        #expect(FaultKinds.all.isDisjoint(with: kind))
+        let result = try durability(syncs: true).faults(kind).check(seeds: 0..<10)
+        #expect(result.faults.keys == [name] && result.warnings == [])
+    }
+
+    @Test("a disk error may lose unsynced writes, and the trace says which")
+    func diskErrorLosesWrites() throws {
+        let found = try failure(durability(syncs: false).faults(.diskErrors))
+        #expect(found.script.count == 1 && found.script[0].description.hasPrefix(".failDisk"))
+        #expect(found.description.contains("cannot append 1 bytes to log: input/output error"))
+        #expect(found.description.contains(/crashes; loses the last \d+ of \d+ bytes of log/))
+    }
+
     @Test("a scripted crash strikes at its time, and the host is seen as down")
     func scriptedCrash() throws {
         let simulation = pingers.script([.crash(2, at: .milliseconds(300), for: .milliseconds(100))]
@@ -210,7 +239,7 @@ private struct Sleeper: HostMachine {
         #expect(try simulation.check(seeds: 0..<2).faults["crash"] == 2)
         let failure = try failure(simulation.always("up") { $0[1].isUp })
         #expect(failure.message == "The invariant does not hold after node2 crashed.")
-        #expect(failure.trace.last?.hasSuffix("node2 crashes, power lost") == true)
+        #expect(failure.trace.last?.contains("node2 crashes, power lost") == true)
     }
 
     @Test("a clock survives the crash of a process, but not a power loss")
@@ -280,6 +309,10 @@ private struct Sleeper: HostMachine {
             ),
             (.slowDisk(1, factor: 9, at: t, for: d), ".slowDisk(1, factor: 9, at: T, for: D)"),
             (.stallDisk(1, at: t, for: d), ".stallDisk(1, at: T, for: D)"),
+            (.crash(1, during: .send, after: t), ".crash(1, during: .send, after: T)"),
+            (.crash(1, during: .broadcast, after: t), ".crash(1, during: .broadcast, after: T)"),
+            (.failDisk(1, after: t, variant: 2), ".failDisk(1, after: T, variant: 2)"),
+            (.fillDisk(1, after: t, for: d), ".fillDisk(1, after: T, for: D)"),
         ]
         for (fault, text) in faults {
             let expected = text.replacing(": T", with: ": .milliseconds(5)")
@@ -318,7 +351,8 @@ private struct Sleeper: HostMachine {
 
     @Test("a scripted fault after the end of the faults gives a warning")
     func lateFault() throws {
-        let result = try pingers.script([.crash(1, at: .seconds(5))]).check(seeds: [0])
+        let result = try pingers.script([.crash(1, at: .seconds(5))])
+            .always("up") { $0[0].isUp }.check(seeds: [0])
         #expect(
             result.warnings == [".crash(1, at: .seconds(5)) never strikes: the faults end at 1s."])
     }
@@ -346,7 +380,7 @@ private struct Sleeper: HostMachine {
         "a machine that breaks the host's contract fails the run",
         arguments: [
             (3, "does not exist"), (4, "not a peer"), (5, "deadline of node"), (6, "cannot start"),
-            (7, "no more"), (8, "atomically"),
+            (7, "no more"), (8, "atomically"), (9, "longer than 255"),
         ])
     func brokenContract(index: Int, text: String) throws {
         let simulation = Simulation(hosts: 2) { try Careless($0, Careless.Mistake.allCases[index]) }
@@ -389,7 +423,7 @@ private struct Sleeper: HostMachine {
     @Test("a history that is too large to decide fails, and one without responses gives a warning")
     func undecided() throws {
         #expect(try failure(counters(1, searchLimit: 1)).property == "decidable history")
-        #expect(try counters(1, amounts: -2..<0).check(seeds: [0]).warnings.count == 1)
+        #expect(try counters(1, amounts: -2..<0).check(seeds: 0..<5).warnings.count == 1)
     }
 
     @Test("the search agrees with trying every order")
