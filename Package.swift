@@ -162,7 +162,7 @@ let modules: [Target] = [
     // Servers, storage, settings (hiredis, libcurl).
     live("LiveNet", "LiveNet/Server", uses: "LiveCore EdgeCodecs CRedis CCurl CPage"),
     // `Simulation.run`: reads `SIM_SEED` and writes the report.
-    live("ParleySimulation", "LiveNet/Simulation", uses: "SimHost CReport"),
+    live("ParleySimulation", "LiveNet/Simulation", uses: "SimHost CReport CTrap"),
     // Gives the real codecs to the simulator.
     live("SimCodecs", "LiveNet/SimCodecs", uses: "SimNet EdgeCodecs"),
 
@@ -199,6 +199,8 @@ let modules: [Target] = [
     c("CPage", "Sources/LiveNet/CPage"),
     // The page that shows a run of the simulator.
     .target(name: "CReport", path: "Sources/bins/CReport", exclude: ["report.html"]),
+    // Prints the seed when a user's machine traps.
+    c("CTrap", "Sources/LiveNet/CTrap"),
     // The commit for --version.
     .plugin(name: "WriteCommit", capability: .buildTool()),
     .target(name: "CCommit", path: "Sources/bins/CCommit", plugins: ["WriteCommit"]),
@@ -231,6 +233,8 @@ let programs = ["parley", "parley-node", "parley-sim", "parley-bench"]
 
 let package = Package(
     name: "parley",
+    // For `UInt128`. Only the pure modules and `ParleySimulation` are meant to build there.
+    platforms: [.macOS(.v15)],
     products: libraries.map { .library(name: $0, targets: [$0]) }
         + programs.map { .executable(name: $0, targets: [$0]) },
     targets: modules,

@@ -5,6 +5,7 @@ func parley(_ name: String) -> Target.Dependency { .product(name: name, package:
 
 let package = Package(
     name: "replicated-counter",
+    platforms: [.macOS(.v15)],
     dependencies: [.package(name: "parley", path: "../..")],
     targets: [
         .target(name: "ReplicatedCounter", dependencies: [parley("ParleyReplication")]),

@@ -3,6 +3,7 @@ import PackageDescription
 
 let package = Package(
     name: "two-phase-commit",
+    platforms: [.macOS(.v15)],
     products: [.library(name: "TwoPhaseCommit", targets: ["TwoPhaseCommit"])],
     dependencies: [.package(name: "parley", path: "../..")],
     targets: [

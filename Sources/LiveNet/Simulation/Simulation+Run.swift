@@ -1,17 +1,34 @@
 import CReport
-@preconcurrency import Glibc
+import CTrap
+import Dispatch
 @_exported import SimHost
+
+#if canImport(Darwin)
+    import Darwin
+#else
+    @preconcurrency import Glibc
+#endif
 
 extension Simulation {
     /// Runs the seeds in order, and prints what they covered.
     ///
     /// If the environment variable `SIM_SEED` is set, only that seed runs. The report of a failure
-    /// goes into the directory `SIM_REPORTS`, or else into the temporary directory.
+    /// goes into the directory `SIM_REPORTS`, or else into the temporary directory. If a machine
+    /// traps, its seed is printed before the process ends.
     ///
     /// - Throws: A `SimulationFailure` for the first seed that fails.
     @discardableResult
     public func run(seeds: Range<UInt64>) throws -> SimulationResult {
         try run(seeds: seeds, variable: processVariable)
+    }
+
+    /// Like `run(seeds:)`, with the same result or failure, but on all cores. The simulation's
+    /// closures are called concurrently, so they must not share mutable state.
+    @discardableResult
+    public func runInParallel(seeds: Range<UInt64>) throws -> SimulationResult {
+        // Enough seeds for each core that a long run leaves the others little to wait for.
+        let cores = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+        return try run(seeds: seeds, batchSize: 32 * cores, variable: processVariable)
     }
 
     /// Runs one seed, whatever `SIM_SEED` says, because a script belongs to its seed.
@@ -21,7 +38,9 @@ extension Simulation {
     }
 
     /// `variable` looks up an environment variable.
-    package func run(seeds: some Sequence<UInt64>, variable: (String) -> String?) throws
+    package func run(
+        seeds: some Sequence<UInt64>, batchSize: Int = 1, variable: (String) -> String?
+    ) throws
         -> SimulationResult
     {
         var chosen = AnySequence(seeds)
@@ -31,7 +50,7 @@ extension Simulation {
         }
         let start = ContinuousClock.now
         do throws(SimulationFailure) {
-            let result = try check(seeds: chosen)
+            let result = try check(seeds: chosen, batchSize: batchSize, execute: execute)
             let rate = Double(result.seeds) / max((.now - start) / .seconds(1), 1e-6)
             print("\(M.self), \(Int(rate)) seeds per second: \(result)")
             return result
@@ -39,6 +58,22 @@ extension Simulation {
             let directory = variable("SIM_REPORTS") ?? variable("TMPDIR") ?? "/tmp"
             failure.reportPath = writeReport(of: failure, into: directory)
             throw failure
+        }
+    }
+}
+
+/// Calls `run` with each index of `seeds`, concurrently if there are several.
+private func execute(_ seeds: [UInt64], _ run: (Int) -> Void) {
+    withoutActuallyEscaping(run) { escaping in
+        nonisolated(unsafe) let run = escaping
+        // A single iteration runs on the calling thread.
+        DispatchQueue.concurrentPerform(iterations: seeds.count) { index in
+            let seed = seeds[index]
+            "\nSeed \(seed) traps.\nReplay: SIM_SEED=\(seed) swift test\n".withCString { note in
+                trap_note_begin(note)
+                run(index)
+                trap_note_end()
+            }
         }
     }
 }

@@ -13,6 +13,32 @@ private struct Idle: HostMachine {
     ) {}
 }
 
+/// Traps when it loses a link, if it has the bug.
+private struct Fragile: HostMachine {
+    typealias Message = Never
+    var hasBug = false
+
+    init(_ start: HostStart) {}
+
+    func step(
+        _ event: HostEvent<Never, Never>, at now: Instant,
+        into out: inout Outbox<HostEffect<Never, Never>>
+    ) {
+        if case .linkDown = event { precondition(!hasBug, "a link is down") }
+    }
+
+    static func run(hasBug: Bool) throws {
+        let simulation = Simulation(hosts: 2) {
+            var machine = Fragile($0)
+            machine.hasBug = hasBug
+            return machine
+        }
+        _ = try simulation.script([.resetLink(1, 2, at: .seconds(1))]).run(seeds: 41..<43) { _ in
+            nil
+        }
+    }
+}
+
 /// The parts of a simulation that use the environment and files.
 @Suite struct SimulationRunTests {
     private let failing = Simulation<Idle>(hosts: 2).faults(.crashes)
@@ -54,6 +80,33 @@ private struct Idle: HostMachine {
             try Simulation<Idle>(hosts: 1).run(seeds: 0..<1) { $0 == "SIM_SEED" ? "x" : nil }
         }
         #expect(error.map { "\($0)" } == "SIM_SEED must be a whole number, but is \"x\"")
+    }
+
+    @Test("a trap in a step prints its seed, and how to replay it")
+    func trap() async throws {
+        try Fragile.run(hasBug: false)
+        let result = try await #require(
+            processExitsWith: .failure, observing: [\.standardErrorContent]
+        ) {
+            try Fragile.run(hasBug: true)
+        }
+        let output = String(decoding: result.standardErrorContent, as: UTF8.self)
+        #expect(output.contains("Seed 41 traps.\nReplay: SIM_SEED=41 swift test\n"))
+    }
+
+    @Test("a parallel run has the same result, and fails at the same seed")
+    func parallel() throws {
+        let passing = Simulation<Idle>(hosts: 2).eventually("all are up") { $0.allSatisfy(\.isUp) }
+        #expect(try passing.runInParallel(seeds: 0..<150) == passing.check(seeds: 0..<150))
+
+        let directory = NSTemporaryDirectory() + "/reports-\(UUID())"
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let rare = passing.always("few restarts") { $0[0].history.count < 8 }
+        let first = try #require(throws: SimulationFailure.self) { try rare.check(seeds: 0..<500) }
+        let found = try #require(throws: SimulationFailure.self) {
+            try rare.run(seeds: 0..<500, batchSize: 500) { $0 == "SIM_REPORTS" ? directory : nil }
+        }
+        #expect(found.seed > 0 && found.seed == first.seed && found.trace == first.trace)
     }
 
     @Test("a host's ID is encoded as its number")

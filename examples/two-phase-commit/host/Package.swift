@@ -4,6 +4,7 @@ import PackageDescription
 // A separate package, because `swift test` builds all targets, and this one needs libuv.
 let package = Package(
     name: "commit-host",
+    platforms: [.macOS(.v15)],
     dependencies: [
         .package(name: "two-phase-commit", path: ".."),
         .package(name: "parley", path: "../../.."),

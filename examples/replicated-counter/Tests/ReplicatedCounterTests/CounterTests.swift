@@ -8,6 +8,7 @@ func counterIsLinearizable() throws {
     let result = try Simulation<Replicated<Counter>>(hosts: 3)
         .clients(3, timeout: .seconds(1)) { random in random.int(in: 0..<3) }
         .linearizable(initial: Counter()) { counter, amount in counter.apply(amount) }
+        .responsive()
         .always("a term has at most one leader") { hosts in
             let terms = hosts.filter { $0.machine.role == .leader }.map(\.machine.term)
             return Set(terms).count == terms.count

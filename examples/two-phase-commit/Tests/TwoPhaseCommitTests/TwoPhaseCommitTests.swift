@@ -7,7 +7,7 @@ func simulation(hasBug: Bool) -> Simulation<TwoPhaseCommit> {
         .clients(1, timeout: .milliseconds(100), pause: .milliseconds(300)) { random in
             random.int(in: 0..<5)
         }
-        .duration(.seconds(1))
+        .responsive()
         .always("no host commits what the coordinator aborts") { hosts in
             hosts[0].machine.phases.allSatisfy { id, phase in
                 phase != .aborted || !hosts.contains { $0.machine.phases[id] == .committed }
@@ -22,7 +22,7 @@ func simulation(hasBug: Bool) -> Simulation<TwoPhaseCommit> {
 }
 
 @Test func commitIsAtomic() throws {
-    try simulation(hasBug: false).run(seeds: 0..<10_000)
+    try simulation(hasBug: false).runInParallel(seeds: 0..<10_000)
 }
 
 @Test func theBugIsFoundShrunkAndDrawn() throws {
