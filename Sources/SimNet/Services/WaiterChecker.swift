@@ -78,8 +78,8 @@ package struct WaiterChecker: RequestChecker {
                 .jobs(.ready, after: 0, limit: 8), of: name, at: .zero)
         else { return }
         try Self.require(
-            ready.allSatisfy { !$0.group.isEmpty },
-            "at \(id) a client waits on queue \(name), although a job without a group is ready")
+            ready.allSatisfy { !$0.group.isEmpty || !$0.name.isEmpty },
+            "at \(id) a client waits on queue \(name), although a job without group or key is ready")
     }
 
     package mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> Int? {

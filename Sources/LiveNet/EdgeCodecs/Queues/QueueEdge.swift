@@ -268,18 +268,12 @@ public enum QueueEdge: ServiceEdge {
                 }
                 $0.field("next", next)
             }
-        case .dead(let messages, let next)?:
-            return .json {
-                $0.field("queue", name)
-                $0.field("messages", objects: messages) { $0.fields(of: $1, in: name) }
-                $0.field("next", next.map { "\($0)" })
-            }
         case let other?: return jobResponse(other, in: name, to: context.request)
         case nil: return HTTPProblem(.outcomeUnknown).response
         }
     }
 
-    /// The responses about single jobs, schedules, sources and settings.
+    /// The responses about jobs, dead letters, schedules, sources and settings.
     private static func jobResponse(
         _ answer: QueueAnswer, in name: String, to request: ServiceMessage
     ) -> HTTPResponse {
@@ -299,6 +293,12 @@ public enum QueueEdge: ServiceEdge {
             return .json {
                 $0.field("queue", name)
                 $0.field("messages", objects: jobs) { $0.fields(of: $1, in: name, at: now) }
+                $0.field("next", next.map { "\($0)" })
+            }
+        case .dead(let messages, let next):
+            return .json {
+                $0.field("queue", name)
+                $0.field("messages", objects: messages) { $0.fields(of: $1, in: name) }
                 $0.field("next", next.map { "\($0)" })
             }
         case .notFound:
