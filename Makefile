@@ -92,7 +92,7 @@ load-test: ### load every HTTP route of the local nodes with locust
 bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd and others: ROUNDS=5, PART=servers,tmpfs,library,lean,celery,memory
 	@scripts/bench-peers
 
-bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth; PART=history for chat and jobs on disk
+bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth; PART=history for chat and jobs on disk, PART=sources for what a source costs
 	@scripts/bench-node
 
 # Former targets that are now part of bench-peers.
@@ -109,7 +109,7 @@ rolling-restart: ### restart three nodes under load, and print the effect on cli
 partition: ### partition nodes with iptables during image uploads; needs root
 	@scripts/partition
 
-trial: ### kill and pause nodes and programs that use the client libraries: MINUTES=10
+trial: ### kill and pause nodes and programs that use the client libraries: MINUTES=10, PART=libraries or index
 	@scripts/trial faults
 
 celery-trial: ### run Celery tasks while leaders are killed, and count lost and repeated ones: TASKS=10000
