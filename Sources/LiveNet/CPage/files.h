@@ -32,6 +32,9 @@ END
 BEGIN("/clients/console/images.js")
 #embed "../../../clients/console/images.js"
 END
+BEGIN("/clients/console/inbox.js")
+#embed "../../../clients/console/inbox.js"
+END
 BEGIN("/clients/console/index.html")
 #embed "../../../clients/console/index.html"
 END
@@ -70,6 +73,9 @@ BEGIN("/clients/console/queues.js")
 END
 BEGIN("/clients/console/schedules.js")
 #embed "../../../clients/console/schedules.js"
+END
+BEGIN("/clients/console/sources.js")
+#embed "../../../clients/console/sources.js"
 END
 BEGIN("/clients/console/topology.js")
 #embed "../../../clients/console/topology.js"
