@@ -78,7 +78,7 @@ kill-matrix: ### plant each known bug and print which checker catches it: BUGS=7
 mutants: ### report which mechanical changes to the machines no checker notices: SAMPLE=1, COUNT=100
 	@scripts/mutants
 
-test-examples: ### build the two-phase commit example as a package of its own, also from a git URL
+test-examples: ### build the two-phase commit example as a package of its own, also from a git URL and a tag
 	@scripts/test-examples
 
 ##@ Benchmarks
