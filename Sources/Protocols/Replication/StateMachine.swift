@@ -11,7 +11,29 @@
 /// ```
 ///
 /// The encodings of `Command`, `Output` and `Snapshot` are stored, so later versions of a program
-/// must still read them.
+/// must still read them. To conform your own type to `Wire`:
+///
+/// ```swift
+/// enum Command: Wire {
+///     case get(String)
+///     case put(String, Int)
+///
+///     func write(to writer: inout ByteWriter) {
+///         switch self {
+///         case .get(let key): writer.write(kind: 0, key)
+///         case .put(let key, let value): writer.write(kind: 1, key, value)
+///         }
+///     }
+///
+///     init(from reader: inout ByteReader) throws(DecodeError) {
+///         switch try reader.byte() {
+///         case 0: self = try reader.read(Command.get)
+///         case 1: self = try reader.read(Command.put)
+///         default: throw .malformed
+///         }
+///     }
+/// }
+/// ```
 public protocol StateMachine: Equatable, Sendable {
     associatedtype Command: Wire
     associatedtype Output: Wire
