@@ -105,12 +105,7 @@ enum QueueCommand {
         case ("purge", 1):
             try RequestFields.checkSegment(positional[0])
             return try nodes.show("DELETE", path) { _ in "" }
-        case ("stats", 1):
-            return try nodes.show("GET", path + "/stats") {
-                var table = Table(header)
-                table.add(row($0))
-                return table.text
-            }
+        case ("stats", 1): return try nodes.show("GET", path + "/stats") { table(of: $0) }
         case ("stats", 0): return try nodes.list("/queues", header, of: "queues", row)
         default:
             throw UsageError(
@@ -260,6 +255,12 @@ enum QueueCommand {
     ]
 
     private static let header = ["QUEUE"] + columns.map(\.key) + ["HOME"]
+
+    private static func table(of reader: JSONReader) -> String {
+        var table = Table(header)
+        table.add(row(reader))
+        return table.text
+    }
 
     private static func row(_ reader: JSONReader) -> [String] {
         let paused = reader.bool("paused") == true ? " (paused)" : ""
