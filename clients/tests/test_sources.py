@@ -1,7 +1,7 @@
 """Sources and jobs with keys, over plain HTTP."""
 
 from collections.abc import Iterator
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import Any
 from urllib.parse import quote
 
@@ -130,11 +130,11 @@ def test_a_key_names_one_job_and_its_successor(cluster: Cluster, name: str) -> N
 
 
 def test_downtime_does_not_postpone_an_absolute_time(own_cluster: Cluster) -> None:
-    cluster, at = own_cluster, datetime.now(timezone.utc) + timedelta(seconds=8)
+    cluster, at = own_cluster, datetime.now(UTC) + timedelta(seconds=8)
     cluster.call("POST", "/queue/q?key=relative&delay=8", {})
     cluster.call("POST", f"/queue/q?key=absolute&at={quote(at.isoformat())}", {})
     for node in NODES:
         cluster.kill(node)
-    until(lambda: datetime.now(timezone.utc) > at, "the time to pass")
+    until(lambda: datetime.now(UTC) > at, "the time to pass")
     cluster.start(*NODES)
     assert cluster.call("POST", "/queue/q/receive?wait=20")["key"] == "absolute"
