@@ -21,3 +21,8 @@ let package = Package(
             ]),
     ]
 )
+
+#if !os(Linux)
+    // Only the simulation runs elsewhere.
+    package.targets.removeAll { $0.name == "counter-host" }
+#endif

@@ -87,7 +87,8 @@ public enum HostEffect<Message: Equatable & Sendable, Response: Equatable & Send
     /// dropped while the link is down.
     case send(to: NodeID, Message)
     /// Answers a request. An answer to an unknown or abandoned request is dropped. So is a second
-    /// answer, which fails a simulation if it differs from the first.
+    /// answer, which fails a simulation if it differs from the first. A simulation also checks an
+    /// answer that comes after its client's timeout, because another client may wait longer.
     case respond(to: RequestID, Response)
     /// Performs file operations in order, after those of earlier effects, and then reports
     /// `diskDone`. Only what was synced survives a power loss. A failed operation stops the host.

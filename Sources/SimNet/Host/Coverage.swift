@@ -17,6 +17,8 @@ struct Coverage {
     var probes = 0
     /// The first run in which they did not.
     var unresponsiveness: String?
+    /// The first run that was repeated with more time, because it missed a goal.
+    var missedGoal: String?
     /// Whether a message was not equal to the result of encoding and decoding it.
     var hasAlteredMessage = false
 
@@ -37,6 +39,7 @@ struct Coverage {
         responses += run.responses
         probes += run.probes
         unresponsiveness = unresponsiveness ?? run.unresponsiveness
+        missedGoal = missedGoal ?? run.missedGoal
         hasAlteredMessage = hasAlteredMessage || run.hasAlteredMessage
     }
 
@@ -61,6 +64,9 @@ struct Coverage {
     private func propertyWarnings<M>(_ simulation: Simulation<M>) -> [String] {
         var warnings = zip(simulation.invariants, invariants).filter { $1 == 0 }.map {
             "The invariant \"\($0.0.name)\" was never exercised: its premise never held."
+        }
+        if let missedGoal {
+            warnings.append("\(missedGoal) Set a duration: a short one shows the failure.")
         }
         if simulation.requiresResponses {
             if probes == 0 {

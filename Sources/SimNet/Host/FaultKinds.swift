@@ -94,7 +94,8 @@ struct HostScenario: PlannedRun {
         self.seed = seed
         hosts = simulation.hostCount
         requests = simulation.scriptedRequests
-        let usual = simulation.scriptedFaults == nil ? Self.drawDuration(seed) : .seconds(3)
+        let usual =
+            simulation.scriptedFaults == nil ? Self.drawDuration(seed) : Self.longestDrawnDuration
         duration = (simulation.faultDuration ?? usual) + settling
         background = simulation.faultKinds
         if let script = simulation.scriptedFaults {
@@ -107,6 +108,8 @@ struct HostScenario: PlannedRun {
         background = kinds.intersection(.continuous)
         plan = drawPlan(kinds, from: &prng)
     }
+
+    static let longestDrawnDuration = Interval.seconds(3)
 
     /// Many protocols are most vulnerable while they start. A short run puts all its faults there,
     /// and costs less.

@@ -32,22 +32,33 @@ extension Simulation {
                 guard let violation = outcome.violation else { continue }
                 var failure: SimulationFailure?
                 execute([seed]) { _ in
-                    failure = explain(violation, at: outcome.end, HostScenario(self, seed: seed))
+                    failure = explain(violation, at: outcome.end, outcome.scenario)
                 }
                 if let failure { throw failure }
             }
         }
     }
 
-    private typealias Outcome = (coverage: Coverage, violation: Violation?, end: Interval)
+    private typealias Outcome = (
+        scenario: HostScenario, coverage: Coverage, violation: Violation?, end: Interval
+    )
 
     private func outcome(of seed: UInt64, position: Int) -> Outcome {
         // The check more than doubles the cost of a run.
         let checksDeterminism = position < 16 || position % 64 == 0
-        var run = HostRun(
-            self, HostScenario(self, seed: seed), checksDeterminism: checksDeterminism)
+        let scenario = HostScenario(self, seed: seed)
+        var run = HostRun(self, scenario, checksDeterminism: checksDeterminism)
         run.run()
-        return (run.coverage, run.violation, Interval(nanoseconds: run.environment.now))
+        // A goal may need more requests than fit into a short run that the user has not asked for.
+        if let goal = goals.first(where: { $0.name == run.violation?.checker }), !clients.isEmpty,
+            faultDuration == nil, scenario.faultDuration < HostScenario.longestDrawnDuration
+        {
+            var long = duration(HostScenario.longestDrawnDuration)
+                .outcome(of: seed, position: position)
+            long.coverage.missedGoal = "Seed \(seed) reaches \"\(goal.name)\" only in a long run."
+            return long
+        }
+        return (scenario, run.coverage, run.violation, Interval(nanoseconds: run.environment.now))
     }
 
     /// Shrinks a failed run, and repeats it for its trace and report.

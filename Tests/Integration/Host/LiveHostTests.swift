@@ -28,6 +28,8 @@ private struct Puppet<Message: Equatable & Sendable>: HostMachine {
         guard case .request(let id, .perform(let effects)) = event else { return }
         for effect in effects { out.emit(effect) }
         out.emit(.respond(to: id, true))
+        // The host must drop this one.
+        out.emit(.respond(to: id, false))
     }
 
     var isLinked: Bool { events.contains { if case .linkUp = $0 { true } else { false } } }
@@ -158,7 +160,7 @@ struct LiveHostTests {
         let group = HostGroup(hosts: 2)
         let hosts = try (1...2).map { try LiveHost<Puppet<EmptyMessage>>(group.settings($0)) }
         try await hosts[0].waitUntil("the link is up") { $0.isLinked }
-        _ = try await hosts[0].request(.perform([.send(to: NodeID(2), EmptyMessage())]))
+        #expect(try await hosts[0].request(.perform([.send(to: NodeID(2), EmptyMessage())])))
         try await hosts[1].waitUntil("the message arrives") { $0.messages == [EmptyMessage()] }
         for host in hosts { await host.stop() }
     }

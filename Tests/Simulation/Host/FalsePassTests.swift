@@ -14,7 +14,7 @@ private struct Register: HostMachine {
     }
     enum Bug { case skipsSync, hangsAfterRestart, refusesAfterRestart, changesItsAnswer }
 
-    private var value: Int
+    private(set) var value: Int
     private var responses: [Effect] = []
     private var bug: Bug?
     private let hasRestarted: Bool
@@ -171,6 +171,17 @@ private struct Asker: HostMachine {
     }
 
     // MARK: Clients and models
+
+    @Test("a goal that needs more requests than a short run has passes, with a warning")
+    func goalNeedsRequests() throws {
+        let simulation = Register.simulation().faults([]).writer()
+            .eventually("ten values are stored") { $0[0].machine.value >= 10 }
+        let warnings = try simulation.check(seeds: 0..<30).warnings
+        #expect(warnings.count == 1 && warnings[0].contains("only in a long run"))
+        #expect(throws: SimulationFailure.self) {
+            try simulation.duration(.milliseconds(100)).check(seeds: 0..<30)
+        }
+    }
 
     @Test("the clients of several calls add up")
     func clientsAddUp() throws {

@@ -22,7 +22,7 @@ func simulation(hasBug: Bool) -> Simulation<TwoPhaseCommit> {
 }
 
 @Test func commitIsAtomic() throws {
-    try simulation(hasBug: false).runInParallel(seeds: 0..<10_000)
+    try simulation(hasBug: false).run(seeds: 0..<10_000)
 }
 
 @Test func theBugIsFoundShrunkAndDrawn() throws {
