@@ -11,6 +11,7 @@ struct DirectoryContents {
     var hasServices: Bool { version > 1 }
     private var hasJobs: Bool { version >= 12 }
     private var hasPrivateRooms: Bool { version >= 13 }
+    private var hasSources: Bool { version >= 17 }
 
     private static let lines = 60
 
@@ -50,10 +51,12 @@ struct DirectoryContents {
         }
         if hasJobs { try writeJobs(to: "early", at: node) }
         if hasPrivateRooms { try writePrivateRoom("early", at: node) }
+        if hasSources { try writeTicket("early-ticket", at: node) }
         if withSnapshot { try fillLog(of: node) }
         if hasServices { try writeServices(to: node) }
         if hasJobs { try writeJobs(to: "late", at: node) }
         if hasPrivateRooms { try writePrivateRoom("late", at: node) }
+        if hasSources { try writeTicket("late-ticket", at: node) }
     }
 
     /// Writes until the node takes a snapshot. The values are identical, so the archive compresses
@@ -154,6 +157,31 @@ struct DirectoryContents {
         try put("PUT", "\(room)/read", #"{"username": "ann", "sequence_number": 2}"#)
     }
 
+    /// Leaves a closed room with a reader and an empty attachment, a source that owes it a gap,
+    /// and a named job.
+    private func writeTicket(_ name: String, at node: NodeProcess) throws {
+        @discardableResult
+        func put(_ method: String, _ path: String, _ body: String = "") throws -> [String: Any] {
+            let answer = try sendRequest(method, node, path, body)
+            guard answer.status < 300 else { throw LiveFailure("\(path): \(answer.status)") }
+            return answer.json
+        }
+        try eventually("the cluster supports sources") {
+            node.statusValue("cluster_version") ?? 0 >= 17
+        }
+        try put("PUT", "/queue/\(name)/sources/all", #"{"rooms": "\#(name)", "limit": 1}"#)
+        let creation = #"{"room_name": "\#(name)", "creator_id": "ann", "private": true}"#
+        let id = try put("POST", "/rooms", creation)["room_id"] as? String ?? ""
+        try put("PUT", "/rooms/\(id)/users/ben?role=reader")
+        try eventually("images are served") {
+            try sendRequest("GET", node, "/images").status == 200
+        }
+        let metadata = "Upload-Metadata: parley-room \(Data(id.utf8).base64EncodedString())"
+        _ = try upload("POST", "/images", "Upload-Length: 0\r\n\(metadata)", [], to: node)
+        try put("POST", "/rooms/\(id)/close")
+        try put("POST", "/queue/\(name)-named?key=a&delay=316000000", "{}")
+    }
+
     private func upload(
         _ method: String, _ path: String, _ fields: String, _ body: [UInt8], to node: NodeProcess
     ) throws -> HTTPAnswer {
@@ -212,7 +240,24 @@ struct DirectoryContents {
         for name in hasPrivateRooms ? ["early", "late"] : [] {
             missing += try missingInPrivateRoom(name, at: node)
         }
+        for name in hasSources ? ["early-ticket", "late-ticket"] : [] {
+            missing += try missingInTicket(name, at: node)
+        }
         return missing
+    }
+
+    private func missingInTicket(_ name: String, at node: NodeProcess) throws -> [String] {
+        func get(_ path: String) throws -> [String: Any] { try sendRequest("GET", node, path).json }
+        let rooms = try get("/users/ben/inbox?prefix=\(name)")["rooms"] as? [[String: Any]]
+        let room = rooms?.first ?? [:]
+        let images = try get("/images")["images"] as? [[String: Any]] ?? []
+        let source = try get("/queue/\(name)/sources/all")
+        let job = try get("/queue/\(name)-named/keys/a")
+        let isComplete =
+            room["closed"] as? Bool == true && room["role"] as? String == "reader"
+            && images.contains { $0["room_id"] as? String == room["room_id"] as? String }
+            && source["gaps"] as? Int == 1 && job["state"] as? String == "delayed"
+        return isComplete ? [] : ["\(name): \(room), \(images), \(source), \(job)"]
     }
 
     private func missingInPrivateRoom(_ name: String, at node: NodeProcess) throws -> [String] {
@@ -266,7 +311,7 @@ struct DirectoryContents {
         }
         let images =
             try sendRequest("GET", node, "/images").json["images"] as? [[String: Any]] ?? []
-        let id = images.first?["id"] as? String ?? ""
+        let id = images.first { $0["name"] as? String == "cat.png" }?["id"] as? String ?? ""
         expect(try sendRequest("GET", node, "/images/\(id)").body == image, "image: \(images)")
         return missing
     }
