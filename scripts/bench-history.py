@@ -445,14 +445,14 @@ def message_cost(has_source: bool, others: int) -> float:
         for index in range(0, len(sources), BULK_SIZE):
             connections[0].bulk(sources[index : index + BULK_SIZE])
         sends = [send_operation(path, "Shall we meet at four?") for path in paths] * 2
-        for count in (25, 250):
+        for count in (10, 100):
             for _ in range(count):
                 connections[0].bulk(sends)
             wait_until_applied(nodes)
             tasks = [task for n in nodes for task in Path(f"/proc/{n.process.pid}/task").iterdir()]
             times.append(sum(int((task / "schedstat").read_text().split()[0]) for task in tasks))
-        assert nodes[0].get("/queue/q9/stats")["depth"] == has_source * 275 * len(sends)
-        return (times[1] - times[0]) / 1e3 / (250 * len(sends))
+        assert nodes[0].get("/queue/q9/stats")["depth"] == has_source * 110 * len(sends)
+        return (times[1] - times[0]) / 1e3 / (100 * len(sends))
 
 
 def measure_sources() -> None:

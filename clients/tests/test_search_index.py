@@ -95,7 +95,7 @@ class Team:
             users = None if number % 10 else ["test", self._random.choice(USERS)]
             name = f"team/{'private' if users else 'public'}/{number}"
             room = await parley.chat.create_room(name, private=bool(users), users=users)
-            for _ in range(2):
+            for _ in range(1 + number % 2):
                 await self._publish(parley, room.id)
 
         self._for_each(USERS, open_reminders)
@@ -170,7 +170,7 @@ def kill_until_done(cluster: Cluster, worker: Worker, load: Future[None]) -> tup
         """Killing an idle worker would show nothing, and a small trial is soon over."""
         before = completed()
         until(lambda: completed() != before or (not worker.backlog() and load.done()), "progress")
-        time.sleep(random.uniform(0, ROOMS / 2_500))
+        time.sleep(random.uniform(0, ROOMS / 1_250))
 
     kills = interrupted = 0
     while not kills or not load.done() or worker.backlog() > max(50, SMALL_LIMIT):
@@ -189,7 +189,8 @@ def kill_until_done(cluster: Cluster, worker: Worker, load: Future[None]) -> tup
 
 def test_the_index_equals_the_histories(closed_cluster: Cluster) -> None:
     cluster, seed = closed_cluster, int(os.environ.get("SEED", 1))
-    team, source = Team(cluster, seed), {"rooms": "team/", "attempts": 100}
+    team, events = Team(cluster, seed), ["message", "edited", "deleted", "room_deleted"]
+    source = {"rooms": "team/", "events": events, "attempts": 100}
     cluster.call("PUT", SOURCE, source)
     faults = []
     with Worker(cluster) as worker, ThreadPoolExecutor(1) as pool:

@@ -25,7 +25,13 @@ class Rooms:
     def __init__(self, parley: Parley) -> None:
         self._parley, self._chat = parley, parley.chat
         # This comes before the first room, so the worker misses nothing, whenever it starts.
-        parley.sources.set(EVENTS, "rooms", "team/", attempts=100)
+        parley.sources.set(
+            EVENTS,
+            "rooms",
+            "team/",
+            events=["message", "edited", "deleted", "room_deleted"],
+            attempts=100,
+        )
         self._lobby = self._ensure("team/lobby", users=[])
         self._general = self._ensure("team/public/general", "Everything that concerns everybody")
 

@@ -31,6 +31,7 @@ async def index(job: AsyncJob) -> None:
         if not message.deleted:
             row = [room, message.sequence, message.content]
             db.execute("INSERT INTO messages VALUES (?, ?, ?)", row)
+    await asyncio.sleep(0)  # lets concurrent jobs share the commit, and so the wait for the disk
     db.commit()
     if change.kind in ("message", "gap") and name.startswith(("team/private/", "team/direct/")):
         await parley.send(REMINDERS, {"room": name}, key=name, replace=True, delay=REMIND_AFTER)
