@@ -118,7 +118,9 @@ def test_an_inbox_has_the_latest_room_first(backend: Cluster, name: str) -> None
         assert me.request("GET", f"/users/{name}/inbox?{query}")[0] == 400
 
 
-def test_a_new_position_reaches_only_the_connections_that_asked(backend: Cluster, name: str) -> None:
+def test_a_new_position_reaches_only_the_connections_that_asked(
+    backend: Cluster, name: str
+) -> None:
     room, nodes = create(backend, name, name), user(backend, name)
     me = {"room_id": room, "username": name}
     with socket(nodes, 1) as sender, socket(nodes, 2) as new, socket(nodes, 2) as old:

@@ -31,6 +31,10 @@ public struct History: Equatable, Sendable {
     /// The number of the oldest message, or of the next message if the history is empty.
     public var firstSequence: UInt64 { blocks.first?.firstSequence ?? lastSequence + 1 }
 
+    /// The time of the newest message, even if it is evicted; nil if the history is empty.
+    @inline(__always)
+    var lastStamp: ClusterTime? { blocks.isEmpty ? nil : blocks[blocks.count - 1].lastStamp }
+
     /// True when a message is short enough to be kept.
     static func fits(_ message: ChatMessage) -> Bool { size(of: message) <= messageLimit }
 

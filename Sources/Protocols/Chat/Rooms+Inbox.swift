@@ -21,13 +21,13 @@ public struct InboxEntry: Wire {
 package struct InboxPosition: Comparable, CustomStringConvertible {
     /// The time of the last message; -1 without one.
     private let nanoseconds: Int64
-    private let creationIndex: UInt64
+    fileprivate let creationIndex: UInt64
     let room: UniqueID
 
-    fileprivate init(of room: Room) {
-        nanoseconds = room.history.blocks.last?.lastStamp.nanoseconds ?? -1
-        creationIndex = room.creationIndex.rawValue
-        self.room = room.id
+    fileprivate init(_ room: UniqueID, _ creationIndex: LogIndex, lastMessageAt: ClusterTime?) {
+        nanoseconds = lastMessageAt?.nanoseconds ?? -1
+        self.creationIndex = creationIndex.rawValue
+        self.room = room
     }
 
     /// Parses `description`.
@@ -82,18 +82,24 @@ extension Rooms {
         guard start != nil || paging.after == nil,
             let candidates = candidates(prefix, visibility, of: user)
         else { return nil }
+        // Passing a room to a function would copy it, so these loops read single fields.
         var positions: [InboxPosition] = []
         for id in candidates {
-            _ = table.read(id) { room in
-                guard prefix.matches(room.name), visibility.includes(room, for: user) else {
-                    return
-                }
-                let position = InboxPosition(of: room)
-                if start.map({ $0 < position }) ?? true { positions.append(position) }
+            let position = table.read(id) {
+                InboxPosition(id, $0.creationIndex, lastMessageAt: $0.history.lastStamp)
             }
+            if let position, start.map({ $0 < position }) ?? true { positions.append(position) }
+        }
+        func isIncluded(_ position: InboxPosition) -> Bool {
+            guard let name = table.read(position.room, { $0.name }), prefix.matches(name) else {
+                return false
+            }
+            let listed = RoomPosition(LogIndex(position.creationIndex), position.room)
+            return visibility.includes(name, isPrivate: !publicPositions.contains(listed))
+                || user.map { privateRoomsByUser.contains(Pair(TextKey($0), listed)) } == true
         }
         var page: [InboxPosition] = []
-        for position in positions.sorted() where position != page.last {
+        for position in positions.sorted() where position != page.last && isIncluded(position) {
             guard page.count < min(paging.limit, ChatQuery.maximumScatteredItems) else {
                 return (page, true)
             }

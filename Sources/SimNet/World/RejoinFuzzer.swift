@@ -13,7 +13,9 @@ struct RejoinFuzzer {
     private let backend: ConnectionID
 
     static func run(restoring backup: ReplicatedState, _ prng: inout Prng) throws(Violation) {
-        let rooms = backup.rooms.table.map(\.value).filter { $0.host == nil && $0.deletion == nil }
+        let rooms = backup.rooms.table.map(\.value).filter {
+            $0.host == nil && $0.deletion == nil && !$0.isClosed
+        }
         guard backup.clusterVersion >= RoomCommand.since, !rooms.isEmpty else { return }
         let room = prng.pick(rooms)
         var limits = NodeLimits()

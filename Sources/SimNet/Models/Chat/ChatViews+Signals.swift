@@ -46,7 +46,9 @@ extension ChatViews {
             arrivedAt: step.now)
         remember(accepted)
         guard case .room(let room) = signal.target else { return accepted }
-        if let state = step.model.room(room, at: step.before), state.host == nil, !state.isPrivate {
+        if let state = step.model.room(room, at: step.before), state.host == nil, !state.isPrivate,
+            !state.isClosed
+        {
             return accepted
         }
         connections[position].mayAwaitSignal = true

@@ -47,8 +47,8 @@ struct RoomWorkload: ServiceWorkload {
         let own = rooms.filter { $0.creation.creator == tag }
         guard let kept = own.last, !prng.chance(1, in: 20) else { return creation(&prng) }
         if prng.chance(1, in: 2), let command = readmission.take() { return command }
-        if !trial.isEmpty, prng.chance(1, in: 3) { return trial.removeFirst() }
-        if trial.isEmpty, prng.chance(1, in: 5), let edit = ownEdit.take() {
+        if !trial.isEmpty, prng.chance(1, in: 2) { return trial.removeFirst() }
+        if trial.isEmpty, prng.chance(1, in: 2), let edit = ownEdit.take() {
             return restriction(before: edit, &prng)
         }
         if readmission == nil, prng.chance(1, in: 6) {
@@ -163,7 +163,7 @@ struct RoomWorkload: ServiceWorkload {
         let sequence = drawSequence(in: room, &prng)
         var acting = prng.chance(2, in: 3) ? nil : user
         let action: RoomCommand.Action
-        switch prng.below(room.details.isPrivate ? 14 : 12) {
+        switch prng.below(room.details.isPrivate ? 16 : 12) {
         case 0..<5:
             let id = isRetried || prng.chance(1, in: 2) ? text : nil
             action = .publish(content: text + " published", data: data, clientMessageID: id)
@@ -172,6 +172,9 @@ struct RoomWorkload: ServiceWorkload {
         case 7: action = .edit(sequence: sequence, MessageEdit(data: .set(data)))
         case 8, 9: action = .deleteMessage(sequence: sequence)
         case 10: (action, acting) = (.markRead(sequence: sequence), user)
+        case 14, 15:
+            action = .setRole(user, prng.pick(UserRole.allCases))
+            if prng.chance(3, in: 4) { acting = nil }
         default:
             action = prng.chance(3, in: 5) ? .addUser(user) : .removeUser(user)
             if prng.chance(3, in: 4) { acting = nil }
