@@ -17,6 +17,7 @@ from celery import chord, group
 from celery.app.task import Context
 from celery.exceptions import ChordError, TaskRevokedError
 from celery.exceptions import TimeoutError as ResultTimeout
+from celery.worker import state as worker_state
 from kombu import Connection, Consumer, Exchange, Producer, Queue
 from kombu.common import Broadcast
 from kombu.exceptions import EncodeError
@@ -28,7 +29,7 @@ from installing import run
 from parley import JobInfo, JobState, OutcomeUnknown, Parley, ParleyError
 from parley._cluster import Cluster as LibraryCluster
 from parley._requests import Answer, Request
-from parley.celery import _broker, _results
+from parley.celery import _broker, _consumers, _results
 
 TIMEOUT = 90
 DAY = 86_400
@@ -215,6 +216,29 @@ def test_prefetched_messages_are_limited_and_refunded(url: str, observer: Observ
     until(lambda: not observer.jobs("active", "q"), "the refund")
     jobs = observer.jobs("ready", "q")
     assert [(job.data["body"], job.deliveries) for job in jobs] == [(n, 0) for n in "1234"]
+
+
+@pytest.mark.parametrize(("waiting", "gathered"), [(0, 1), (2, 2), (6, 3)])
+def test_acknowledgments_gather_only_while_the_pool_has_tasks_in_reserve(
+    url: str, monkeypatch: pytest.MonkeyPatch, waiting: int, gathered: int
+) -> None:
+    monkeypatch.setattr(_consumers, "_GATHER_SECONDS", DAY)
+    monkeypatch.setattr(worker_state, "active_requests", range(2))
+    monkeypatch.setattr(worker_state, "reserved_requests", range(2 + waiting))
+    messages: list[Any] = []
+    with connect(url) as connection:
+        for number in range(9):
+            Producer(connection).publish(number, routing_key="q")
+        with Consumer(connection, [Queue("q")], on_message=messages.append, prefetch_count=6):
+            while len(messages) < 6:
+                connection.drain_events(timeout=TIMEOUT)
+            for message in messages[: gathered - 1]:
+                message.ack()
+            with pytest.raises(TimeoutError):
+                connection.drain_events(timeout=0.3)
+            messages[gathered - 1].ack()
+            while len(messages) < 6 + gathered:
+                connection.drain_events(timeout=TIMEOUT)
 
 
 def test_the_first_delivery_of_a_message_is_renewed(url: str, observer: Observer) -> None:

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import os
 import select
+import sys
 import time
 import weakref
 from collections import deque
@@ -44,6 +45,12 @@ def settlement_of(delivery: Delivery, requeue: Postpone | None) -> Settlement:
     if isinstance(requeue, Rejection) and delivery.count == 1:
         return Settlement(delivery, "queue.nack", {}, delay=requeue.delay)
     return delivery.refund(requeue.delay)
+
+
+def _waiting_tasks() -> int:
+    """How many tasks wait for the pool, if this process is a Celery worker."""
+    state = sys.modules.get("celery.worker.state")
+    return len(getattr(state, "reserved_requests", ())) - len(getattr(state, "active_requests", ()))
 
 
 @dataclass(slots=True)
@@ -143,10 +150,11 @@ class Consumer(Worker):
         await self.abort()
 
     def finish(self, finished: Finished) -> None:
-        """While other slots wait for jobs, this one is not needed, so settlements gather."""
+        """Settlements gather while other slots wait for jobs, or the pool has work in reserve."""
         self._finished.append(finished)
-        is_waiting = (self._poll or self._free) and not self._stopping.is_set()
-        if not is_waiting or 2 * len(self._finished) >= self._slots:
+        count = len(self._finished)
+        may_wait = self._poll or self._free or _waiting_tasks() > count
+        if not may_wait or self._stopping.is_set() or 2 * count >= self._slots:
             self._flush()
         elif not self._flush_timer:
             self._flush_timer = self._cluster.loop.call_later(_GATHER_SECONDS, self._flush)
