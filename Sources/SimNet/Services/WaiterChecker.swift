@@ -79,7 +79,8 @@ package struct WaiterChecker: RequestChecker {
         else { return }
         try Self.require(
             ready.allSatisfy { !$0.group.isEmpty || !$0.name.isEmpty },
-            "at \(id) a client waits on queue \(name), although a job without group or key is ready")
+            "at \(id) a client waits on queue \(name), although a job without group or key is ready"
+        )
     }
 
     package mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> Int? {

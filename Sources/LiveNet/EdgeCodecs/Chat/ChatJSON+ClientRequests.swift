@@ -4,8 +4,7 @@ extension ChatJSON {
     static func append(_ request: ChatRequest, to out: inout [UInt8]) {
         switch request {
         case .listRooms, .discoverRooms: preconditionFailure("\(request) has no data")
-        case .call: preconditionFailure("another cluster calls over XML-RPC")
-        case .postSignal: preconditionFailure("this signal travels over HTTP")
+        case .call, .postSignal: preconditionFailure("\(request) travels over XML-RPC or HTTP")
         case .findRooms(let query):
             out.text(#"{"type":"#, query.isGlobal ? "discover_rooms" : "list_rooms" as String)
             out.text(#","data":{"name":"#, query.name)
@@ -42,11 +41,10 @@ extension ChatJSON {
                 to: &out)
             ChatFields.data(data, &out)
         case .sendAndMarkRead(let room, let user, let content, let name, let data):
-            append(
-                .sendMessage(room: room, user: user, content: content, clientMessageID: name),
-                to: &out)
+            begin("send_message", room, user, &out)
+            out.text(#","mark_read":true,"content":"#, content)
+            out.text(#","client_message_id":"#, ifAny: name)
             ChatFields.data(data, &out)
-            out.text(#","mark_read":true"#)
         case .getHistory(let room, let user, let range):
             begin("get_history", room, user, &out)
             out.text(#","before":"#, ifAny: range.before.map(History.numberInEpoch))

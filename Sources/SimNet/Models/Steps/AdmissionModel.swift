@@ -75,7 +75,8 @@ struct AdmissionModel: StepModel {
         _ bulk: Bulk, isQuery: Bool, from client: ConnectionID, isUnavailable: Bool,
         _ step: NodeStep
     ) {
-        guard step.node.pointee.core.state.effectiveVersion >= RequestRules.bulkVersion else {
+        let version = step.node.pointee.core.state.effectiveVersion
+        guard version >= RequestRules.bulkVersion else {
             return pendingBulk = (client, isQuery, [])
         }
         let used = step.node.withNode { $0.state.byteCount }
@@ -88,6 +89,10 @@ struct AdmissionModel: StepModel {
             guard isValid != false else { return [.invalidRequest] }
             let maybeInvalid: [RequestError?] = isValid == nil ? [.invalidRequest] : []
             if isUnavailable { return [.unavailable] + maybeInvalid }
+            let commands = operation.batch?.commands ?? [operation]
+            if commands.contains(where: { Services.traits(of: $0).since > version }) {
+                return [.unavailable, .overloaded] + maybeInvalid
+            }
             if isOverloaded(request, step) { return [.overloaded] + maybeInvalid }
             guard isFull, !request.addsNothing else { return [nil] + maybeInvalid }
             // A keyed operation may have a stored answer, or need room only for its key.
