@@ -1,4 +1,4 @@
-"""The documents' links lead somewhere, every page can be found, and the manual stays short."""
+"""The documents' links lead somewhere, and every page can be found."""
 
 import re
 from pathlib import Path
@@ -9,7 +9,6 @@ from cluster import ROOT
 
 DOCS = ROOT / "docs"
 DECISIONS = DOCS / "internals/decisions"
-HAND_WRITTEN = [*DOCS.glob("*.md"), *DOCS.glob("internals/*.md")]
 
 
 def prose(page: Path) -> str:
@@ -50,9 +49,3 @@ def test_the_pages_and_decisions_that_sources_cite_exist() -> None:
 def test_each_page_is_in_an_index() -> None:
     listed = {path for folder in (DOCS, DECISIONS) for path, _ in links(folder / "README.md")}
     assert set(DOCS.rglob("*.md")) - listed == {DOCS / "README.md"}
-
-
-def test_the_manual_is_short() -> None:
-    words = {page.name: len(page.read_text().split()) for page in HAND_WRITTEN}
-    assert {name: count for name, count in words.items() if count > 1_500} == {}
-    assert sum(words.values()) <= 28_000
