@@ -5,10 +5,33 @@ info:
   description: Chat, locks, queues, cache, registers and images. Any node answers any request.
 # An open node needs no token.
 security: [{bearer: []}, {}]
+x-error-statuses:
+  ADMIN_NODE_UNAVAILABLE: 503
+  ALREADY_ACKNOWLEDGED: 409
+  DELETION_FAILED: 409
+  INVALID_CONTENT: 400
+  INVALID_REQUEST: 400
+  INVALID_STATE: 409
+  MAJORITY_AT_RISK: 409
+  MESSAGE_NOT_FOUND: 404
+  NAME_TAKEN: 409
+  NOT_MEMBER: 409
+  OUTCOME_UNKNOWN: 504
+  OVERLOADED: 503
+  RATE_LIMITED: 429
+  ROOM_FULL: 429
+  ROOM_LIMIT: 429
+  ROOM_NOT_FOUND: 404
+  SESSION_EXPIRED: 409
+  STATE_FULL: 507
+  UNAUTHENTICATED: 401
+  UNAUTHORIZED: 403
+  UNAVAILABLE: 503
 paths:
   /registers/{key}:
     get:
       operationId: register.get
+      x-shareable: true
       summary: "Read a register"
       parameters:
         - name: key
@@ -39,6 +62,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     put:
       operationId: register.set
+      x-shareable: true
       summary: "Replace a register"
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [value], properties: {value: {type: string}}}, example: {"value": "a text"}}}}
       parameters:
@@ -165,6 +189,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: lock.release
+      x-shareable: true
       summary: "Release a lock"
       parameters:
         - name: name
@@ -200,6 +225,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     get:
       operationId: lock.get
+      x-shareable: true
       summary: "Who holds a lock"
       parameters:
         - name: name
@@ -258,6 +284,7 @@ paths:
   /queue/{name}:
     post:
       operationId: queue.send
+      x-shareable: true
       summary: "Send a message, any JSON object"
       requestBody: {required: true, content: {application/json: {schema: {type: object}, example: {"data": "hello"}}}}
       parameters:
@@ -479,6 +506,7 @@ paths:
   /queue/{name}/ack:
     post:
       operationId: queue.ack
+      x-shareable: true
       summary: "The work on a message is done"
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "identifies one delivery", type: string}, result: {description: "dropped if it exceeds 64 KiB or is nested too deeply; the ack still succeeds"}, result_dropped: {description: "the result was not stored", type: boolean}}}, example: {"receipt": "8-9", "result": {"width": 640}, "result_dropped": false}}}}
       parameters:
@@ -505,6 +533,7 @@ paths:
   /queue/{name}/nack:
     post:
       operationId: queue.nack
+      x-shareable: true
       summary: "Return a message to the queue"
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "identifies one delivery", type: string}, error: {description: "the last error, cut to 2 KiB", type: [string, "null"]}, final: {description: "true makes the job a dead letter at once", type: boolean}, trace: {description: "the stack trace; above 8 KiB, its middle is cut", type: string}, worker: {description: "the worker's host and process, cut to 255 bytes", type: string}}}, example: {"receipt": "8-9", "error": "no such file", "final": false, "trace": "resize.py, line 12", "worker": "web-3:4711"}}}}
       parameters:
@@ -572,6 +601,7 @@ paths:
   /queue/{name}/stats:
     get:
       operationId: queue.stats
+      x-shareable: true
       summary: "How much is in a queue"
       parameters:
         - name: name
@@ -760,6 +790,7 @@ paths:
   /queue/{name}/messages/{id}:
     get:
       operationId: queue.job
+      x-shareable: true
       summary: "Look up a job"
       parameters:
         - name: name
@@ -795,6 +826,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: queue.cancel
+      x-shareable: true
       summary: "Cancel a job"
       parameters:
         - name: name
@@ -825,6 +857,7 @@ paths:
   /queue/{name}/messages/{id}/retry:
     post:
       operationId: queue.retry
+      x-shareable: true
       summary: "Retry a dead letter"
       parameters:
         - name: name
@@ -856,6 +889,7 @@ paths:
   /queue/{name}/keys/{key}:
     get:
       operationId: queue.jobByKey
+      x-shareable: true
       summary: "Look up the unfinished job with a key, or its successor if it has one"
       parameters:
         - name: name
@@ -885,6 +919,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: queue.cancelByKey
+      x-shareable: true
       summary: "Cancel the unfinished job with a key, and its successor"
       parameters:
         - name: name
@@ -1219,6 +1254,7 @@ paths:
   /cache/{key}:
     get:
       operationId: cache.get
+      x-shareable: true
       summary: "Read a value"
       parameters:
         - name: key
@@ -1249,6 +1285,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     post:
       operationId: cache.set
+      x-shareable: true
       summary: "Write a value"
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [data], properties: {data: {}}}, example: {"data": "any JSON value"}}}}
       parameters:
@@ -1289,6 +1326,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: cache.delete
+      x-shareable: true
       summary: "Delete a value"
       parameters:
         - name: key
@@ -1349,6 +1387,7 @@ paths:
   /cache/{key}/increment:
     post:
       operationId: cache.increment
+      x-shareable: true
       summary: "Add to an integer; a missing value counts as 0"
       parameters:
         - name: key
@@ -1408,6 +1447,7 @@ paths:
   /batch:
     post:
       operationId: batch
+      x-shareable: true
       summary: "Do several operations or none"
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [operations], properties: {operations: {type: array, items: {type: object, required: [method, path], properties: {method: {type: string}, path: {type: string}, body: {type: object}}}}}}, example: {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}}}}
       parameters:
@@ -1965,6 +2005,7 @@ paths:
   /rooms/{room}/messages:
     post:
       operationId: room.publish
+      x-shareable: true
       summary: "Send a message without joining"
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [content], properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, content: {description: "1 to 5,000 characters, not all whitespace", type: string}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}, client_message_id: {description: "1 to 255 bytes; a repetition within ten minutes adds no message", type: string}, mark_read: {description: "true moves the sender's read position to this message", type: boolean}}}, example: {"username": "ann", "content": "hello", "data": {}, "client_message_id": "a1", "mark_read": false}}}}
       parameters:
@@ -2038,6 +2079,7 @@ paths:
   /rooms/{room}/messages/{sequence_number}:
     get:
       operationId: room.message
+      x-shareable: true
       summary: "One message as it is now, also if it is deleted"
       parameters:
         - name: room
@@ -2073,6 +2115,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     patch:
       operationId: room.edit
+      x-shareable: true
       summary: "Edit a message; a missing field stays, and data: null removes the data"
       requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, content: {description: "1 to 5,000 characters, not all whitespace", type: string}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}}}, example: {"username": "ann", "content": "hello", "data": {}}}}}
       parameters:
@@ -2109,6 +2152,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: room.deleteMessage
+      x-shareable: true
       summary: "Erase the content and data of a message"
       parameters:
         - name: room
@@ -2191,6 +2235,7 @@ paths:
   /rooms/{room}/read:
     put:
       operationId: room.markRead
+      x-shareable: true
       summary: "Move a user's read position forward"
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [sequence_number], properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}}}, example: {"username": "ann", "sequence_number": 1}}}}
       parameters:
@@ -2295,6 +2340,7 @@ paths:
   /rooms/{room}/users/{user}:
     put:
       operationId: room.addUser
+      x-shareable: true
       summary: "Add a user to a private room, or change their role"
       parameters:
         - name: room
@@ -2335,6 +2381,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: room.removeUser
+      x-shareable: true
       summary: "Remove a user from a private room, and end the delivery to that user"
       parameters:
         - name: room
