@@ -15,10 +15,26 @@ import yaml
 ROOT = Path(__file__).resolve().parents[1]
 VERSION = (ROOT / "VERSION").read_text().strip()
 NOTE = "Written by scripts/clients.py from clients/openapi.yaml. Do not edit."
+DESCRIPTION = yaml.safe_load((ROOT / "clients/openapi.yaml").read_text())
+
+#: Where a library reports a WebSocket error with another status than HTTP has for its code.
+#: Callers already see these, and the status selects the type of the error. Add no more.
+STATUS_EXCEPTIONS = {
+    "Python": {"ALREADY_ACKNOWLEDGED": 400, "SESSION_EXPIRED": 504},
+    "JavaScript": {
+        "ALREADY_ACKNOWLEDGED": 400,
+        "NOT_MEMBER": 503,
+        "OVERLOADED": 429,
+        "ROOM_FULL": 507,
+        "ROOM_LIMIT": 507,
+        "SESSION_EXPIRED": 504,
+    },
+    "Swift": {"SESSION_EXPIRED": 400},
+}
 
 
 class Route(NamedTuple):
-    """Except for `takes_key`, the fields are literals that are valid in all three languages."""
+    """The strings are literals that are valid in all three languages."""
 
     id: str
     method: str
@@ -26,27 +42,44 @@ class Route(NamedTuple):
     query: str
     headers: str
     takes_key: bool
+    is_shareable: bool
 
 
 def routes() -> list[Route]:
-    description = yaml.safe_load((ROOT / "clients/openapi.yaml").read_text())
     found = []
-    for path, methods in description["paths"].items():
+    for path, methods in DESCRIPTION["paths"].items():
         for method, call in methods.items():
             names = [(each["in"], each["name"]) for each in call.get("parameters", [])]
             query = [name for kind, name in names if kind == "query"]
             headers = [name for kind, name in names if kind == "header"]
             texts = (call["operationId"], method.upper(), path, query, headers)
             name, verb, route, in_query, in_headers = map(json.dumps, texts)
-            takes_key = "Idempotency-Key" in headers
-            found.append(Route(name, verb, route, in_query, in_headers, takes_key))
+            takes_key, is_shareable = "Idempotency-Key" in headers, call.get("x-shareable", False)
+            found.append(Route(name, verb, route, in_query, in_headers, takes_key, is_shareable))
     return found
+
+
+def statuses(library: str, indent: int) -> str:
+    table = DESCRIPTION["x-error-statuses"] | STATUS_EXCEPTIONS[library]
+    return "".join(f'{" " * indent}"{code}": {table[code]},\n' for code in sorted(table))
+
+
+def guide() -> str:
+    """docs/Clients.md, with the current table of exceptions."""
+    head = f"| `error_code` | HTTP | {' | '.join(STATUS_EXCEPTIONS)} |\n|---|---|---|---|---|\n"
+    rows = ""
+    for code, status in sorted(DESCRIPTION["x-error-statuses"].items()):
+        cells = [str(table.get(code, "")) for table in STATUS_EXCEPTIONS.values()]
+        if any(cells):
+            rows += f"| `{code}` | {status} | {' | '.join(cells)} |\n"
+    text = (ROOT / "docs/Clients.md").read_text()
+    return re.sub(r"\| `error_code` .*\n(\|.*\n)*", head + rows, text)
 
 
 def python(table: list[Route]) -> str:
     rows = "".join(
         f"    {r.id}: Route(\n        {r.method}, {r.path},\n        {r.query},\n"
-        f"        {r.headers}, {r.takes_key}),\n"
+        f"        {r.headers}, {r.takes_key}, {r.is_shareable}),\n"
         for r in table
     )
     return f'''"""{NOTE}"""
@@ -62,19 +95,25 @@ class Route(NamedTuple):
     query: list[str]
     headers: list[str]
     takes_key: bool
+    is_shareable: bool
 
 
 # ruff: noqa: E501
 # fmt: off
 ROUTES: dict[str, Route] = {{
 {rows}}}
+
+#: The status of each error code of WebSocket.
+STATUSES: dict[str, int] = {{
+{statuses("Python", 4)}}}
 '''
 
 
 def javascript(table: list[Route]) -> str:
     rows = "".join(
         f"  {r.id}: {{\n    method: {r.method}, path: {r.path},\n    query: {r.query},\n"
-        f"    headers: {r.headers}, takesKey: {json.dumps(r.takes_key)},\n  }},\n"
+        f"    headers: {r.headers}, takesKey: {json.dumps(r.takes_key)},"
+        f" isShareable: {json.dumps(r.is_shareable)},\n  }},\n"
         for r in table
     )
     return f"""// {NOTE}
@@ -83,12 +122,17 @@ export const version = "{VERSION}";
 
 /**
  * @typedef {{{{
- *   method: string, path: string, query: string[], headers: string[], takesKey: boolean
+ *   method: string, path: string, query: string[], headers: string[], takesKey: boolean,
+ *   isShareable: boolean
  * }}}} Route
  * @type {{Record<string, Route>}}
  */
 export const routes = {{
 {rows}}};
+
+/** @type {{Record<string, number>}} The status of each error code of WebSocket. */
+export const statuses = {{
+{statuses("JavaScript", 2)}}};
 """
 
 
@@ -96,7 +140,8 @@ def swift(table: list[Route]) -> str:
     rows = "".join(
         f"        {r.id}: Route(\n            method: {r.method}, path: {r.path},\n"
         f"            query: {r.query},\n"
-        f"            headers: {r.headers}, takesKey: {json.dumps(r.takes_key)}),\n"
+        f"            headers: {r.headers}, takesKey: {json.dumps(r.takes_key)},"
+        f" isShareable: {json.dumps(r.is_shareable)}),\n"
         for r in table
     )
     return f"""// swift-format-ignore-file
@@ -108,12 +153,17 @@ struct Route: Sendable {{
     let query: [String]
     let headers: [String]
     let takesKey: Bool
+    let isShareable: Bool
 
     static let version = "{VERSION}"
 
     static let all: [String: Route] = [
 {rows}    ]
 }}
+
+/// The status of each error code of WebSocket.
+let errorStatuses: [String: Int] = [
+{statuses("Swift", 4)}]
 """
 
 
@@ -136,6 +186,7 @@ def main() -> int:
         "clients/python/parley/_routes.py": python(table),
         "clients/javascript/routes.js": javascript(table),
         "clients/swift/Sources/ParleyClient/Routes.swift": swift(table),
+        "docs/Clients.md": guide(),
         "Sources/LiveNet/CPage/files.h": embedded(),
         "package.json": re.sub(r'(?<="version": ")[^"]*', VERSION, package, count=1),
     }

@@ -164,7 +164,8 @@ async function transfer(entry) {
   try {
     const room = entry.room ? await parley.chat.findRoom(entry.room) : undefined;
     if (entry.room && !room) throw new Error("There is no such room.");
-    entry.id = await parley.upload(entry.file, { room: room?.id, progress, timeout: 60 });
+    const options = { ...room && { room: room.id }, progress, timeout: 60 };
+    entry.id = await parley.upload(entry.file, options);
   } catch (error) {
     checkUnauthorized(error);
     entry.error = errorMessage(error);

@@ -57,7 +57,7 @@ const OPTIONS = {
   "room.signal": CALL,
   "room.delete": CALL,
   "rooms": [...CALL, "user", "stale"],
-  "chat.createRoom": [...CALL, "creator", "description", "private", "users"],
+  "chat.createRoom": [...CALL, "creator", "description", "private", "users", "roles"],
   "chat.findRoom": AS_USER,
   "chat.rooms": AS_USER,
   "chat.inbox": [...CALL, "prefix", "limit", "after"],
@@ -116,6 +116,23 @@ const SIGNIFICANT = new Set([
   ..."host port url urls nodes prefix namespace token auth password tls ssl cert".split(" "),
 ]);
 
+/**
+ * The names under which the API knows a restriction, normalized. They are refused in the methods
+ * that they could be meant to restrict, also inside an option such as `headers` or `metadata`.
+ * @type {[names: RegExp, methods: RegExp][]}
+ */
+const RESTRICTIONS = [
+  [/^(ifmatch|ifnonematch|idempotencykey|locktoken)$/, /./],
+  [/^(room|roomid|roomname|parleyroom|uploadmetadata|private)$/, /^upload$/],
+  [/^readonly$/, /^(new Parley|room)$/],
+];
+
+/** The properties of a lock or a job, which callers pass as options for the sake of `signal`. */
+const LEASE_PROPERTIES = [
+  "fence", "lost", "commit", "id", "data", "deliveries", "attempts", "group", "key", "schedule",
+  "scheduledAt", "change", "messages", "progress",
+];
+
 /** Prefixes of names that only describe the caller, such as `clientVersion`. */
 const CALLER_PREFIXES = [
   "api", "app", "application", "browser", "client", "library", "schema", "sdk",
@@ -124,6 +141,10 @@ const FLAGS = [
   "shuffle", "batching", "shared", "create", "watch", "private", "stale", "paused", "markRead",
   "readPositions",
 ];
+/** These may be functions. `data` and `result` are checked when they are encoded. */
+const ANY_VALUE = ["token", "log", "onChange", "progress", "data", "result"];
+/** With nothing stored yet, `parseInt` gives NaN for these, and a room starts at the beginning. */
+const POSITIONS = ["since", "epoch", "revision"];
 
 /** @type {WeakMap<Log, Set<string>>} */
 const warned = new WeakMap();
@@ -152,40 +173,108 @@ export function checkOptions(method, options, log) {
   const known = OPTIONS[method];
   const hint = `Its options are: ${known.join(", ")}.`;
   const isRead = READS.includes(method);
-  if (isRead && options !== undefined && !isRecord(options)) {
+  // `rooms("ann")` must not list the rooms of everybody.
+  const isUser = known.includes("user") && typeof options === "string";
+  if (isRead && options !== undefined && !isRecord(options) && !isUser) {
     warnOnce(log, `${method} ignores options that are not an object. ${hint}`);
     return {};
   }
-  const checked = requireObject(method, options, hint);
-  if (method !== "new Parley" && typeof Reflect.get(checked, "commit") === "function") {
+  /** @type {Record<string, unknown>} */
+  const checked = readOptions(method, options, known, hint);
+  if (method !== "new Parley" && typeof checked.commit === "function") {
     warnOnce(log, `${method} takes only the signal of a lock or job. Use commit for the rest.`);
-    const signalOnly = /** @type {unknown} */ ({ signal: Reflect.get(checked, "signal") });
-    return /** @type {Partial<T>} */ (signalOnly);
+    for (const name of LEASE_PROPERTIES) delete checked[name];
   }
   for (const [name, value] of Object.entries(checked)) {
     if (value === undefined) continue;
     if (known.includes(name)) {
-      checkValue(name, value);
-    } else if (STRICT.test(method) || (!isRead && isSignificant(name, known))) {
-      throw new TypeError(`${method} has no option "${name}". ${hint}`);
-    } else {
-      warnOnce(log, `${method} ignores the option "${name}". ${hint}`);
+      if (!(method === "room" && POSITIONS.includes(name))) checkValue(name, value);
+      continue;
     }
+    const mayMatter = isSignificant(name, known) || isRestriction(method, name, value, checked);
+    if (STRICT.test(method) || (!isRead && mayMatter)) {
+      throw new TypeError(`${method} has no option "${name}". ${hint}`);
+    }
+    // Without its `username`, a list or a watch would have a moderator's power.
+    const meant = spelling(normalize(name) === "username" ? "user" : name, known);
+    if (meant && checked[meant] === undefined) checkValue(meant, checked[meant] = value);
+    else warnOnce(log, `${method} ignores the option "${name}". ${hint}`);
   }
-  return checked;
+  return /** @type {Partial<T>} */ (checked);
 }
 
 /**
+ * Returns a plain copy. Unlike `{...options}`, it has the known options that are inherited, such as
+ * the getters of a class.
  * @template {object} T
  * @param {string} method
  * @param {T | undefined} options
+ * @param {string[]} known
  * @returns {Partial<T>}
  */
-export function requireObject(method, options, hint = "") {
+export function readOptions(method, options, known, hint = "") {
   if (options === undefined || options === null) return {};
-  if (isRecord(options)) return options;
-  const message = `The options of ${method} must be an object, not ${kindOf(options)}. ${hint}`;
-  throw new TypeError(message.trim());
+  if (!isRecord(options)) {
+    const message = `The options of ${method} must be an object, not ${kindOf(options)}. ${hint}`;
+    throw new TypeError(message.trim());
+  }
+  const copy = { ...options };
+  let parent = options;
+  while ((parent = Object.getPrototypeOf(parent)) && parent !== Object.prototype) {
+    for (const name of Object.getOwnPropertyNames(parent)) {
+      if (spelling(name, known)) Reflect.set(copy, name, Reflect.get(options, name));
+    }
+  }
+  return copy;
+}
+
+/**
+ * The known name that differs from this one only in case and separators, if any.
+ * @param {string} name
+ * @param {string[]} known
+ */
+export function spelling(name, known) {
+  if (known.includes(name)) return name;
+  const plain = normalize(name);
+  return known.find((each) => normalize(each) === plain);
+}
+
+/**
+ * The first option that is set and has one of these names, in any spelling.
+ * @param {object} options
+ * @param {string[]} names
+ */
+export function findOption(options, names) {
+  return Object.entries(options).find(([name, value]) => {
+    return isSet(value) && spelling(name, names);
+  })?.[0];
+}
+
+/** @param {unknown} value */
+function isSet(value) {
+  return value !== undefined && value !== null && value !== false;
+}
+
+/** @param {string} name */
+function normalize(name) {
+  return name.replace(/[-_. ]/g, "").toLowerCase();
+}
+
+/**
+ * @param {string} method
+ * @param {string} name An unknown option.
+ * @param {unknown} value
+ * @param {Record<string, unknown>} options
+ */
+function isRestriction(method, name, value, options) {
+  // The upload is an attachment anyway.
+  if (!isSet(value) || (method === "upload" && options.room)) return false;
+  const isMap = ["Headers", "Map"].includes(tagOf(value));
+  const inner = isMap ? Object(value).keys() : isRecord(value) ? Object.keys(Object(value)) : [];
+  const given = [name, ...inner].map((each) => normalize(String(each)));
+  return RESTRICTIONS.some(([names, methods]) => {
+    return methods.test(method) && given.some((each) => names.test(each));
+  });
 }
 
 /**
@@ -195,6 +284,11 @@ export function requireObject(method, options, hint = "") {
 function checkValue(name, value) {
   if (FLAGS.includes(name) && typeof value === "string") {
     throw new TypeError(`${name} must be true or false, not the string "${value}".`);
+  }
+  // A flag would take these for true or false, and JSON would leave them out.
+  const isLost = Number.isNaN(value) || typeof value === "function" || value instanceof Promise;
+  if (isLost && !ANY_VALUE.includes(name)) {
+    throw new TypeError(`${name} must not be ${kindOf(value)}.`);
   }
   if (name === "signal" && value !== null && !("aborted" in Object(value))) {
     throw new TypeError(`signal must be an AbortSignal, not ${kindOf(value)}.`);
@@ -206,7 +300,7 @@ function checkValue(name, value) {
  * @param {string[]} known
  */
 function isSignificant(name, known) {
-  const words = name.replace(/([a-z\d])([A-Z])/g, "$1 $2").toLowerCase().split(/[-_ ]+/);
+  const words = name.replace(/([a-z\d])([A-Z])/g, "$1 $2").toLowerCase().split(/[-_. ]+/);
   const plain = words.join("");
   if (known.some((option) => isMisspelling(plain, option.toLowerCase()))) return true;
   if (words.length > 1 && CALLER_PREFIXES.includes(words[0])) return false;

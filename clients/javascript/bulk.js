@@ -1,6 +1,7 @@
 // The format of `POST /bulk`, which carries independent operations in one request.
 
 import { decode, foreignError, isFromNode, JSON_TYPE, PROBLEM_TYPE } from "./responses.js";
+import { routes } from "./routes.js";
 
 /**
  * @typedef {import("./platform.js").Incoming} Incoming
@@ -13,26 +14,26 @@ const MAX_SIZE = 512 << 10;
 /** A larger body gains little from sharing a request, and would delay the others. */
 const MAX_BODY_SIZE = 16 << 10;
 
-/** Requests that never wait. Locks and receives go alone, so that canceling them revokes them. */
-const SHAREABLE = [
-  /^GET \/(cache|registers)\/[^?]+$/,
-  /^GET \/queue\/[^/?]+\/(stats|messages\/[^/?]+)$/,
-  /^GET \/rooms\/[^/?]+\/messages\//,
-  /^(GET|DELETE) \/queue\/[^/?]+\/keys\//,
-  /^(POST|PUT|DELETE) \/(cache|registers)\//,
-  /^POST \/batch$/,
-  /^POST \/queue\/[^/?]+(\/ack|\/nack)?(\?|$)/,
-  /^(POST|PUT|PATCH|DELETE) \/rooms\/[^/?]+\/(messages|read|users)\b/,
-];
+/** Matches the method and the target. */
+const SHAREABLE = new RegExp(`^(${
+  Object.values(routes).filter((route) => route.isShareable)
+    .map(({ method, path }) => `${method} ${path.replace(/\{\w+\}/g, "[^/?]+")}`).join("|")
+})(\\?|$)`);
+/** Nothing in a bulk can wait, or be read without a leader. */
+const WAITS_OR_IS_STALE = /[?&](wait|index|consistency)=/;
+/** A bulk would lose any other header, such as the `Lock-Token` of a release. */
+const CARRIED_HEADERS = new Set([
+  "Accept", "Authorization", "Content-Type", "Idempotency-Key", "If-Match", "If-None-Match",
+]);
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 const NO_BYTES = new Uint8Array();
 
 /** @param {Outgoing} request */
 export function isShareable({ method, path, headers }) {
-  const line = `${method} ${path}`;
   const isPlain = headers.Accept === JSON_TYPE && !(method === "GET" && headers["If-None-Match"]);
-  return isPlain && SHAREABLE.some((pattern) => pattern.test(line));
+  return isPlain && SHAREABLE.test(`${method} ${path}`) && !WAITS_OR_IS_STALE.test(path) &&
+    Object.keys(headers).every((name) => CARRIED_HEADERS.has(name));
 }
 
 /**

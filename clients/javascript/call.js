@@ -1,9 +1,9 @@
 // Calls to any route by operation ID, and batches.
 
-import { kindOf, requireObject } from "./arguments.js";
+import { kindOf } from "./arguments.js";
 import { MAX_WAIT } from "./client.js";
 import { LeaseLost, refusal } from "./errors.js";
-import { build } from "./request.js";
+import { build, readParameters } from "./request.js";
 import { routes } from "./routes.js";
 import { checkSeconds, now } from "./time.js";
 
@@ -23,7 +23,7 @@ export const IMAGE_BYTES = { ...TUS, "Content-Type": "application/offset+octet-s
  * @param {import("./index.js").RouteOptions} [options]
  */
 export async function call(client, id, name, options) {
-  const { signal, timeout, ...parameters } = requireObject("call", options);
+  const { signal, timeout, ...parameters } = readParameters("call", options);
   // With `index` and without `wait`, a node waits for a minute.
   const { wait: given = parameters.index === undefined ? 0 : 60, ...others } = parameters;
   // Each attempt adds the remaining wait time to the query.

@@ -3,6 +3,7 @@
 import { probeInterval } from "./client.js";
 import { AttemptError, ParleyError, refusal } from "./errors.js";
 import { unsupported } from "./messages.js";
+import { statuses } from "./routes.js";
 import { after, Condition, now, onAbort, race, Scope, sleep } from "./time.js";
 
 /**
@@ -34,27 +35,6 @@ const ANSWER_TYPES = new Set(["error", ...Object.values(ANSWERS).flat()]);
 
 /** A failure of these requests has the type `error`. */
 const WITHOUT_ERROR_TYPE = ["discover_rooms", "leave_room", "unwatch_room", "unlisten"];
-
-/** @type {Record<string, number>} The equivalent HTTP status of each error code. */
-const STATUSES = {
-  UNAUTHENTICATED: 401,
-  UNAUTHORIZED: 403,
-  ROOM_NOT_FOUND: 404,
-  MESSAGE_NOT_FOUND: 404,
-  NAME_TAKEN: 409,
-  INVALID_STATE: 409,
-  DELETION_FAILED: 409,
-  OVERLOADED: 429,
-  RATE_LIMITED: 429,
-  UNAVAILABLE: 503,
-  ADMIN_NODE_UNAVAILABLE: 503,
-  NOT_MEMBER: 503,
-  OUTCOME_UNKNOWN: 504,
-  SESSION_EXPIRED: 504,
-  ROOM_LIMIT: 507,
-  ROOM_FULL: 507,
-  STATE_FULL: 507,
-};
 
 const MAX_DATA_DEPTH = 24;
 
@@ -221,7 +201,7 @@ export class Channel {
    */
   #failure(type, answer) {
     if (isUnknownType(type, answer)) return unsupported(type, this.node);
-    const status = STATUSES[answer.error_code] ?? 400;
+    const status = statuses[answer.error_code] ?? 400;
     const detail = answer.error ?? answer.reason ?? answer.message;
     if ([429, 503, 504].includes(status)) {
       const keepNode = status === 429;

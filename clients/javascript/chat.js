@@ -1,5 +1,6 @@
 // Chat over HTTP: rooms by their ID, without joining them.
 
+import { kindOf, readOptions } from "./arguments.js";
 import { call } from "./call.js";
 import { ParleyError } from "./errors.js";
 import { unlessUnknown } from "./jobs.js";
@@ -40,11 +41,7 @@ export function createChat(client) {
 function roomMethods(client) {
   return {
     async createRoom(name, given) {
-      const options = client.check("chat.createRoom", given);
-      const { creator, description, users } = options;
-      const body =
-        { room_name: name, creator_id: creator, description, private: options.private, users };
-      return toRoomInfo(await request(client, "room.create", undefined, { body }, options));
+      return await createRoom(client, name, client.check("chat.createRoom", given));
     },
 
     async findRoom(name, given) {
@@ -192,6 +189,35 @@ function signalMethods(client) {
      */
     signals: (user, options) => new Signals(client, user, options),
   };
+}
+
+/**
+ * @param {Client} client
+ * @param {string} name
+ * @param {import("./index.js").CreateRoomOptions} options
+ */
+async function createRoom(client, name, options) {
+  const { creator, description, users } = options;
+  const roles = options.roles instanceof Map
+    ? options.roles
+    : new Map(Object.entries(readOptions("roles", options.roles, [])));
+  for (const [user, role] of roles) {
+    if (typeof role === "string") continue;
+    throw new TypeError(`The role of "${user}" must be a string, not ${kindOf(role)}.`);
+  }
+  const body = {
+    room_name: name,
+    creator_id: creator,
+    description,
+    private: options.private,
+    // An older node ignores `roles`, and would make these users editors.
+    users: Array.isArray(users) ? users.filter((user) => !roles.has(user)) : users,
+    roles: roles.size > 0 ? Object.fromEntries(roles) : undefined,
+  };
+  const json = await request(client, "room.create", undefined, { body }, options);
+  if (!json.ignored?.includes("roles")) return toRoomInfo(json);
+  await request(client, "room.delete", json.room_id, {}, options).catch(() => {});
+  throw unsupported("roles in a new room", client.nodes.current);
 }
 
 /**

@@ -1,6 +1,6 @@
 // Uploads with tus 1.0, and downloads. Both work in pieces and can resume at any node.
 
-import { checkUnicode, kindOf } from "./arguments.js";
+import { checkUnicode, kindOf, spelling, warnOnce } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { camelCase, pages } from "./jobs.js";
@@ -24,6 +24,7 @@ const DOWNLOAD_PIECE_SIZE = 4 << 20;
 export async function upload(client, image, given) {
   const options = client.check("upload", given);
   const { pieceSize = 1 << 20, size, room, progress, signal, timeout } = options;
+  checkRoom(client, options);
   if (!Number.isInteger(pieceSize) || pieceSize < MIN_PIECE_SIZE) {
     throw new TypeError(`pieceSize must be ${MIN_PIECE_SIZE} bytes or more, not ${pieceSize}.`);
   }
@@ -64,6 +65,21 @@ export async function upload(client, image, given) {
   } finally {
     await source.close?.();
   }
+}
+
+/**
+ * `room: undefined` may mean no room, or be the ID of one that has not joined yet.
+ * @param {Client} client
+ * @param {import("./index.js").UploadOptions} options
+ */
+function checkRoom(client, options) {
+  const name = Object.keys(options).find((key) => spelling(key, ["room", "roomId", "parleyRoom"]));
+  if (!name || options.room !== undefined) return;
+  const [early] = client.roomsReadEarly;
+  if (early) {
+    throw new TypeError(`The room "${early.name}" has no ID yet. Await room.joined() first.`);
+  }
+  warnOnce(client.log, `upload stores an ordinary image, because ${name} is undefined.`);
 }
 
 /**

@@ -696,6 +696,8 @@ export interface CreateRoomOptions extends CallOptions {
   private?: boolean;
   /** The creator is not added automatically. */
   users?: readonly string[];
+  /** Needs `private`. These users need not be in `users`; the others are editors. */
+  roles?: Readonly<Record<string, Role>> | Map<string, Role>;
 }
 
 /** The epoch that a sequence number refers to. Default: the current one. */
@@ -784,7 +786,10 @@ export interface UploadOptions extends CallOptions {
   timeout?: number;
   /** Defaults to the file name. Its extension determines the content type. */
   name?: string;
-  /** The ID of a room. Its readers may download the image, and it is deleted with the room. */
+  /**
+   * The ID of a room. Its readers may download the image, and it is deleted with the room. Await
+   * `room.joined()` before you read `room.id`.
+   */
   room?: string;
   /** The length of a stream in bytes. Without it, the whole stream is buffered first. */
   size?: number;

@@ -1,9 +1,8 @@
 // Sends, looks up, lists and cancels jobs, and manages schedules and sources.
 
-import { requireObject } from "./arguments.js";
 import { call } from "./call.js";
 import { Full, ParleyError } from "./errors.js";
-import { build, uniqueId } from "./request.js";
+import { build, readParameters, uniqueId } from "./request.js";
 import { checkSeconds } from "./time.js";
 
 /**
@@ -21,7 +20,7 @@ import { checkSeconds } from "./time.js";
  * @returns {Promise<import("./index.js").Submission>}
  */
 export async function send(client, queue, data, options, method) {
-  const { signal, timeout, ...given } = requireObject(method, options);
+  const { signal, timeout, ...given } = readParameters(method, options);
   // `dedup: isRetry && id` gives false for no key, and an older node would refuse `replace=false`.
   const [dedup, key, replace] = [given.dedup, given.key, given.replace]
     .map((value) => value === false ? undefined : value ?? undefined);

@@ -1,10 +1,10 @@
 // Calls that send their own bulks: `sendMany`, `getMany` and a worker's acknowledgments.
 
-import { kindOf, requireObject, warnOnce } from "./arguments.js";
+import { findOption, kindOf, warnOnce } from "./arguments.js";
 import { countFitting, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
 import { asOutcomeUnknown, encode } from "./client.js";
 import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
-import { build, uniqueId } from "./request.js";
+import { build, readParameters, uniqueId } from "./request.js";
 import { decode, retryableError } from "./responses.js";
 import { checkSeconds, now } from "./time.js";
 
@@ -86,9 +86,9 @@ export async function getMany(client, keys, { signal, timeout }) {
  * @param {import("./index.js").SendManyOptions} [options]
  */
 export async function sendMany(client, queue, messages, options) {
-  const { signal, timeout, ...parameters } = requireObject("sendMany", options);
+  const { signal, timeout, ...parameters } = readParameters("sendMany", options);
   for (const name of ["dedup", "key"]) {
-    if (Reflect.get(parameters, name) === undefined) continue;
+    if (Reflect.get(parameters, name) === undefined && !findOption(parameters, [name])) continue;
     throw new TypeError(`sendMany takes no ${name}, because all items would count as one.`);
   }
   const prefix = uniqueId();
@@ -110,7 +110,7 @@ export async function sendMany(client, queue, messages, options) {
   const ids = items.map(({ result }) => String(result));
   if (isAscending(ids)) return ids;
   const detail = "All jobs were sent, but not in order, because a size limit is almost reached.";
-  if (Reflect.get(parameters, "group")) throw withResults(new ParleyError(detail), items);
+  if (findOption(parameters, ["group"])) throw withResults(new ParleyError(detail), items);
   warnOnce(client.log, detail);
   return ids;
 }

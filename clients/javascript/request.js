@@ -1,6 +1,6 @@
 // Builds HTTP requests from operation IDs and the route table.
 
-import { checkUnicode, kindOf } from "./arguments.js";
+import { checkUnicode, kindOf, readOptions, spelling } from "./arguments.js";
 import { routes } from "./routes.js";
 
 /**
@@ -11,6 +11,20 @@ import { routes } from "./routes.js";
  * @property {unknown} [body]
  * @property {boolean} [acceptsInvalidJSON] A success with invalid JSON still counts as a node's.
  */
+
+const ALL_PARAMETERS = [...new Set(["signal", "timeout", "body", "accept"].concat(
+  Object.values(routes).flatMap(({ query, headers }) => [...query, ...headers]),
+))];
+
+/**
+ * Reads options that are the parameters of a route. `build` refuses unknown ones.
+ * @template {object} T
+ * @param {string} method
+ * @param {T | undefined} options
+ */
+export function readParameters(method, options) {
+  return readOptions(method, options, ALL_PARAMETERS);
+}
 
 /**
  * @param {string} id
@@ -30,19 +44,18 @@ export function build(id, name, { body, ...parameters } = {}) {
   const headers = {};
   for (const [given, value] of Object.entries(parameters)) {
     if (value === undefined || value === null) continue;
-    /** @param {string} known */
-    const matches = (known) => normalize(known) === normalize(given);
-    if (second && matches(second)) {
+    if (second && spelling(given, [second])) {
       secondValue = second === "sequence_number" ? sequenceNumber(value) : value;
       continue;
     }
-    const inQuery = route.query.find(matches);
-    const header = [...route.headers, "Accept"].find(matches);
+    const inQuery = spelling(given, route.query);
+    const header = !inQuery && spelling(given, [...route.headers, "Accept"]);
     if (inQuery) {
       query.push(`${inQuery}=${encodeURIComponent(format(inQuery, value))}`);
     } else if (header) {
       const isVersion = header.startsWith("If-") && typeof value === "number";
-      headers[header] = isVersion ? `"${value}"` : format(header, value);
+      const text = isVersion ? `"${value}"` : format(header, value);
+      if ((headers[header] ??= text) !== text) throw new TypeError(`${header} has two values.`);
     } else {
       const known = [...route.query, ...route.headers].join(", ") || "none";
       throw new TypeError(`${id} has no parameter "${given}". It has: ${known}.`);
@@ -100,11 +113,6 @@ function format(name, value) {
 function sequenceNumber(value) {
   if (/^\d+$/.test(String(value))) return String(value);
   throw new TypeError(`A sequence number must be an integer, not ${kindOf(value)}.`);
-}
-
-/** @param {string} name */
-function normalize(name) {
-  return name.replace(/[-_]/g, "").toLowerCase();
 }
 
 /** @param {unknown} name */

@@ -1,5 +1,6 @@
 // Lists and finds rooms over WebSocket, which includes the rooms of other clusters.
 
+import { findOption } from "./arguments.js";
 import { Channel } from "./channel.js";
 import { AttemptError, Conflict, ParleyError } from "./errors.js";
 import { toRoomInfo } from "./messages.js";
@@ -29,7 +30,8 @@ export function listRooms(client, { signal, timeout, stale, user }) {
  * @param {AbortSignal} signal
  * @returns {Promise<string>}
  */
-export async function findRoom(channel, name, { user, description, watch, create = true }, signal) {
+export async function findRoom(channel, name, options, signal) {
+  const { user, description, watch, create = true } = options;
   const { node } = channel;
   // Look it up first: a read-only token cannot create rooms.
   const rooms = await discover(channel, { name, user }, signal);
@@ -40,6 +42,10 @@ export async function findRoom(channel, name, { user, description, watch, create
   }
   if (found) return found.room_id;
   if (!create || watch) throw new ParleyError(`There is no room "${name}".`, { status: 404, node });
+  const restriction = findOption(options, ["private", "isPrivate", "users", "roles"]);
+  if (restriction) {
+    throw new TypeError(`The room would be public. For "${restriction}", use chat.createRoom.`);
+  }
   try {
     const fields = { room_name: name, creator_id: user, description };
     return (await channel.request("create_room", fields, signal)).room_id;

@@ -20,6 +20,8 @@ import { findRoom } from "./room-list.js";
 export class Room {
   /** @type {string | undefined} */
   id;
+  /** @type {string | undefined} */
+  #id;
   private = false;
   /** @type {readonly string[]} */
   members = [];
@@ -57,7 +59,7 @@ export class Room {
     if (typeof name !== "string" || (typeof options?.user !== "string" && !isAnonymous)) {
       throw new TypeError('A room needs a name and a user, as in room("tea", {user: "ann"}).');
     }
-    client.check("room", options);
+    options = /** @type {typeof options} */ (client.check("room", options));
     const stored = parsePosition(options.position);
     const { since, epoch, revision } = stored ?? options;
     this.position = stored?.text;
@@ -66,6 +68,7 @@ export class Room {
     if (!stored && this.#since !== undefined && (options.history ?? undefined) !== undefined) {
       warnOnce(client.log, "room ignores history if since is given, to skip no message.");
     }
+    Object.defineProperty(this, "id", { get: () => this.#readId(), set: (id) => this.#id = id });
     this.name = name;
     this.#client = client;
     this.#options = options;
@@ -200,12 +203,19 @@ export class Room {
     }
   }
 
+  /** Lets `upload` tell `{room: room.id}` before the join from an upload without a room. */
+  #readId() {
+    if (this.#id !== undefined) return this.#id;
+    const rooms = this.#client.roomsReadEarly.add(this);
+    if (this.state !== "connecting") queueMicrotask(() => rooms.delete(this));
+  }
+
   /**
    * @param {Subscription} subscription
    * @param {AbortSignal} signal
    */
   async #join(subscription, signal) {
-    this.id ??= await findRoom(subscription.channel, this.name, this.#options, signal);
+    this.#id ??= await findRoom(subscription.channel, this.name, this.#options, signal);
     if (this.#expectedId && this.#expectedId !== this.id) {
       warnOnce(this.#client.log, `The position is of another room, so "${this.name}" starts over.`);
       this.#expectedId = this.#epoch = this.#revision = undefined;
@@ -362,6 +372,7 @@ export class Room {
 
   /** @param {import("./index.js").RoomState} state */
   #onStateChange(state) {
+    this.#client.roomsReadEarly.delete(this);
     if (state === "closed" || state === "deleted") this.members = [];
     this.#emitChange();
   }

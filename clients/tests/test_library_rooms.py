@@ -1,6 +1,7 @@
 """Sources, roles, the inbox and attachments. Tests with a driver run once for each library."""
 
 import asyncio
+import json
 from collections.abc import Iterator
 from typing import Any
 
@@ -8,7 +9,7 @@ import pytest
 
 from cluster import Cluster
 from driving import Driver, Start
-from gateway import Gateway, Request
+from gateway import Gateway, Request, page
 from parley import AsyncJob, AsyncParley, Parley
 
 
@@ -137,6 +138,31 @@ def test_roles_and_closing_restrict_a_room(client: Driver, backend: Parley, name
     assert inbox == {"rooms": [[room, 0, "poster", True]], "last": [None], "next": None}
     client.call("reopen", room=room)
     assert (client.call("say", text="b"), client.call("next")) == (1, "b")
+
+
+def test_a_room_is_created_with_roles(client: Driver, name: str) -> None:
+    roles = {"ben": "reader", "cy": "poster"}
+    room = client.call("create_private", name=name, users=["ann", "ben"], roles=roles)
+    assert client.call("roles", room=room) == {"ann": "editor"} | roles
+    assert client.failure("publish", room=room, user="ben", text="a")["status"] == 403
+
+
+def test_no_room_remains_if_a_node_ignores_its_roles(
+    start: Start, cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    def ignore_roles(request: Request) -> bytes | None:
+        if request.path != "/rooms":
+            return None
+        fields = json.loads(request.body)
+        del fields["roles"]
+        room = cluster.call("POST", "/rooms", fields)
+        return page(201, json.dumps(room | {"ignored": ["roles"]}), "application/json")
+
+    gateway.intercept = ignore_roles
+    fields = {"name": name, "users": ["cy", "ben"], "roles": {"ben": "reader"}}
+    assert start(gateway.url).failure("create_private", **fields)["status"] == 501
+    assert json.loads(gateway.seen("/rooms")[0].body)["users"] == ["cy"]
+    assert cluster.call("GET", f"/rooms?name={name}")["rooms"] == []
 
 
 def test_the_inbox_has_pages_by_activity(client: Driver, backend: Parley, name: str) -> None:

@@ -193,7 +193,6 @@ def test_a_page_shows_an_attachment_after_its_node_has_failed(
         {code("js")}
         const parley = new Parley(nodes, {{ token }});
         const room = parley.room("ticket/7", {{ user: "ann" }});
-        await room.joined();
         await attach(parley, room, new File([new Uint8Array(bytes)], "screen.png"));
         const [message] = (await room.history()).messages;
         globalThis.showIt = () => show(parley, message);

@@ -85,6 +85,14 @@ def test_a_file_is_uploaded_in_pieces(program: Path, cluster: Cluster, tmp_path:
     run_scenario(program, "images", cluster, file=lambda: str(file))
 
 
+def test_a_batch_that_takes_a_lock_goes_alone(
+    program: Path, cluster: Cluster, gateway: Gateway
+) -> None:
+    run_scenario(program, "sharedBatches", cluster, gateway=lambda: gateway.url)
+    shared = b"".join(request.body for request in gateway.requests if request.path == "/bulk")
+    assert b"increment" in shared and b"/lock" not in shared
+
+
 def test_an_undecodable_job_does_not_hold_up_others(program: Path, cluster: Cluster) -> None:
     with Gateway(cluster.url(1)) as gateway:
         gateway.rewrite = lambda data: data.replace(b'{"bad":1}', b"not JSON!")

@@ -22,6 +22,14 @@ def seconds(duration: T | timedelta) -> T | float:
     return duration.total_seconds() if isinstance(duration, timedelta) else duration
 
 
+def flag(name: str, value: object) -> bool:
+    """Refuses what would count as true by mistake, such as "false" from a variable."""
+    is_text = isinstance(value, str) and value.lower() not in ("", "true", "1", "yes", "on")
+    if is_text or callable(value) or inspect.isawaitable(value):
+        raise TypeError(f"{name} must be True or False, not {value!r}.")
+    return bool(value)
+
+
 @functools.cache
 def warn_once(message: str) -> None:
     log.warning("%s", message)

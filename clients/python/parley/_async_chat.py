@@ -1,6 +1,6 @@
 """Chat for the asyncio client. It has the same methods as that of the blocking client."""
 
-from collections.abc import AsyncIterator, Generator, Iterable
+from collections.abc import AsyncIterator, Generator, Iterable, Mapping
 from typing import Any, Self
 
 from . import _chat_calls as calls
@@ -24,11 +24,15 @@ class AsyncChat:
         description: str | None = None,
         private: bool = False,
         users: Iterable[str] | None = None,
+        roles: Mapping[str, Role] | None = None,
     ) -> RoomInfo:
-        """Raises `Conflict` if the name is taken. Only `users` may use a private room."""
-        cluster, names = self._core.cluster, calls.user_list(users)
+        """Raises `Conflict` if the name is taken. Only `users` may use a private room.
+
+        They are editors. Those in `roles` have that role instead, and need not be in `users`.
+        """
+        cluster, access = self._core.cluster, calls.access_fields(private, users, roles)
         return await cluster.run_async(
-            calls.create_room, cluster, name, creator, description, private, names
+            calls.create_room, cluster, name, creator, description, access
         )
 
     async def find_room(self, name: str, user: str | None = None) -> RoomInfo | None:

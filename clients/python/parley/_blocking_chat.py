@@ -1,6 +1,6 @@
 """Chat for the blocking client."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Self
 
 from . import _chat_calls as calls
@@ -24,10 +24,14 @@ class Chat:
         description: str | None = None,
         private: bool = False,
         users: Iterable[str] | None = None,
+        roles: Mapping[str, Role] | None = None,
     ) -> RoomInfo:
-        """Raises `Conflict` if the name is taken. Only `users` may use a private room."""
-        cluster, names = self._core.cluster, calls.user_list(users)
-        return cluster.run(calls.create_room, cluster, name, creator, description, private, names)
+        """Raises `Conflict` if the name is taken. Only `users` may use a private room.
+
+        They are editors. Those in `roles` have that role instead, and need not be in `users`.
+        """
+        cluster, access = self._core.cluster, calls.access_fields(private, users, roles)
+        return cluster.run(calls.create_room, cluster, name, creator, description, access)
 
     def find_room(self, name: str, user: str | None = None) -> RoomInfo | None:
         """Returns the room with this name, or None if there is none that `user` may read."""

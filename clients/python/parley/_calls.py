@@ -13,7 +13,8 @@ from ._routes import ROUTES
 from ._slots import idempotency_key
 from ._transport import Sender
 
-#: The operations that take a lock or jobs.
+#: The operations that take a lock or jobs. They go alone, so that canceling them closes their
+#: connection, upon which the node revokes the grant.
 _GRANT = re.compile(r"POST /lock/|POST /queue/[^?]*/receive|GET ", re.IGNORECASE)
 
 
@@ -67,5 +68,6 @@ async def batch(cluster: Sender, operations: Iterable[Operation]) -> list[Any]:
     with idempotency_key() as key:
         request = build_request("batch", None, {"operations": steps}, idempotency_key=key)
         has_grant = any(_GRANT.match(f"{step['method']} {step['path']}") for step in steps)
-        request.is_shareable = not has_grant and len(request.body) <= MAX_SHARED_BYTES
+        is_small = len(request.body) <= MAX_SHARED_BYTES
+        request.is_shareable = ROUTES["batch"].is_shareable and is_small and not has_grant
         return list((await cluster.send(request)).json()["answers"])

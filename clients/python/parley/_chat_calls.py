@@ -1,7 +1,8 @@
 """The chat routes of HTTP. Rooms are addressed by ID, and `user` is the acting user."""
 
+import contextlib
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from types import EllipsisType
 from typing import Any
 
@@ -52,10 +53,20 @@ async def _all_pages(
     return pages
 
 
-def user_list(users: Iterable[str] | None) -> list[str] | None:
+def access_fields(
+    private: bool, users: Iterable[str] | None, roles: Mapping[str, Role] | None
+) -> dict[str, Any]:
+    """The fields of a new room that say who may use it."""
     if isinstance(users, str):
         raise TypeError("users must be a list of names, not one string.")
-    return None if users is None else list(users)
+    if isinstance(users, Mapping) and any(it in ("reader", "poster") for it in users.values()):
+        raise TypeError("users must be a list of names. Pass their roles as roles.")
+    roles = {} if roles is None else roles
+    if not isinstance(roles, Mapping) or not all(isinstance(it, str) for it in roles.values()):
+        raise TypeError(f'roles must be a dict such as {{"ben": "reader"}}, not {roles!r}.')
+    # An older node ignores `roles`, and would make these users editors.
+    others = None if users is None else [user for user in users if user not in roles]
+    return present(private=private or None, users=others, roles=dict(roles) or None)
 
 
 async def create_room(
@@ -63,12 +74,15 @@ async def create_room(
     name: str,
     creator: str | None,
     description: str | None,
-    private: bool,
-    users: list[str] | None,
+    access: dict[str, Any],
 ) -> RoomInfo:
-    body = present(room_name=name, creator_id=creator, description=description)
-    body |= present(private=private or None, users=users)
-    return parse_room(await _call(cluster, "room.create", None, body))
+    body = present(room_name=name, creator_id=creator, description=description) | access
+    answer = await _call(cluster, "room.create", None, body)
+    if "roles" in answer.get("ignored", []):
+        with contextlib.suppress(ParleyError):
+            await delete_room(cluster, answer["room_id"], None)
+        raise outdated_error("roles in a new room", str(cluster.node))
+    return parse_room(answer)
 
 
 async def rooms(cluster: Cluster, user: str | None, name: str | None = None) -> list[RoomInfo]:

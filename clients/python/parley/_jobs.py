@@ -1,8 +1,9 @@
 """Looks up, lists and cancels jobs, and changes the settings of a queue."""
 
+import functools
 import time
 from collections.abc import Awaitable
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from datetime import datetime
 from typing import Any, Literal, TypeVar
 
@@ -32,6 +33,21 @@ class FailedDelivery:
     trace: str | None = None
 
 
+def _accept_earlier_order(kind: type[T]) -> type[T]:
+    """`key` and `at` were inserted after the eighth of 19 fields, all of which were required."""
+    initialize: Any = kind.__init__
+
+    @functools.wraps(initialize)
+    def shifted(self: T, *values: object, **named: object) -> None:
+        if len(values) > 8 and len(values) + len(named) == 19 and "at" not in named:
+            values = (*values[:8], None, None, *values[8:])
+        initialize(self, *values, **named)
+
+    kind.__init__ = shifted  # type: ignore[assignment, method-assign]
+    return kind
+
+
+@_accept_earlier_order
 @dataclass(frozen=True)
 class JobInfo:
     """A job as the cluster saw it at the time of the lookup. Times are in seconds."""
@@ -46,24 +62,24 @@ class JobInfo:
     attempts: int
     priority: int
     group: str | None
-    key: str | None
+    key: str | None = None
     #: The `at` with which it was sent, until that time has come.
-    at: datetime | None
+    at: datetime | None = None
     #: The ID of the schedule that sent the job, and the time for which it did.
-    schedule: str | None
-    scheduled_at: datetime | None
-    age: float
-    started_ago: float | None
-    finished_ago: float | None
+    schedule: str | None = None
+    scheduled_at: datetime | None = None
+    age: float = 0
+    started_ago: float | None = None
+    finished_ago: float | None = None
     #: Until its delay, its lease or `keep` ends.
-    due_in: float | None
-    error: str | None
-    progress: Any
-    result: Any
+    due_in: float | None = None
+    error: str | None = None
+    progress: Any = None
+    result: Any = None
     #: The job had a result that could not be stored.
-    result_dropped: bool
+    result_dropped: bool = False
     #: The last five failures, oldest first.
-    history: list[FailedDelivery]
+    history: list[FailedDelivery] = field(default_factory=list)
 
     @property
     def has_ended(self) -> bool:

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from concurrent.futures import Future
 from typing import Any
 
-from ._arguments import Duration, log, seconds
+from ._arguments import Duration, flag, log, seconds
 from ._cluster import Cluster
 from ._errors import AttemptError, LeaseLost, ParleyError
 from ._leases import Lease
@@ -45,7 +45,7 @@ class Hold:
         self.name = name
         self._ttl = ttl
         self._wait = math.inf if wait is None else wait
-        self._is_shared = shared
+        self._is_shared = flag("shared", shared)
         self._keep = keep
         self._owner = _new_owner()
         self._acquire_task: asyncio.Task[Any] | None = None

@@ -29,13 +29,6 @@ _SIGNATURES = [
     ("GET /(rooms|users/.*/inbox)$", "rooms"),
     ("[A-Z]+ /rooms", "room_id"),
 ]
-#: The operations that may share a bulk. Those that take a lock or a job go alone, so that canceling
-#: them closes their connection, upon which the node revokes the grant.
-_SHAREABLE = re.compile(
-    r"(cache|register)\.(get|set|delete|increment)|lock\.(get|release)"
-    r"|queue\.(send|ack|nack|stats|job|cancel|retry|jobByKey|cancelByKey)"
-    r"|room\.(publish|message|edit|deleteMessage|markRead|addUser|removeUser)"
-)
 #: A larger body would delay the other calls of its bulk.
 MAX_SHARED_BYTES = 64 << 10
 _is_unreserved = re.compile(r"[A-Za-z0-9_.~-]*").fullmatch
@@ -238,7 +231,8 @@ def _template(operation_id: str) -> _Template:
         {header.lower().replace("-", "_"): header for header in route.headers},
         next((name for routes, name in _SIGNATURES if re.match(routes, line)), ""),
         route.method not in ("GET", "HEAD") or operation_id == "queue.take",
-        bool(_SHAREABLE.fullmatch(operation_id)),
+        # Only `batch` knows whether its operations take a lock or a job.
+        route.is_shareable and operation_id != "batch",
     )
 
 
@@ -299,18 +293,23 @@ def _add_parameter(
     if not text and key in ("dedup", "idempotency_key"):
         raise ValueError(f"{key} must not be empty. Leave it out, or pass None.")
     if key == "version" and "if_match" in route.headers:
-        request.headers |= {"If-Match": f'"{text}"'} if value else {"If-None-Match": "*"}
         if not text.isprintable():
             raise ValueError(f"version must be a number, not {text!r}.")
+        _add_header(request, *(("If-Match", f'"{text}"') if value else ("If-None-Match", "*")))
     elif key in route.query:
         request.query[key] = text
     elif key in route.headers and text.isprintable():
-        request.headers[route.headers[key]] = text.strip()
+        _add_header(request, route.headers[key], text.strip())
     elif key in route.headers:
         raise ValueError(f"{key} must not have control characters.")
     else:
         known = ", ".join([*route.query, *route.headers]) or "none"
         raise TypeError(f"{operation_id} has no parameter {key!r}; it has {known}.")
+
+
+def _add_header(request: Request, name: str, text: str) -> None:
+    if request.headers.setdefault(name, text) != text:
+        raise ValueError(f"{name} has two values.")
 
 
 def _path(

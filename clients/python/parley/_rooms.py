@@ -4,7 +4,7 @@ import re
 from collections import deque
 from typing import NamedTuple
 
-from ._arguments import log, warn_once
+from ._arguments import flag, log, warn_once
 from ._calls import new_key
 from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError, outdated_error
@@ -80,6 +80,7 @@ class Membership(Subscription):
         watch: bool,
         create: bool,
     ) -> None:
+        watch, create = flag("watch", watch), flag("create", create)
         since, epoch, revision, history, self._expected_id = start
         if since is not None and history is not None:
             warn_once("history is ignored if since is given, so that no message is skipped.")

@@ -16,21 +16,10 @@ from ._errors import AttemptError, Full, ParleyError, outdated_error
 from ._http import Node, attempt_error
 from ._requests import decode, encode
 from ._retries import RetryState
+from ._routes import STATUSES
 
 Data = dict[str, Any]
 Listener = Callable[[str, Data], None]
-
-#: The equivalent HTTP status of each error code.
-_STATUSES = {
-    "UNAUTHENTICATED": 401,
-    "UNAUTHORIZED": 403,
-    **dict.fromkeys(["ROOM_NOT_FOUND", "MESSAGE_NOT_FOUND"], 404),
-    **dict.fromkeys(["INVALID_STATE", "NOT_MEMBER"], 409),
-    **dict.fromkeys(["RATE_LIMITED", "ROOM_LIMIT", "ROOM_FULL"], 429),
-    **dict.fromkeys(["UNAVAILABLE", "ADMIN_NODE_UNAVAILABLE", "OVERLOADED"], 503),
-    **dict.fromkeys(["OUTCOME_UNKNOWN", "SESSION_EXPIRED"], 504),
-    "STATE_FULL": 507,
-}
 
 
 class _Kind(NamedTuple):
@@ -174,7 +163,7 @@ class ChatConnection:
         if code == "NAME_TAKEN" or (not code and data.get("success") is not False):
             return data
         detail = str(data.get("error") or data.get("message") or code)
-        status = _STATUSES.get(code or "", 400)
+        status = STATUSES.get(code or "", 400)
         if detail.startswith(_UNKNOWN_TYPE):
             raise outdated_error(kind, str(self.node))
         if code == "NOT_MEMBER":

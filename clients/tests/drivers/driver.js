@@ -164,6 +164,8 @@ const commands = {
   say: (_, { text, mark_read }) => room.send(text, { markRead: mark_read }),
   next: async () => (await messages.next()).value.content,
   rooms: async (parley) => (await parley.rooms()).map(({ name }) => name),
+  create_private: async (parley, { name, users, roles }) =>
+    (await parley.chat.createRoom(name, { creator: "ann", private: true, users, roles })).id,
   add_user: (parley, { room, user, role }) => parley.chat.addUser(room, user, { role }),
   roles: (parley, { room }) => parley.chat.roles(room).then(Object.fromEntries),
   close: (parley, { room }) => parley.chat.closeRoom(room),

@@ -154,6 +154,8 @@ def run_on_queue(parley: Parley, queue: str, command: dict[str, Any]) -> object:
 def run_in_chat(parley: Parley, command: dict[str, Any]) -> object:
     chat = parley.chat
     match command:
+        case {"do": "create_private", "name": name, "users": users, "roles": roles}:
+            return chat.create_room(name, "ann", private=True, users=users, roles=roles).id
         case {"do": "add_user", "room": room, "user": user}:
             chat.add_user(room, user, command.get("role"))
         case {"do": "roles", "room": room}:

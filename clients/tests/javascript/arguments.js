@@ -113,3 +113,79 @@ export async function mistakesThatWouldLoseJobsOrExposeImagesAreRefused() {
   await fails(parley.upload(new Uint8Array(1), { roomId: "a" }), "TypeError", /roomId/);
   await fails(parley.send(name, {}, { at: new Date(NaN) }), "ParleyError", /RFC 3339/);
 }
+
+export async function aRestrictionIsRefusedUnderItsOtherNames() {
+  const bytes = new Uint8Array(1);
+  const conditions = [
+    { ifmatch: 7 }, { IFNONEMATCH: "*" }, { "if.match": 7 }, { if_match: 7 },
+    { headers: { "If-Match": '"7"' } }, { headers: new Headers({ "If-Match": '"7"' }) },
+  ];
+  for (const each of conditions) await fails(parley.cache.set(name, 1, each), "TypeError");
+  const rooms = [{ parleyRoom: "a" }, { metadata: { "parley-room": "a" } }, { private: true }];
+  for (const each of rooms) await fails(parley.upload(bytes, each), "TypeError", /no option/);
+  assert.throws(() => parley.room(name, { user: "ann", read_only: true }), /read_only/);
+  await fails(parley.sendMany(name, [{}, {}], { Key: "k" }), "TypeError", /no key/);
+  await fails(parley.call("cache.delete", name, { ifMatch: 1, if_match: 2 }), "TypeError", /two/);
+  await parley.upload(bytes, { metadata: { camera: "a" }, private: false });
+  await parley.cache.set(name, 1, { room: "a", headers: { "X-Trace": "a" } });
+}
+
+export async function unreadableValuesAreRefused() {
+  const room = parley.room(name, { user: "ann", since: NaN });
+  await fails(room.history({ before: NaN }), "TypeError", /before.*NaN/);
+  await fails(parley.lock(name, () => {}, { shared: Promise.resolve(false) }), "TypeError");
+  await fails(parley.rooms({ user: () => "eve" }), "TypeError", /user/);
+  await fails(parley.rooms("eve"), "TypeError", /object/);
+  for (const roles of [{ ben: undefined }, ["ben"], "reader"]) {
+    await fails(parley.chat.createRoom(name, { private: true, roles }), "TypeError", /role/);
+  }
+  await room.joined();
+}
+
+export async function inheritedOptionsAndThoseBesideALockTakeEffect() {
+  class Absent {
+    get version() {
+      return 0;
+    }
+  }
+  await parley.cache.set(name, 1);
+  await fails(parley.cache.set(name, 2, new Absent()), "Conflict");
+  await parley.lock(name, (/** @type {object} */ lock) => {
+    return fails(parley.cache.set(name, 2, { ...lock, version: 0 }), "Conflict");
+  });
+  const id = await parley.send(name, {}, Object.create({ delay: 600 }));
+  assert.equal((await parley.job(name, id)).state, "delayed");
+  await parley.send(name, {});
+  const stop = new AbortController();
+  // `increment` would refuse any property of a job that the library does not know as such.
+  await parley.work(name, (/** @type {object} */ job) => {
+    return parley.cache.increment(name, job).finally(() => stop.abort());
+  }, { signal: stop.signal });
+  assert.equal(await parley.cache.get(name), 2);
+}
+
+export async function aPrivateRoomStaysPrivate() {
+  const options = { user: "ann", private: true };
+  await fails(parley.room(name, options).joined(), "TypeError", /createRoom/);
+  const { id } =
+    await parley.chat.createRoom(name, { creator: "ann", private: true, users: ["ann"] });
+  await parley.room(name, options).joined();
+  for (const eve of [{ username: "eve" }, { User: "eve" }]) {
+    assert.ok(!JSON.stringify(await parley.rooms(eve)).includes(id));
+  }
+  await fails(parley.room(name, { watch: true, userName: "eve" }).joined(), "ParleyError");
+}
+
+export async function anAttachmentNeedsTheIdOfItsRoom() {
+  const upload = (/** @type {unknown} */ room) => parley.upload(new Uint8Array(1), { room });
+  const room = parley.room(name, { user: "ann" });
+  await Promise.all([upload(undefined), fails(upload(room.id), "TypeError", /joined/)]);
+  await room.joined();
+  await upload({ ...room }.id);
+  const missing = parley.room(`${name}-missing`, { user: "ann", create: false });
+  await fails(missing.joined(), "ParleyError");
+  await fails(upload(missing.id), "TypeError", /joined/);
+  await upload(undefined);
+  assert.match(logged.join(), /^TypeError: upload stores an ordinary image[^:]*$/);
+  for (const id of ["", null, room]) await fails(upload(id), "ParleyError");
+}

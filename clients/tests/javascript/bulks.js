@@ -223,3 +223,23 @@ export async function aJobThatArrivesAfterTheStopIsReturned() {
   await connect(url).work(name, () => void runs++, { signal: stop.signal });
   assert.deepEqual([runs, await queued(), (await stats()).in_flight, logged], [1, [1], 0, []]);
 }
+
+export async function whatABulkWouldAlterGoesAlone() {
+  const { url, sizes } = await spy();
+  const parley = connect(url);
+  /** @type {[id: string, parameters: Json, sizes: number[]][]} */
+  const table = [
+    ["lock.get", {}, [2]],
+    ["lock.get", { index: 1, wait: 0 }, [1, 1]],
+    ["cache.get", { consistency: "stale" }, [1, 1]],
+    ["cache.get", { ifNoneMatch: 1 }, [1, 1]],
+    ["lock.release", { token: 1 }, [2]],
+    ["lock.release", { lockToken: 1 }, [1, 1]],
+    ["lock.acquire", {}, [1, 1]],
+    ["queue.receive", {}, [1, 1]],
+  ];
+  for (const [id, parameters, expected] of table) {
+    await Promise.allSettled([1, 2].map(() => parley.call(id, name, parameters)));
+    assert.deepEqual([id, parameters, sizes()], [id, parameters, expected]);
+  }
+}

@@ -43,6 +43,16 @@ func bulks() async throws {
         ["s-many-1": .max])
 }
 
+/// Of these concurrent batches, only those without a lock may share a request.
+func sharedBatches() async throws {
+    let parley = Parley(control("gateway").string!)
+    let batches = (0..<40).map { number in
+        let id = number.isMultiple(of: 2) ? "cache.increment" : "lock.acquire"
+        return Task { try await parley.batch([parley.operation(id, "s-batch-\(number)")]) }
+    }
+    for batch in batches { expectEqual(try await batch.value.count, 1) }
+}
+
 /// The gateway answers `/bulk` with 404, as an older node does.
 func withoutBulks() async throws {
     let parley = Parley(control("gateway").string!)

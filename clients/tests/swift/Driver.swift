@@ -115,6 +115,13 @@ private struct Driver {
         func string(_ field: String) -> String { command[field].string! }
         let chat = parley.chat
         switch string("do") {
+        case "create_private":
+            let roles = command["roles"].object ?? [:]
+            let room = try await chat.createRoom(
+                string("name"), creator: "ann", isPrivate: true,
+                users: command["users"].array?.compactMap(\.string) ?? [],
+                roles: roles.compactMapValues { $0.string.flatMap(Parley.Role.init) })
+            return .string(room.id)
         case "add_user":
             let role = command["role"].string.flatMap(Parley.Role.init)
             try await chat.addUser(string("room"), string("user"), role: role)

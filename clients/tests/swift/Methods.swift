@@ -51,6 +51,9 @@ func values() async throws {
 
 func calls() async throws {
     let parley = Parley()
+    await expectError(.other, "two values") {
+        try parley.operation("cache.delete", "a", parameters: ["ifMatch": 1, "if_match": "*"])
+    }
     let description = try await parley.call("node.openapi").bytes
     check(String(decoding: description, as: UTF8.self).contains("operationId"))
     expectEqual(try await parley.call("queue.probe", "s-calls").status, 200)

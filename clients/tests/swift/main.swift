@@ -12,7 +12,8 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "foreignResponses": foreignResponses, "lostJobLease": lostJobLease, "noLeader": noLeader,
     "sharedOutage": sharedOutage, "streams": streams, "undecodableJobs": undecodableJobs,
     "messageChanges": messageChanges, "privateRooms": privateRooms, "sharedSocket": sharedSocket,
-    "bulks": bulks, "withoutBulks": withoutBulks, "overtakenJob": overtakenJob,
+    "bulks": bulks, "sharedBatches": sharedBatches, "withoutBulks": withoutBulks,
+    "overtakenJob": overtakenJob,
     "lostEdit": lostEdit, "unusualData": unusualData, "fullSocket": fullSocket,
     "watcherAtOlderNode": watcherAtOlderNode,
 ]

@@ -56,7 +56,7 @@ extension Parley {
         ) async throws -> Int {
             var request = try Request("cache.set", key, ["ttl": ttl])
             try request.setBody(["data": value])
-            request.expect(version: version)
+            try request.expect(version: version)
             let answer = try await cluster.perform(request).checked()
             return try answer.required(answer.json["version"].int)
         }
@@ -64,7 +64,7 @@ extension Parley {
         /// Deletes a value if it exists. Throws `conflict` if `version` does not match.
         public func delete(_ key: String, version: Int? = nil) async throws {
             var request = try Request("cache.delete", key)
-            request.expect(version: version)
+            try request.expect(version: version)
             try await cluster.perform(request).checked(allowing: 404)
         }
 

@@ -9,6 +9,7 @@ extension Parley {
     public struct Operation: Sendable {
         /// The operation as JSON. The body stays as it was encoded, so numbers keep their digits.
         let text: Data
+        let isShareable: Bool
 
         init(_ request: Request) throws {
             let headers = request.headers.filter { $0.key != "Content-Type" }
@@ -18,6 +19,7 @@ extension Parley {
             ]
             let body = request.body.map { Data(#","body":"#.utf8) + $0 } ?? Data()
             text = try JSON.encode(head).dropLast() + body + Data("}".utf8)
+            isShareable = request.isShareable
         }
     }
 
@@ -57,6 +59,8 @@ extension Parley {
     ) throws -> Operation {
         var request = try Request(id, name, parameters)
         if let body { try request.setBody(body) }
+        // Raw bytes may not be one JSON value.
+        if body is Data { request.mayShare = false }
         return try Operation(request)
     }
 
@@ -73,6 +77,7 @@ extension Request {
     init(batch operations: [Parley.Operation]) throws {
         try self.init("batch")
         try setBody(operations: operations)
+        mayShare = mayShare && operations.allSatisfy(\.isShareable)
         addKey()
     }
 

@@ -25,7 +25,7 @@ extension Parley {
         public func set(_ key: String, _ text: String, version: Int? = nil) async throws -> Int {
             var request = try Request("register.set", key)
             try request.setBody(["value": text])
-            request.expect(version: version)
+            try request.expect(version: version)
             let answer = try await cluster.perform(request).checked()
             return try answer.required(answer.json["version"].int)
         }

@@ -7,6 +7,7 @@ struct Route: Sendable {
     let query: [String]
     let headers: [String]
     let takesKey: Bool
+    let isShareable: Bool
 
     static let version = "1.0.0"
 
@@ -14,354 +15,379 @@ struct Route: Sendable {
         "register.get": Route(
             method: "GET", path: "/registers/{key}",
             query: ["consistency"],
-            headers: ["If-None-Match"], takesKey: false),
+            headers: ["If-None-Match"], takesKey: false, isShareable: true),
         "register.set": Route(
             method: "PUT", path: "/registers/{key}",
             query: [],
-            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true),
+            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true, isShareable: true),
         "lock.acquire": Route(
             method: "POST", path: "/lock/{name}",
             query: ["lock_type", "ttl", "wait", "timeout", "owner"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "lock.renew": Route(
             method: "PUT", path: "/lock/{name}",
             query: ["token", "ttl"],
-            headers: ["Lock-Token", "Idempotency-Key"], takesKey: true),
+            headers: ["Lock-Token", "Idempotency-Key"], takesKey: true, isShareable: false),
         "lock.release": Route(
             method: "DELETE", path: "/lock/{name}",
             query: ["token"],
-            headers: ["Lock-Token", "Idempotency-Key"], takesKey: true),
+            headers: ["Lock-Token", "Idempotency-Key"], takesKey: true, isShareable: true),
         "lock.get": Route(
             method: "GET", path: "/lock/{name}",
             query: ["index", "wait", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: true),
         "lock.list": Route(
             method: "GET", path: "/locks",
             query: ["after", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.send": Route(
             method: "POST", path: "/queue/{name}",
             query: ["delay", "at", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group", "key", "replace"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "queue.take": Route(
             method: "GET", path: "/queue/{name}",
             query: ["wait", "visibility", "max", "ack", "provisional"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.probe": Route(
             method: "HEAD", path: "/queue/{name}",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.purge": Route(
             method: "DELETE", path: "/queue/{name}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.receive": Route(
             method: "POST", path: "/queue/{name}/receive",
             query: ["wait", "visibility", "max", "ack", "provisional"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.ack": Route(
             method: "POST", path: "/queue/{name}/ack",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "queue.nack": Route(
             method: "POST", path: "/queue/{name}/nack",
             query: ["delay", "refund"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "queue.extend": Route(
             method: "POST", path: "/queue/{name}/extend",
             query: ["visibility"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.stats": Route(
             method: "GET", path: "/queue/{name}/stats",
             query: ["consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: true),
         "queue.dead": Route(
             method: "GET", path: "/queue/{name}/dead",
             query: ["after", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.purgeDead": Route(
             method: "DELETE", path: "/queue/{name}/dead",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.requeue": Route(
             method: "POST", path: "/queue/{name}/dead/requeue",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.ackToken": Route(
             method: "POST", path: "/queue/ack/{ack_token}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.list": Route(
             method: "GET", path: "/queues",
             query: ["after", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.jobs": Route(
             method: "GET", path: "/queue/{name}/messages",
             query: ["state", "after", "limit", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.job": Route(
             method: "GET", path: "/queue/{name}/messages/{id}",
             query: ["wait", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: true),
         "queue.cancel": Route(
             method: "DELETE", path: "/queue/{name}/messages/{id}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "queue.retry": Route(
             method: "POST", path: "/queue/{name}/messages/{id}/retry",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "queue.jobByKey": Route(
             method: "GET", path: "/queue/{name}/keys/{key}",
             query: ["consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: true),
         "queue.cancelByKey": Route(
             method: "DELETE", path: "/queue/{name}/keys/{key}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "queue.schedule": Route(
             method: "PUT", path: "/queue/{name}/schedules/{id}",
             query: ["start_at", "end_at", "paused", "overlap"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.getSchedule": Route(
             method: "GET", path: "/queue/{name}/schedules/{id}",
             query: ["consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.unschedule": Route(
             method: "DELETE", path: "/queue/{name}/schedules/{id}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.schedules": Route(
             method: "GET", path: "/queue/{name}/schedules",
             query: ["after", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.configure": Route(
             method: "PUT", path: "/queue/{name}/settings",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.settings": Route(
             method: "GET", path: "/queue/{name}/settings",
             query: ["consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.source": Route(
             method: "PUT", path: "/queue/{name}/sources/{id}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.getSource": Route(
             method: "GET", path: "/queue/{name}/sources/{id}",
             query: ["consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "queue.deleteSource": Route(
             method: "DELETE", path: "/queue/{name}/sources/{id}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.sources": Route(
             method: "GET", path: "/queue/{name}/sources",
             query: ["after", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "cache.get": Route(
             method: "GET", path: "/cache/{key}",
             query: ["consistency"],
-            headers: ["If-None-Match"], takesKey: false),
+            headers: ["If-None-Match"], takesKey: false, isShareable: true),
         "cache.set": Route(
             method: "POST", path: "/cache/{key}",
             query: ["ttl"],
-            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true),
+            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true, isShareable: true),
         "cache.delete": Route(
             method: "DELETE", path: "/cache/{key}",
             query: [],
-            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true),
+            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true, isShareable: true),
         "cache.invalidate": Route(
             method: "POST", path: "/cache/invalidate/{key}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "cache.increment": Route(
             method: "POST", path: "/cache/{key}/increment",
             query: ["by", "ttl"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "cache.list": Route(
             method: "GET", path: "/cache",
             query: ["after", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "batch": Route(
             method: "POST", path: "/batch",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "bulk": Route(
             method: "POST", path: "/bulk",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "image.begin": Route(
             method: "POST", path: "/images",
             query: [],
-            headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], takesKey: false),
+            headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], takesKey: false, isShareable: false),
         "image.list": Route(
             method: "GET", path: "/images",
             query: ["after", "unfinished", "owner", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "image.progress": Route(
             method: "HEAD", path: "/images/{id}",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "image.delete": Route(
             method: "DELETE", path: "/images/{id}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "image.get": Route(
             method: "GET", path: "/images/{id}",
             query: [],
-            headers: ["Range", "If-None-Match"], takesKey: false),
+            headers: ["Range", "If-None-Match"], takesKey: false, isShareable: false),
         "image.append": Route(
             method: "PATCH", path: "/images/{id}",
             query: [],
-            headers: ["Upload-Offset", "Upload-Checksum"], takesKey: false),
+            headers: ["Upload-Offset", "Upload-Checksum"], takesKey: false, isShareable: false),
         "member.list": Route(
             method: "GET", path: "/members",
             query: ["consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "member.add": Route(
             method: "PUT", path: "/members/{node}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "member.remove": Route(
             method: "DELETE", path: "/members/{node}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "member.lead": Route(
             method: "POST", path: "/members/{node}/lead",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "access.list": Route(
             method: "GET", path: "/access/revoked",
             query: ["consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "access.revoke": Route(
             method: "POST", path: "/access/revoked/{name}",
             query: ["issued_before"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "access.allow": Route(
             method: "DELETE", path: "/access/revoked/{name}",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "room.create": Route(
             method: "POST", path: "/rooms",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "room.list": Route(
             method: "GET", path: "/rooms",
             query: ["name", "username", "after", "limit"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "room.get": Route(
             method: "GET", path: "/rooms/{room}",
             query: ["username"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "room.delete": Route(
             method: "DELETE", path: "/rooms/{room}",
             query: ["username"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "room.close": Route(
             method: "POST", path: "/rooms/{room}/close",
             query: ["username"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "room.reopen": Route(
             method: "POST", path: "/rooms/{room}/reopen",
             query: ["username"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "room.publish": Route(
             method: "POST", path: "/rooms/{room}/messages",
             query: [],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.history": Route(
             method: "GET", path: "/rooms/{room}/messages",
             query: ["before", "after", "limit", "username", "epoch"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "room.message": Route(
             method: "GET", path: "/rooms/{room}/messages/{sequence_number}",
             query: ["username", "epoch"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: true),
         "room.edit": Route(
             method: "PATCH", path: "/rooms/{room}/messages/{sequence_number}",
             query: ["epoch"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.deleteMessage": Route(
             method: "DELETE", path: "/rooms/{room}/messages/{sequence_number}",
             query: ["username", "epoch"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.changes": Route(
             method: "GET", path: "/rooms/{room}/changes",
             query: ["revision", "limit", "username", "epoch"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "room.markRead": Route(
             method: "PUT", path: "/rooms/{room}/read",
             query: ["epoch"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.members": Route(
             method: "GET", path: "/rooms/{room}/members",
             query: ["username", "after", "limit"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "room.users": Route(
             method: "GET", path: "/rooms/{room}/users",
             query: ["username", "after", "limit"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "room.addUser": Route(
             method: "PUT", path: "/rooms/{room}/users/{user}",
             query: ["role", "username"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.removeUser": Route(
             method: "DELETE", path: "/rooms/{room}/users/{user}",
             query: ["username"],
-            headers: ["Idempotency-Key"], takesKey: true),
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.signal": Route(
             method: "POST", path: "/rooms/{room}/signals",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "user.signal": Route(
             method: "POST", path: "/users/{user}/signals",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "user.inbox": Route(
             method: "GET", path: "/users/{user}/inbox",
             query: ["prefix", "after", "limit", "consistency"],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "node.backup": Route(
             method: "GET", path: "/backup",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "node.greeting": Route(
             method: "GET", path: "/",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "node.health": Route(
             method: "GET", path: "/health",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "node.ready": Route(
             method: "GET", path: "/ready",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "cluster.get": Route(
             method: "GET", path: "/cluster",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "cluster.create": Route(
             method: "POST", path: "/cluster/create",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "cluster.transfer": Route(
             method: "POST", path: "/cluster/transfer",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "node.metrics": Route(
             method: "GET", path: "/metrics",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "node.openapi": Route(
             method: "GET", path: "/openapi.yaml",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
         "node.file": Route(
             method: "GET", path: "/clients/{file}",
             query: [],
-            headers: [], takesKey: false),
+            headers: [], takesKey: false, isShareable: false),
     ]
 }
+
+/// The status of each error code of WebSocket.
+let errorStatuses: [String: Int] = [
+    "ADMIN_NODE_UNAVAILABLE": 503,
+    "ALREADY_ACKNOWLEDGED": 409,
+    "DELETION_FAILED": 409,
+    "INVALID_CONTENT": 400,
+    "INVALID_REQUEST": 400,
+    "INVALID_STATE": 409,
+    "MAJORITY_AT_RISK": 409,
+    "MESSAGE_NOT_FOUND": 404,
+    "NAME_TAKEN": 409,
+    "NOT_MEMBER": 409,
+    "OUTCOME_UNKNOWN": 504,
+    "OVERLOADED": 503,
+    "RATE_LIMITED": 429,
+    "ROOM_FULL": 429,
+    "ROOM_LIMIT": 429,
+    "ROOM_NOT_FOUND": 404,
+    "SESSION_EXPIRED": 400,
+    "STATE_FULL": 507,
+    "UNAUTHENTICATED": 401,
+    "UNAUTHORIZED": 403,
+    "UNAVAILABLE": 503,
+]

@@ -102,7 +102,9 @@ final class Worker<Value: Decodable & Sendable> {
                 "provisional": isProvisional ? true : nil,
             ]
             // Safe to retry: messages whose response was lost return to the queue.
-            let request = try Request("queue.receive", queue, parameters)
+            var request = try Request("queue.receive", queue, parameters)
+            // Unless it waits, it is never canceled, so it can travel with the acknowledgments.
+            request.mayShare = true
             do {
                 let answer = try await waits ? cluster.perform(request) : performToEnd(request)
                 hasConnected = true

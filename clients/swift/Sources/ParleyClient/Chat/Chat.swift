@@ -12,17 +12,28 @@ extension Parley {
         let cluster: Cluster
 
         /// Throws `conflict` if the name is taken. Only a private room has `users`.
+        ///
+        /// They are editors. Those in `roles` have that role instead, and need not be in `users`.
         @discardableResult
         public func createRoom(
             _ name: String, creator: String? = nil, description: String? = nil,
-            isPrivate: Bool = false, users: [String] = []
+            isPrivate: Bool = false, users: [String] = [], roles: [String: Role] = [:]
         ) async throws -> RoomSummary {
+            // An older node ignores `roles`, and would make these users editors.
+            let users = users.filter { roles[$0] == nil }
             let fields: [String: JSON] = [
                 "room_name": .string(name), "creator_id": JSON(creator),
                 "description": JSON(description), "private": .bool(isPrivate),
                 "users": users.isEmpty ? .null : .array(users.map(JSON.string)),
+                "roles": roles.isEmpty ? .null : .object(roles.mapValues { .string($0.rawValue) }),
             ]
-            return try await change("room.create", nil, body: fields).decodeChat(RoomSummary.self)
+            let answer = try await change("room.create", nil, body: fields)
+            let room = try answer.decodeChat(RoomSummary.self)
+            guard answer.json["ignored"].array?.contains("roles") == true else { return room }
+            try? await deleteRoom(room.id)
+            throw ParleyError(
+                "This node is too old for roles in a new room: update the cluster.", status: 501,
+                node: answer.node)
         }
 
         /// Returns nil if there is no such room, or if the user may not read it.

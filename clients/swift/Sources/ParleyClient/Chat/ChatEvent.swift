@@ -64,18 +64,14 @@ struct ChatEvent: Decodable {
     var isThrottled: Bool { data.errorCode == "RATE_LIMITED" || data.errorCode == "OVERLOADED" }
 
     func error(from node: Node) -> ParleyError {
-        let (kind, status): (ParleyError.Kind, Int) =
-            switch data.errorCode {
-            case "UNAVAILABLE", "ADMIN_NODE_UNAVAILABLE", "OVERLOADED": (.unavailable, 503)
-            case "RATE_LIMITED": (.unavailable, 429)
-            case "OUTCOME_UNKNOWN": (.outcomeUnknown, 504)
-            case "ROOM_LIMIT", "ROOM_FULL": (.full, 429)
-            case "STATE_FULL": (.full, 507)
-            case "UNAUTHENTICATED": (.other, 401)
-            case "UNAUTHORIZED": (.other, 403)
-            case "ROOM_NOT_FOUND": (.other, 404)
-            case "INVALID_STATE", "NOT_MEMBER", "ALREADY_ACKNOWLEDGED": (.conflict, 409)
-            default: (.other, 400)
+        let status = errorStatuses[data.errorCode ?? ""] ?? 400
+        let kind: ParleyError.Kind =
+            switch status {
+            case 409: .conflict
+            case 429, 507: isThrottled ? .unavailable : .full
+            case 503: .unavailable
+            case 504: .outcomeUnknown
+            default: .other
             }
         let detail = data.error ?? data.message ?? data.errorCode ?? type
         var error = ParleyError(detail, kind: kind, status: status, node: node.address.url)

@@ -5,12 +5,6 @@ struct Request: Sendable {
     /// The longest wait of one request by `lock` or `work`. Proxies cut off longer ones.
     static let maxWait = 240.0
 
-    private static let shareable: Set = [
-        "cache.get", "cache.set", "cache.delete", "cache.increment", "register.get", "register.set",
-        "queue.send", "queue.receive", "queue.ack", "queue.job", "room.publish",
-        "queue.jobByKey", "queue.cancelByKey", "room.message",
-    ]
-
     let route: Route
     private let path: String
     private var query: [String] = []
@@ -41,7 +35,7 @@ struct Request: Sendable {
         guard let route = Route.all[id] else { throw ParleyError("There is no operation \(id).") }
         self.route = route
         isRead = (route.method == "GET" || route.method == "HEAD") && id != "queue.take"
-        mayShare = Self.shareable.contains(id)
+        mayShare = route.isShareable
         var parameters = parameters
         if let placeholder = route.path.firstRange(of: #/\{\w+\}/#) {
             guard let name, !name.isEmpty else { throw ParleyError("\(id) needs a name.") }
@@ -63,7 +57,7 @@ struct Request: Sendable {
             path = route.path
         }
         for (key, value) in parameters.sorted(by: { $0.key < $1.key }) {
-            if let value { set(key, to: value) }
+            if let value { try set(key, to: value) }
         }
     }
 
@@ -98,20 +92,23 @@ struct Request: Sendable {
     mutating func addKey() { needsKey = headers["Idempotency-Key"] == nil }
 
     /// Makes a write conditional on the value's version; 0 means absent.
-    mutating func expect(version: Int?) {
+    mutating func expect(version: Int?) throws {
         guard let version else { return }
-        set(version == 0 ? "If-None-Match" : "If-Match", to: version == 0 ? "*" : "\(version)")
+        try set(version == 0 ? "If-None-Match" : "If-Match", to: version == 0 ? "*" : "\(version)")
         addKey()
     }
 
-    private mutating func set(_ key: String, to value: Any) {
+    private mutating func set(_ key: String, to value: Any) throws {
         func normalized(_ name: String) -> String { name.lowercased().filter(\.isLetter) }
         let time = (value as? Date)?.formatted(
             Date.ISO8601FormatStyle(includingFractionalSeconds: true))
         let text = time ?? (value as? Double).map(Self.text) ?? "\(value)"
         if let header = route.headers.first(where: { normalized($0) == normalized(key) }) {
             let isVersion = header.hasPrefix("If-") && UInt64(text) != nil
-            headers[header] = isVersion ? "\"\(text)\"" : text
+            let field = isVersion ? "\"\(text)\"" : text
+            guard headers.updateValue(field, forKey: header) ?? field == field else {
+                throw ParleyError("\(header) has two values.")
+            }
         } else if ["wait", "timeout"].contains(key), let seconds = Double(text), seconds > 0 {
             wait = seconds
         } else {
