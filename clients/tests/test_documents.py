@@ -4,6 +4,7 @@ A new command is run verbatim, against the nodes of `make up`, and must succeed.
 preparation or cannot be run here, add a rule to documents.toml.
 """
 
+import itertools
 import re
 import shlex
 import subprocess
@@ -17,6 +18,7 @@ from cluster import PROGRAMS, ROOT
 
 #: A field of a JSON object with its value, also in a transcript that leaves parts out.
 FIELD = re.compile(r'"(\w+)":\s*(?:"([^"]*)"|([\w.]*))')
+PYTHON_GUIDES = ["Cache", "Chat", "Connections", "Locks", "Queues", "Schedules"]
 
 
 @pytest.fixture(scope="module")
@@ -45,6 +47,27 @@ def test_the_commands_of_a_page_succeed(page: str, checkout: Checkout) -> None:
                 assert name in printed, f"{command.text}\nprints no field {name}"
                 if shown:
                     real_values[name, shown] = printed[name]
+
+
+@pytest.mark.parametrize("name", PYTHON_GUIDES)
+def test_the_python_examples_of_a_guide_print_what_it_shows(name: str, checkout: Checkout) -> None:
+    """The examples form one program. Those that never end run beside it, and must not fail."""
+    program, expected, endless = "", "", []
+    pairs = itertools.pairwise([*blocks(f"docs/{name}.md"), ("", "", "")])
+    for (_, language, text), (_, next_language, next_text) in pairs:
+        if language == "python" and "# until Ctrl-C" in text:
+            endless.append(text)
+        elif language == "python":
+            program += text
+            expected += next_text if next_language == "text" else ""
+    assert program
+    checkout.start()
+    python = "PYTHONPATH=clients/python python3 -c"
+    with Shell(checkout) as shell:
+        pids = [shell.run(f"{python} {shlex.quote(text)} >/dev/null & echo $!") for text in endless]
+        assert shell.run(f"{python} {shlex.quote(program)}") == expected
+        for pid in pids:
+            shell.run(f"kill {pid}")
 
 
 def fields(text: str) -> dict[str, str]:
