@@ -6,7 +6,7 @@ extension ClientRequest {
     /// cannot exceed it together. So it does on any node if the disks allow less than the quota.
     func adapted(to node: NodeCore) -> ClientRequest {
         let knowsOwners = node.state.effectiveVersion >= Command.callerSince
-        let knowsRefunds = node.state.effectiveVersion >= Queues.refundSince
+        let lacksRefunds = node.clusterLacks(Queues.refundSince)
         var quota =
             knowsOwners && node.configuration.access == .closed
             ? node.configuration.limits.imageQuota : 0
@@ -15,16 +15,27 @@ extension ClientRequest {
         {
             quota = node.imageQuota
         }
-        guard !knowsRefunds || quota > 0, case .service(let message, let numbering) = self
+        guard lacksRefunds || quota > 0, case .service(let message, let numbering) = self
         else { return self }
         return .service(
             message.mapCommands { command in
-                if !knowsRefunds, command.service == Queues.number { return command.withoutRefund }
+                if lacksRefunds, command.service == Queues.number { return command.withoutRefund }
                 guard quota > 0, let new = command.command(to: Images.self)?.newImage else {
                     return command
                 }
                 return .image(command.key, .makeWithin(new, quota: quota))
             }, request: numbering)
+    }
+}
+
+extension NodeCore {
+    /// True if commands may be reduced to what a cluster below this version understands.
+    ///
+    /// A node without a session or a leader may have missed an upgrade, and would hold the reduced
+    /// command until it has caught up. It leaves the command intact, so that admission refuses it.
+    @inline(__always)  // A call would copy the node.
+    func clusterLacks(_ version: UInt32) -> Bool {
+        state.effectiveVersion < version && session != nil && raft.leader != nil
     }
 }
 

@@ -252,6 +252,54 @@ struct SchedulesTests {
         #expect(net.error(of: .cache("a", .increment(by: 1, life: nil)), client) == .unavailable)
     }
 
+    @Test(
+        "a node that may have missed an upgrade refuses a worker's details instead of dropping them",
+        arguments: [10, 13] as [UInt32], [false, true])
+    func missedUpgrade(from version: UInt32, restarts: Bool) throws {
+        var net = NodeNet.newest {
+            if $0.boot == Boot(1) { $0.versions = NodeConfiguration.oldestVersion...version }
+            $0.limits.upgradeDelay = .seconds(5)
+        }
+        let receipt = net.takeJob(JobOptions(), net.connectClient(1))
+        let old = net[1].state
+        net.disks[0].snapshot = Snapshot(point: old.applied, chunks: old.snapshotChunks())
+        net.disks[0].entries.removeAll { $0.index <= old.applied.index }
+        net.run(5_000)
+        for id: UInt32 in 1...3 { net.restart(id) }
+        net.run(3_000)
+        net.isolate(1)
+        net.run(8_000)
+        if restarts {
+            // It hears from the leader, but gets no entries.
+            net.restart(1)
+            net.heal()
+            net.connect(1, net.leader)
+            while net[1].raft.leader == nil, !net.inFlight.isEmpty {
+                let next = net.inFlight.removeFirst()
+                net.step(next.to, .peer(node(next.from), next.message))
+            }
+            net.inFlight = []
+            net.isolate(1)
+        }
+        try #require(net[1].notReady == (restarts ? .noSession : .noLeader))
+        try #require(net[1].state.clusterVersion == version)
+        try #require(net[2].state.clusterVersion == NodeConfiguration.newestVersion)
+
+        var failure = JobFailure(isFinal: true)
+        failure.trace = "line 1"
+        var commands: [QueueCommand] = [.fail(receipt, failure)]
+        if version == 10 {
+            commands += [.refund(receipt, delay: .zero), .complete(receipt, result: [0x31])]
+        }
+        for command in commands {
+            #expect(net.error(of: .queue("a", command), net.connectClient(1)) == .unavailable)
+        }
+        net.heal()
+        net.run(2_000)
+        #expect(net.ask(.queue("a", commands[0]), net.connectClient(1)) == .givenBack)
+        #expect(net.jobs(.dead).flatMap(\.history).map(\.trace) == ["line 1"])
+    }
+
     @Test("with an idempotency key, a schedule can be sent again and a stale receipt frees a group")
     func idempotencyKeys() {
         var net = NodeNet.newest()
