@@ -19,6 +19,13 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
         /// True if a retry cannot execute the request twice.
         var isIdempotent: Bool { numbering != nil || request.batch?.key != nil }
+
+        /// An idempotency key records only a success, so a delayed attempt may succeed after its
+        /// retry has failed.
+        func mayStillExecute(after answer: ServiceMessage) -> Bool {
+            guard mayHaveExecuted, request.batch?.key != nil else { return false }
+            return if case .done? = answer.batchAnswer { false } else { true }
+        }
     }
 
     let id: ClientID
@@ -310,7 +317,12 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             }
             timeoutAt = nil
             if answer.isQuery { lastQueryAnswer = answer }
-            finish(answer)
+            if inFlight.mayStillExecute(after: answer) {
+                abandon()
+                pauseBeforeNext()
+            } else {
+                finish(answer)
+            }
             // An operation that was refused would be refused again at once.
             if isQuiescing, answer.service == Bulk.service, !isSatisfied {
                 nextActionAt = now + .seconds(1)

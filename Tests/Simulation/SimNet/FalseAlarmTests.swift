@@ -6,7 +6,19 @@ import Testing
 @testable import SimClients
 @testable import SimCore
 @testable import SimModels
+@testable import SimServices
 @testable import SimWorld
+
+/// Always sends the same increment with an idempotency key.
+private struct KeyedIncrement: ServiceWorkload {
+    static let command = ServiceMessage.cache("c.count", .increment(by: 1, life: nil))
+    static let request = ServiceMessage(Batch([command], key: "k"))
+    let isSatisfied = false
+
+    init(_ options: WorkloadOptions, _ id: ClientID) {}
+    func next(_: Int, isQuiescing: Bool, _: inout Prng) -> ServiceMessage { Self.request }
+    func accept(_: ServiceMessage, to: ServiceMessage, isQuiescing: Bool) -> Bool { true }
+}
 
 @Suite("Rare situations in which a correct cluster must pass")
 struct FalseAlarmTests {
@@ -131,6 +143,33 @@ struct FalseAlarmTests {
         _ = client.send(.service(.locks(.state, "door"), request: nil), codecs)
         let response = "HTTP/1.1 200 OK\r\n\(field)\r\nContent-Length: 0\r\n\r\n"
         #expect(try client.receive(Array(response.utf8), codecs) == .answered(message))
+    }
+
+    @Test(
+        "a batch with a key has an unknown outcome only if it fails after an unanswered attempt",
+        arguments: [false, true], [false, true])
+    func overtakenAttempt(isRetry: Bool, fails: Bool) {
+        var options = WorkloadOptions()
+        options.usesSession = false
+        var client = ServiceClient(
+            ServiceSimulation(Cache.number, KeyedIncrement.self) { CounterChecker() },
+            id: ClientID(0), nodes: [NodeID(1)], options: options, prng: Prng(seed: 1))
+        var (now, out) = (Instant.zero, Outbox<ClientEffect>())
+        for attempt in 0..<(isRetry ? 2 : 1) {
+            if attempt > 0 { client.step(.disconnected(code: nil), at: now, into: &out) }
+            now = now + .seconds(10)
+            client.step(.wake, at: now, into: &out)
+            client.step(.connected(NodeID(1)), at: now, into: &out)
+        }
+        let result: CacheAnswer = fails ? .notInteger : .incremented(1, version: 1, life: nil)
+        let part = KeyedIncrement.command.answered(result.encoded())
+        let batch: BatchAnswer = fails ? .stopped(at: 0, part) : .done([part])
+        let answer = KeyedIncrement.request.answered(batch.encoded())
+        out = Outbox()
+        client.step(.message(.answered(answer)), at: now, into: &out)
+        let expected: ClientEffect = .record(
+            isRetry && fails ? .abandoned(operation: 0) : .returned(operation: 0, answer))
+        #expect(Array(out.effects) == [expected])
     }
 
     @Test("a chat client that finds no room to follow pauses before it lists again")
