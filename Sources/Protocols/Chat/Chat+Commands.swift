@@ -8,7 +8,7 @@ extension Chat {
     ) -> RoomAnswer {
         do throws(RoomFailure) {
             if case .create(let description, let users) = command.action {
-                entry.work += (users?.count ?? 0) * Work.item
+                entry.work += ((users?.count ?? 0) + command.roles.count) * Work.item
                 return try createRoom(named: key, description, users, command, &entry)
             }
             return try execute(command, in: try check(command, for: key), &entry)
@@ -93,7 +93,13 @@ extension Chat {
         }
         if users != nil { rooms.makePrivate(origin.id) }
         for user in users ?? [] { rooms.addUser(user, to: origin.id) }
-        let details = RoomDetails(isPrivate: users != nil, readSequence: 0)
+        rooms.change(origin.id) { room in
+            for initial in command.roles where room.lists(initial.user) {
+                room.setRole(initial.role, of: TextKey(initial.user))
+            }
+        }
+        var details = RoomDetails(isPrivate: users != nil, readSequence: 0)
+        details.role = rooms.table.read(origin.id) { $0.role(of: creator) } ?? .editor
         return .room(RoomInfo(creation: creation, memberCount: 0, details: details))
     }
 

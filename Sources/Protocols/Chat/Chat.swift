@@ -47,7 +47,9 @@ public struct Chat: Service {
 
     public static func identity(of message: ServiceMessage) -> ServiceMessage {
         guard let command = message.roomCommand else { return message }
-        return .room(message.key, RoomCommand(command.action, by: command.requester.user))
+        var identity = RoomCommand(command.action, by: command.requester.user)
+        identity.roles = command.roles
+        return .room(message.key, identity)
     }
 
     public init() {}

@@ -60,6 +60,8 @@ public enum ChatCommand: Wire {
         case .federation(let operation): writer.write(kind: 9, operation)
         case .joinAsModerator(let room, let user, let connection, let at):
             writer.write(kind: 11, room, user, connection, at)
+        case .room(let command) where !command.roles.isEmpty:
+            writer.write(kind: 15, command, command.roles)
         case .room(let command): writer.write(kind: command.marksRead ? 14 : 12, command)
         }
     }
@@ -89,6 +91,11 @@ public enum ChatCommand: Wire {
         case 14:
             var command = try RoomCommand(from: &reader)
             command.marksRead = true
+            self = .room(command)
+        case 15:
+            var command = try RoomCommand(from: &reader)
+            command.roles = try reader.read()
+            guard case .create = command.action, !command.roles.isEmpty else { throw .malformed }
             self = .room(command)
         default: throw .malformed
         }

@@ -77,6 +77,8 @@ public struct RoomCommand: Wire {
     public var origin = Origin()
     /// For `publish`: the sender's read position moves to the message. `ChatCommand` encodes it.
     public var marksRead = false
+    /// For `create`: the roles of some of its `users`. `ChatCommand` encodes these too.
+    package var roles: [InitialRole] = []
 
     /// The first cluster version that supports these commands, data in messages, and signals.
     public static let since: UInt32 = 13
@@ -89,10 +91,36 @@ public struct RoomCommand: Wire {
         requester = RoomRequester(user)
     }
 
+    /// Creates a room. Roles need a private one, whose `users` gain the names that they lack.
+    ///
+    /// A user who is named twice gets the more restrictive role. A role binds the creator like any
+    /// other user, as it does after `setRole`.
+    package static func creation(
+        description: String, users: [String]?, roles: [(user: String, role: UserRole)],
+        by user: String?
+    ) -> RoomCommand {
+        // Sorted, so that a retry with an idempotency key may list them in another order.
+        var seen: Set<[UInt8]> = []
+        let roles =
+            roles
+            .sorted { (TextKey($0.user), $1.role.rawValue) < (TextKey($1.user), $0.role.rawValue) }
+            .filter { seen.insert(Array($0.user.utf8)).inserted }
+        let listed = roles.isEmpty ? [] : Set((users ?? []).map { Array($0.utf8) })
+        let added = roles.map(\.user).filter { !listed.contains(Array($0.utf8)) }
+        var command = RoomCommand(
+            .create(description: description, users: users.map { $0 + added }), by: user)
+        command.roles = roles.map { InitialRole(user: $0.user, role: $0.role) }
+        return command
+    }
+
+    /// `roles` in the form that `creation` takes.
+    package var initialRoles: [(user: String, role: UserRole)] { roles.map { ($0.user, $0.role) } }
+
     /// The first cluster version that supports this command.
     var since: UInt32 {
         switch action {
         case .setRole, .setClosed: UserRole.since
+        case .create where !roles.isEmpty: InitialRole.since
         default: marksRead ? UserRole.since : Self.since
         }
     }

@@ -11,6 +11,25 @@ public enum UserRole: UInt8, WireCase, CaseIterable {
     public static let since: UInt32 = 17
 }
 
+/// The role that a user has from the moment a room is created.
+public struct InitialRole: Wire {
+    public var user: String
+    public var role: UserRole
+
+    /// The first cluster version in which a room can be created with roles.
+    public static let since: UInt32 = 18
+
+    public init(user: String, role: UserRole) {
+        self.user = user
+        self.role = role
+    }
+
+    public func write(to writer: inout ByteWriter) { writer.write(fields: user, role) }
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self = try reader.read(Self.init)
+    }
+}
+
 extension Room {
     /// `editor` for a user whom nobody has restricted, and in a public room.
     @inline(__always)

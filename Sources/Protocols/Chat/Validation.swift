@@ -60,7 +60,22 @@ extension RoomCommand {
             needsUser
             ? TextRules.fault(ofName: requester.user, in: field)
             : TextRules.fault(ofReference: requester.user, in: field)
-        return userFault ?? action.fieldFault(for: key)
+        return userFault ?? rolesFault ?? action.fieldFault(for: key)
+    }
+
+    private var rolesFault: String? {
+        guard !roles.isEmpty else { return nil }
+        guard case .create(_, let users?) = action else { return "roles needs \"private\": true" }
+        let count = max(users.count, roles.count)
+        guard count <= Self.maximumInitialUsers else {
+            return "roles and users have \(count) names together; at most 1,000 are allowed"
+        }
+        let listed = Set(users.map { Array($0.utf8) })
+        guard roles.allSatisfy({ listed.contains(Array($0.user.utf8)) }) else {
+            return "roles has a name that is not in users"
+        }
+        return TextRules.fault(
+            ofName: roles.first { !TextRules.isName($0.user) }?.user, in: "roles has a name that")
     }
 }
 

@@ -38,6 +38,9 @@ extension ChatAgent: ServiceAgent {
         case .createPrivateRoom(_, _, _, let users):
             (facts.growth, facts.since) = (.full, RoomCommand.since)
             facts.size += users.reduce(0) { $0 + 100 + $1.utf8.count }
+        case .createRoomWithRoles(_, _, _, let users, let roles):
+            (facts.growth, facts.since) = (.full, InitialRole.since)
+            facts.size += (users + roles.map(\.user)).reduce(0) { $0 + 100 + $1.utf8.count }
         case .editMessage, .markRead: (facts.growth, facts.since) = (.full, RoomCommand.since)
         case .deleteMessage, .signal, .postSignal: facts.since = RoomCommand.since
         case .leaveRoom, .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .listen,

@@ -44,7 +44,7 @@ extension ChatAgent {
             submission.data = data
             if case .sendAndMarkRead = request { submission.marksRead = true }
             submit(.send(submission), for: connection, &node)
-        case .createPrivateRoom, .editMessage, .deleteMessage, .markRead:
+        case .createPrivateRoom, .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
             submitRoomCommand(of: request, for: connection, &node)
         case .watchRoom, .getHistory: catchUp(before: request, for: connection, &node)
         case .unwatchRoom(let room): unwatch(room, for: connection, &node)
@@ -90,7 +90,8 @@ extension ChatAgent {
         of request: ChatRequest, from connection: ConnectionID, _ node: NodeCore
     ) -> RequestError? {
         switch request {
-        case .createRoom(let name, _, _), .createPrivateRoom(let name, _, _, _):
+        case .createRoom(let name, _, _), .createPrivateRoom(let name, _, _, _),
+            .createRoomWithRoles(let name, _, _, _, _):
             return refusal(ofRoom: name, node)
         case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
             if fanOut.isExpiring(connection) { return .unavailable }
@@ -183,7 +184,8 @@ extension ChatRequest {
             guard range.isValid, user.map(TextRules.hasValidNameLength) ?? true else {
                 return .invalidRequest
             }
-        case .createRoom, .createPrivateRoom, .deleteRoom, .editMessage, .deleteMessage, .markRead:
+        case .createRoom, .createPrivateRoom, .createRoomWithRoles, .deleteRoom, .editMessage,
+            .deleteMessage, .markRead:
             guard let (key, command) = change, command.hasValidFields(for: key) else {
                 return .invalidRequest
             }

@@ -33,8 +33,10 @@ extension ChatAgent {
             return request.connection.map(isOfCaller) ?? false
         }
         pending += roomCommands.count { _, request in
-            guard case .createPrivateRoom = request.request else { return false }
-            return isOfCaller(request.connection)
+            switch request.request {
+            case .createPrivateRoom, .createRoomWithRoles: isOfCaller(request.connection)
+            default: false
+            }
         }
         // Any of the caller's pending requests may be such a command.
         if isKeyed { pending = max(pending, node.pendingRequestCount(of: caller)) }

@@ -27,7 +27,8 @@ extension ChatRequest {
         case .unwatchRoom, .unlisten: return Requirements()
         case .watchRoom(let room, let user, _), .getHistory(let room, let user, _):
             return Requirements(authorizer.decide(.read, of: room, as: user, in: rooms))
-        case .createRoom, .createPrivateRoom, .editMessage, .deleteMessage, .markRead:
+        case .createRoom, .createPrivateRoom, .createRoomWithRoles, .editMessage, .deleteMessage,
+            .markRead:
             guard let (key, command) = change else {
                 preconditionFailure("\(self) is not a room command")
             }

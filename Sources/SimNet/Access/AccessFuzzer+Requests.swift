@@ -95,6 +95,9 @@ extension AccessFuzzer {
                     room: room, user: user, content: "hi", clientMessageID: nil, data: nil),
                 .createPrivateRoom(
                     name: cluster.text, creator: user, description: "", users: [user]),
+                .createRoomWithRoles(
+                    name: cluster.text, creator: user, description: "", users: [],
+                    roles: [InitialRole(user: user, role: .poster)]),
             ])
         case 0: return prng.pick([.discoverRooms, .listRooms, .findRooms(RoomQuery())])
         case 1: return .createRoom(name: prng.pick(Self.names), creator: user, description: "")

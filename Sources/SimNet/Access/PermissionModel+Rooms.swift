@@ -33,7 +33,8 @@ extension PermissionModel {
             return needs(.read, room, as: user, node)
         case .signal(let signal), .postSignal(let signal): return needs(of: signal, node)
         case .call(let call, let context): return needs(of: call, context)
-        case .createPrivateRoom, .editMessage, .deleteMessage, .markRead: return nil
+        case .createPrivateRoom, .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
+            return nil
         }
     }
 

@@ -122,7 +122,7 @@ extension ChatClient {
         case .listRooms, .discoverRooms, .findRooms, .call:
             subject = .list
             if prng.chance(1, in: 12) { copies = prng.int(in: 8..<11) }
-        case .createRoom, .createPrivateRoom: subject = .create
+        case .createRoom, .createPrivateRoom, .createRoomWithRoles: subject = .create
         case .joinRoom(let room, _, _, _), .joinWithUpdates(let room, _, _): subject = .join(room)
         case .leaveRoom(let room, _): subject = .leave(room)
         case .deleteRoom(let room, _): (subject, copies) = (.delete(room), 1)
@@ -219,6 +219,13 @@ extension ChatClient {
             return .createRoom(name: name, creator: creator, description: description)
         }
         let users = (0..<prng.below(4)).map { _ in drawUser(options) }
+        if prng.chance(1, in: 3) {
+            let roles = (0...prng.below(3)).map { _ in
+                InitialRole(user: drawUser(options), role: prng.pick(UserRole.allCases))
+            }
+            return .createRoomWithRoles(
+                name: name, creator: creator, description: description, users: users, roles: roles)
+        }
         return .createPrivateRoom(
             name: name, creator: creator, description: description, users: users)
     }

@@ -18,6 +18,16 @@ extension ChatJSON {
         case .createPrivateRoom(let name, let creator, let description, let users):
             append(.createRoom(name: name, creator: creator, description: description), to: &out)
             out.text(#","private":true,"users":"#, users)
+        case .createRoomWithRoles(let name, let creator, let description, let users, let roles):
+            append(
+                .createPrivateRoom(
+                    name: name, creator: creator, description: description, users: users), to: &out)
+            out.text(#","roles":{"#)
+            for (index, initial) in roles.enumerated() {
+                out.text(index == 0 ? "" : ",", initial.user)
+                out.text(":", initial.role.name)
+            }
+            out.text("}")
         case .joinRoom(let room, let user, let since, let limit):
             begin("join_room", room, user, &out)
             append(DeliveryStart(since: since, limit: limit), to: &out)

@@ -46,6 +46,9 @@ public enum ChatRequest: Wire {
         room: UniqueID, user: String, content: String, clientMessageID: String?, data: [UInt8]?)
     /// Like `listen`, but the client also receives the user's new read positions.
     case listenWithPositions(user: String)
+    /// Like `createPrivateRoom`, with at least one role. Its user need not be among `users`.
+    indirect case createRoomWithRoles(
+        name: String, creator: String, description: String, users: [String], roles: [InitialRole])
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -83,6 +86,8 @@ public enum ChatRequest: Wire {
         case .sendAndMarkRead(let room, let user, let content, let clientMessageID, let data):
             writer.write(kind: 23, room, user, content, clientMessageID, data)
         case .listenWithPositions(let user): writer.write(kind: 24, user)
+        case .createRoomWithRoles(let name, let creator, let description, let users, let roles):
+            writer.write(kind: 25, name, creator, description, users, roles)
         }
     }
 
@@ -112,6 +117,7 @@ public enum ChatRequest: Wire {
         case 22: self = try reader.read(Self.unlisten)
         case 23: self = try reader.read(Self.sendAndMarkRead)
         case 24: self = try reader.read(Self.listenWithPositions)
+        case 25: self = try reader.read(Self.createRoomWithRoles)
         default: throw .malformed
         }
     }
@@ -147,7 +153,7 @@ extension ChatRequest {
     /// The reply that reports this error.
     package func failure(_ error: RequestError) -> ServerMessage {
         switch self {
-        case .createRoom, .createPrivateRoom: .chat(.createFailed(error))
+        case .createRoom, .createPrivateRoom, .createRoomWithRoles: .chat(.createFailed(error))
         case .joinRoom(let room, _, _, _), .joinWithUpdates(let room, _, _):
             .chat(.joinFailed(room: room, error))
         case .leaveRoom(let room, _): .chat(.leaveFailed(room: room, error))
@@ -190,6 +196,13 @@ extension ChatRequest {
         switch self {
         case .createPrivateRoom(let name, let creator, let description, let users):
             (name, RoomCommand(.create(description: description, users: users), by: creator))
+        case .createRoomWithRoles(let name, let creator, let description, let users, let roles):
+            (
+                name,
+                .creation(
+                    description: description, users: users, roles: roles.map { ($0.user, $0.role) },
+                    by: creator)
+            )
         case .editMessage(let room, let user, let sequence, let edit):
             (room.description, RoomCommand(.edit(sequence: sequence, edit), by: user))
         case .deleteMessage(let room, let user, let sequence):

@@ -169,6 +169,7 @@ extension NodeCore {
         resolved.requester =
             authorizer(of: connection).decide(command, for: key, in: state.rooms).requester
         resolved.marksRead = command.marksRead
+        resolved.roles = command.roles
         resolved.origin.at = wallTime
         resolved.origin.node = configuration.id
         switch command.action {

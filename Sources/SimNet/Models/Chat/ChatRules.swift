@@ -16,6 +16,10 @@ enum ChatRules {
         case .createPrivateRoom(_, _, _, let users):
             isValid =
                 error(in: request.basic, isCursor: isCursor) == nil && users.allSatisfy(isName)
+        case .createRoomWithRoles(_, _, _, let users, let roles):
+            isValid =
+                error(in: request.basic, isCursor: isCursor) == nil
+                && (users + roles.map(\.user)).allSatisfy(isName)
         case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user),
             .listenWithPositions(let user):
             isValid = isName(user)
@@ -95,7 +99,8 @@ extension ChatRequest {
         case .sendMessageWithData(let room, let user, let content, let id, _),
             .sendAndMarkRead(let room, let user, let content, let id, _):
             .sendMessage(room: room, user: user, content: content, clientMessageID: id)
-        case .createPrivateRoom(let name, let creator, let description, _):
+        case .createPrivateRoom(let name, let creator, let description, _),
+            .createRoomWithRoles(let name, let creator, let description, _, _):
             .createRoom(name: name, creator: creator, description: description)
         case .joinWithUpdates(let room, let user, let start):
             .joinRoom(room: room, user: user, since: start.since, limit: start.limit)
@@ -114,8 +119,7 @@ extension ChatRequest {
             .sendAndMarkRead(let room, _, _, _, _):
             room
         case .listRooms, .discoverRooms, .findRooms, .createRoom, .createPrivateRoom, .call,
-            .signal,
-            .postSignal, .listen, .unlisten, .listenWithPositions:
+            .createRoomWithRoles, .signal, .postSignal, .listen, .unlisten, .listenWithPositions:
             nil
         }
     }
@@ -143,6 +147,7 @@ extension ChatRequest {
             .signal, .postSignal:
             13
         case .sendAndMarkRead, .listenWithPositions: 17
+        case .createRoomWithRoles: 18
         default: 0
         }
     }
@@ -185,6 +190,7 @@ extension ChatRequest {
         if let (requestedKey, requested) = roomCommand {
             guard case .room(let logged) = command else { return false }
             return key?.hasSameBytes(requestedKey) == true && logged.action == requested.action
+                && logged.roles == requested.roles
                 && requested.requester.user.map { logged.requester.user?.hasSameBytes($0) == true }
                     != false
         }

@@ -113,6 +113,12 @@ struct RoleChecker: Sendable {
             return 0
         }
         switch (command.action, answer) {
+        case (.create, .room(let info)?):
+            // These roles precede every request that finds the room.
+            changes[info.creation.id.description, default: []] += command.roles.map {
+                Change(user: TextKey($0.user), role: $0.role, sentAt: 0, confirmedAt: 0)
+            }
+            return 0
         case (.publish(let content, _, _), .published?):
             return try checkPost(content, by: user, in: room)
         case (.edit, .changed?), (.deleteMessage, .changed?):
@@ -139,9 +145,9 @@ struct RoleChecker: Sendable {
         guard let all = changes[room] else { return 0 }
         for subject in [nil, TextKey(user)] {
             let relevant = all.filter { $0.user == subject && !$0.hasFailed }
-            let restriction = relevant.last {
+            let restriction = relevant.filter {
                 !allowed.contains($0.role) && $0.confirmedAt ?? .max < start
-            }
+            }.max { $0.sentAt < $1.sentAt }
             guard let restriction else { continue }
             try ChatChecker.require(
                 relevant.contains {

@@ -32,7 +32,7 @@ extension RoomModel {
             let creation = RoomCreation(
                 id: origin.id, name: key, creator: user, description: description,
                 admin: origin.node, at: origin.at)
-            return try create(creation, users: users, by: command.requester, caller)
+            return try create(creation, users: users, command.roles, by: command.requester, caller)
         case .deleteRoom: try deleteRoom(room(), command)
         case .publish(let content, let data, let id):
             let number = try room()
@@ -62,7 +62,8 @@ extension RoomModel {
     // MARK: Rooms
 
     private mutating func create(
-        _ creation: RoomCreation, users: [String]?, by requester: RoomRequester, _ caller: String?
+        _ creation: RoomCreation, users: [String]?, _ roles: [InitialRole],
+        by requester: RoomRequester, _ caller: String?
     ) throws(RoomFailure) -> RoomAnswer {
         guard room(named: creation.name, at: index) == nil else {
             throw .nameTaken(room: room(named: creation.name, visibleTo: requester, at: index))
@@ -71,6 +72,9 @@ extension RoomModel {
             index: index, creation: creation, createdIndex: index, owner: caller)
         if users != nil { room.users = [] }
         for user in users ?? [] { room.list(TextKey(user)) }
+        for initial in roles where initial.role != .editor {
+            room.roles[TextKey(initial.user)] = initial.role
+        }
         insert(room)
         return .room(
             RoomInfo(

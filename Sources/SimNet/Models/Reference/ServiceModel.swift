@@ -300,7 +300,9 @@ struct ServiceModel: Sendable {
     /// A retry at another node is the same request, even if that node adapts it differently.
     private static func identity(of command: ServiceMessage) -> ServiceMessage {
         if let change = command.roomCommand {
-            return .room(command.key, RoomCommand(change.action, by: change.requester.user))
+            var plain = RoomCommand(change.action, by: change.requester.user)
+            plain.roles = change.roles
+            return .room(command.key, plain)
         }
         return command.command(to: Queues.self).map { .queue(command.key, $0.plain) } ?? command
     }

@@ -74,9 +74,12 @@ struct RoomWorkload: ServiceWorkload {
     private func creation(_ prng: inout Prng) -> ServiceMessage {
         let listed = (options.keys + [tag]).filter { _ in prng.chance(5, in: 6) }
         let users = prng.chance(7, in: 8) ? listed : nil
+        let restricted = users != nil && prng.chance(1, in: 3) ? options.keys + [tag] : []
+        let roles = restricted.filter { _ in prng.chance(1, in: 2) }
+            .map { (user: $0, role: prng.pick(UserRole.allCases)) }
         let command = ServiceMessage.room(
             "\(tag) \(prng.below(2))",
-            RoomCommand(.create(description: prng.pick(["", "d"]), users: users), by: tag))
+            .creation(description: prng.pick(["", "d"]), users: users, roles: roles, by: tag))
         return prng.chance(1, in: 2) ? command : ServiceMessage(Batch([command], key: name))
     }
 

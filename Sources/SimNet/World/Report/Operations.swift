@@ -44,7 +44,8 @@ struct Operations: Sendable {
         switch request {
         case .chat(.listRooms), .chat(.findRooms): kind = "list"
         case .chat(.discoverRooms): kind = "discover"
-        case .chat(.createRoom), .chat(.createPrivateRoom): kind = "create"
+        case .chat(.createRoom), .chat(.createPrivateRoom), .chat(.createRoomWithRoles):
+            kind = "create"
         case .chat(.joinRoom), .chat(.joinWithUpdates): kind = "join"
         case .chat(.leaveRoom): kind = "leave"
         case .openSession: kind = "session"

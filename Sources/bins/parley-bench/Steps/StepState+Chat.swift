@@ -36,6 +36,11 @@ extension StepState {
                         "create",
                         .createPrivateRoom(
                             name: "new", creator: "ann", description: "", users: users)),
+                    .chat(
+                        "create with roles",
+                        .createRoomWithRoles(
+                            name: "roles", creator: "ann", description: "", users: [],
+                            roles: users.map { InitialRole(user: $0, role: .reader) })),
                     .ask("add") { command(room, .addUser("u\($0 * 997)x")) },
                     .ask("set a role") { command(room, .setRole("u\($0 * 997)", .reader)) },
                     .ask("close") { command(room, .setClosed($0 % 2 == 0)) },
