@@ -12,6 +12,7 @@ struct DirectoryContents {
     private var hasJobs: Bool { version >= 12 }
     private var hasPrivateRooms: Bool { version >= 13 }
     private var hasSources: Bool { version >= 17 }
+    private var hasInitialRoles: Bool { version >= 18 }
 
     private static let lines = 60
 
@@ -167,10 +168,11 @@ struct DirectoryContents {
             return answer.json
         }
         try eventually("the cluster supports sources") {
-            node.statusValue("cluster_version") ?? 0 >= 17
+            node.statusValue("cluster_version") ?? 0 >= version
         }
         try put("PUT", "/queue/\(name)/sources/all", #"{"rooms": "\#(name)", "limit": 1}"#)
-        let creation = #"{"room_name": "\#(name)", "creator_id": "ann", "private": true}"#
+        let roles = hasInitialRoles ? #", "roles": {"cat": "poster"}"# : ""
+        let creation = #"{"room_name": "\#(name)", "creator_id": "ann", "private": true\#(roles)}"#
         let id = try put("POST", "/rooms", creation)["room_id"] as? String ?? ""
         try put("PUT", "/rooms/\(id)/users/ben?role=reader")
         try eventually("images are served") {
@@ -253,6 +255,10 @@ struct DirectoryContents {
         let images = try get("/images")["images"] as? [[String: Any]] ?? []
         let source = try get("/queue/\(name)/sources/all")
         let job = try get("/queue/\(name)-named/keys/a")
+        let ofCat = try get("/users/cat/inbox?prefix=\(name)")["rooms"] as? [[String: Any]]
+        guard !hasInitialRoles || ofCat?.first?["role"] as? String == "poster" else {
+            return ["\(name): the role of cat"]
+        }
         let isComplete =
             room["closed"] as? Bool == true && room["role"] as? String == "reader"
             && images.contains { $0["room_id"] as? String == room["room_id"] as? String }

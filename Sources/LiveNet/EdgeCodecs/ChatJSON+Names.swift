@@ -32,62 +32,29 @@ extension ChatJSON {
     }
 
     /// The fields that `data` may have, and the prefix of the reply's `type`.
-    private struct RequestSchema {
-        let names: [StaticString]
-        let replyPrefix: String
+    private typealias Schema = (names: [StaticString], replyPrefix: String)
 
-        init(_ names: [StaticString], _ replyPrefix: String) {
-            self.names = names
-            self.replyPrefix = replyPrefix
-        }
-    }
-
-    private static let numbering: [StaticString] = ["session_id", "request", "acknowledged_below"]
-    private static let paging: [StaticString] = ["name", "after", "limit", "username"]
-    private static let delivery: [StaticString] = [
-        "room_id", "username", "since", "epoch", "limit", "revision",
-    ]
-    private static let oneMessage: [StaticString] = [
-        "room_id", "username", "sequence_number", "epoch",
-    ]
-
-    /// Without `username`, these act as the token's user, who may be a moderator.
-    private static let typesWithDefaultUser: Set = [
-        "watch_room", "get_history", "edit_message", "delete_message", "mark_read", "signal",
-    ]
-
-    private static let schemas: [String: RequestSchema] = {
-        var schemas: [String: RequestSchema] = [
-            "send_message": RequestSchema(
-                ["room_id", "username", "content", "client_message_id", "data", "mark_read"],
-                "message_"),
-            "join_room": RequestSchema(delivery + ["updates"], "join_room_"),
-            "watch_room": RequestSchema(delivery, "watch_room_"),
-            "unwatch_room": RequestSchema(["room_id"], "unwatch_room_"),
-            "get_history": RequestSchema(
-                ["room_id", "username", "before", "after", "epoch", "limit"], "history"),
-            "edit_message": RequestSchema(oneMessage + ["content", "data"], "edit_message_"),
-            "delete_message": RequestSchema(oneMessage, "delete_message_"),
-            "mark_read": RequestSchema(oneMessage, "read_position"),
-            "signal": RequestSchema(["room_id", "to_user", "username", "name", "data"], "signal_"),
-            "listen": RequestSchema(["username", "read_positions"], "listen_"),
-            "unlisten": RequestSchema(["username"], "unlisten_"),
-            "leave_room": RequestSchema(["room_id", "username"], "leave_room_"),
-            "delete_room": RequestSchema(["room_id", "username"], "delete_room_"),
-            "create_room": RequestSchema(
-                ["room_name", "creator_id", "description", "private", "users"], "room_created"),
-            "list_rooms": RequestSchema(paging, "rooms_list"),
-            "discover_rooms": RequestSchema(paging, "global_rooms_list"),
-            "open_session": RequestSchema([], "session_opened"),
-            "register_get": RequestSchema(["key"], "register_"),
-            "register_set": RequestSchema(["key", "value"] + numbering, "register_"),
-            "register_cas": RequestSchema(
-                ["key", "value", "expected_version"] + numbering, "register_"),
+    private static let schemas: [String: Schema] = {
+        var prefixes = [
+            "send_message": "message_", "get_history": "history", "mark_read": "read_position",
+            "create_room": "room_created", "list_rooms": "rooms_list",
+            "discover_rooms": "global_rooms_list", "open_session": "session_opened",
+            "register_get": "register_", "register_set": "register_", "register_cas": "register_",
         ]
-        for edge in serviceEdges where schemas[edge.name] == nil {
-            schemas[edge.name] = RequestSchema(["message"] + numbering, edge.name + "_")
+        let regular = [
+            "join_room", "watch_room", "unwatch_room", "edit_message", "delete_message", "signal",
+            "listen", "unlisten", "leave_room", "delete_room",
+        ]
+        let binary = serviceEdges.map { $0.name }
+        for type in regular + binary { prefixes[type] = type + "_" }
+        let empty = JSONReader()
+        return prefixes.reduce(into: [:]) { schemas, entry in
+            let names = FieldLog(of: entry.key, empty).names
+            precondition(Set(names.map { "\($0)" }).count == names.count, "a field is read twice")
+            schemas[entry.key] = (
+                binary.contains(entry.key) ? ["message"] + names : names, entry.value
+            )
         }
-        return schemas
     }()
 
     /// The unknown names in a request.
@@ -95,87 +62,177 @@ extension ChatJSON {
         var ignored: Ignored?
         /// Names that could change the meaning of the request.
         var refused: [String] = []
+        /// A sentence about each of `refused`.
+        var problems: [String] = []
+
+        fileprivate mutating func refuse(_ name: String, _ problem: @autoclosure () -> String) {
+            guard refused.count < 20 else { return }
+            refused += FieldNames.truncated([name])
+            problems.append("\(excerpt(Array(name.utf8))) \(problem()).")
+        }
     }
 
     /// Checks the names of the request in the reader, and replaces variants with the documented names.
-    static func readNames(_ text: [UInt8], _ reader: JSONReader) -> Names {
+    static func readNames(_ text: [UInt8], of type: inout String, _ reader: JSONReader) -> Names {
         // Fast path: nearly all requests use only documented names.
-        if let schema = reader.string("type").flatMap({ schemas[$0] }) {
+        if let names = schemas[type]?.names {
             let data = reader.kind("data")
-            let known = schema.names.count { reader.kind("data", $0) != .missing }
-            let isPlain = data == .missing || data == .object && known == reader.memberCount("data")
+            var unknown = reader.memberCount("data")
+            for name in names where unknown > 0 && reader.kind("data", name) != .missing {
+                unknown -= 1
+            }
+            let isPlain = data == .missing || data == .object && unknown == 0
             if isPlain, reader.memberCount() == (data == .missing ? 1 : 2) { return Names() }
         }
+        defer { type = reader.string("type") ?? type }
         return normalize(text, reader)
     }
 
     private static func normalize(_ text: [UInt8], _ reader: JSONReader) -> Names {
         var (type, data): (RequestParameter?, RequestParameter?)
-        var others: [RequestParameter] = []
+        var (others, names) = ([RequestParameter](), Names())
         for part in RequestParameter.all(in: text) ?? [] where !part.isNull {
             switch FieldNames.spelling(of: part.name, among: ["type", "data"]) {
             case "type" where type == nil: type = part
             case "data" where data == nil: data = part
+            case "type" where part.value != type?.value && schemas[part.text] != nil,
+                "data" where part.value != data?.value && part.mayHoldFields:
+                names.refuse(part.name, "is there twice with different values; send it once")
             default: others.append(part)
             }
         }
-        guard let type, let schema = schemas[type.text],
-            let inner = data == nil ? [] : RequestParameter.all(in: data!.value)
-        else { return Names() }
-        guard inner.count + others.count <= ParseCounts.maxNames else {
+        guard let type, let schema = schemas[type.text] else { return Names() }
+        let inner = data.flatMap { RequestParameter.all(in: $0.value) }
+        if let data, inner == nil, data.mayHoldFields {
+            names.refuse(data.name, "is \(excerpt(data.value)), but must be an object")
+        }
+        guard (inner?.count ?? 0) + others.count <= ParseCounts.maxNames else {
             return Names(refused: ["more than \(ParseCounts.maxNames) fields"])
         }
-        let known = schema.names.map { "\($0)" }
-        // A client may name a room by sending its whole description back.
-        let echoed = type.text.hasSuffix("_room") || type.text == "get_history" ? ["private"] : []
-        var fields: [RequestParameter] = []
-        var refused: [String] = []
-        var ignored: [String] = []
-        // Null counts as absent, except that it removes the data of an edited message.
-        for part in inner where !part.isNull || part.name == "data" && known.contains("data") {
-            switch FieldNames.meaning(of: part.name, among: known, echoed: echoed) {
+        var resolver = NameResolver(
+            type: type.text, known: schema.names.map { "\($0)" }, names: names)
+        resolver.read(data == nil ? others : inner ?? [], envelope: data == nil ? [] : others)
+        let normalized = JSONWriter.object { writer in
+            writer.field("type", type.text)
+            writer.key("data")
+            writer.beginObject()
+            for field in resolver.fields {
+                writer.key(field.name)
+                writer.raw(field.value)
+            }
+            writer.endObject()
+        }
+        names = resolver.names
+        // Moving fields into `data` may exceed the reader's depth or size.
+        do { try reader.parse(normalized) } catch { names.refuse("data", "is \(error)") }
+        if !resolver.ignored.isEmpty {
+            names.ignored = Ignored(
+                names: FieldNames.truncated(resolver.ignored), replyPrefix: schema.replyPrefix)
+        }
+        return names
+    }
+}
+
+/// Decides for each name in a message whether it is honored, ignored or refused.
+private struct NameResolver {
+    let type: String
+    let known: [String]
+    var names: ChatJSON.Names
+    var fields: [RequestParameter] = []
+    var ignored: [String] = []
+
+    /// Without `username`, these act as the token's user, who may be a moderator.
+    private static let typesWithDefaultUser: Set = [
+        "watch_room", "get_history", "edit_message", "delete_message", "mark_read", "signal",
+    ]
+
+    /// The restrictions of similar requests that a type cannot honor.
+    private static let unsupported = [
+        "register_set": ["expected_version", "if_version", "if_match", "if_none_match"],
+        "send_message": ["to_user"], "create_room": ["read_only"],
+    ]
+
+    /// `envelope` are the fields beside `data`, which may be the client's own.
+    mutating func read(_ inner: [RequestParameter], envelope: [RequestParameter]) {
+        for part in inner {
+            switch meaning(of: part) {
+            // Null counts as absent, except that it removes the data of an edited message.
+            case .known(let name) where !part.isNull || name == "data": honor(part, as: name)
+            case _ where part.isNull: break
+            case .significant: refuseUnknown(part)
+            default: ignore(part)
+            }
+        }
+        let lacksUser = Self.typesWithDefaultUser.contains(type) && value(of: "username") == nil
+        let numbering = envelope.filter {
+            UInt64($0.text) != nil
+                && [.known("session_id"), .known("request")].contains(meaning(of: $0))
+        }
+        for part in envelope {
+            switch meaning(of: part) {
+            case .known(let name) where value(of: name) == part.value: ignore(part)
             case .known(let name):
-                if let other = fields.first(where: { $0.name == name }) {
-                    if other.value != part.value { refused.append(part.name) }
-                } else {
-                    fields.append(RequestParameter(name: name, value: part.value))
+                switch name {
+                // An envelope's `version` is its own.
+                case "to_user", "since", "before", "after", "limit", "client_message_id",
+                    "username" where !lacksUser,
+                    "expected_version" where part.name.lowercased() != "version":
+                    honor(part, as: name)
+                // These may grant something too, or mean something else in an envelope.
+                case "private",
+                    "users" where part.mayHoldFields, "roles" where part.mayHoldFields,
+                    "name" where value(of: name) == nil, "epoch" where value(of: name) == nil,
+                    "request" where value(of: name) == nil && numbering.count > 1:
+                    names.refuse(part.name, "is beside data, but must be in it")
+                default: ignore(part)
                 }
-            case .significant: refused.append(part.name)
-            case .ignorable: ignored.append(part.name)
+            case .significant where known.contains("private"): refuseUnknown(part)
+            default: ignore(part)
             }
         }
-        // Fields next to `data` may belong to the client's own envelope.
-        for part in others {
-            switch FieldNames.meaning(of: part.name, among: known, echoed: echoed) {
-            case .known(let name) where data == nil && !fields.contains(where: { $0.name == name }):
-                fields.append(RequestParameter(name: name, value: part.value))
-            case .significant where data == nil || known.contains("private"), .known("private"):
-                refused.append(part.name)
-            default: ignored.append(part.name)
-            }
+        for name in ignored where lacksUser && FieldNames.suggestsUser(name) {
+            names.refuse(name, "does not name the acting user; send username in data")
         }
-        if typesWithDefaultUser.contains(type.text),
-            !fields.contains(where: { $0.name == "username" })
-        {
-            refused += ignored.filter(FieldNames.suggestsUser)
+    }
+
+    private func meaning(of part: RequestParameter) -> FieldNames.Meaning {
+        // A client may name a room by sending its whole description back.
+        let echoed = type.hasSuffix("_room") || type == "get_history" ? ["private"] : []
+        return FieldNames.meaning(of: part.name, among: known, echoed: echoed)
+    }
+
+    private func value(of name: String) -> [UInt8]? { fields.first { $0.name == name }?.value }
+
+    private mutating func honor(_ part: RequestParameter, as name: String) {
+        guard let first = value(of: name) else {
+            return fields.append(RequestParameter(name: name, value: part.value))
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("type")
-        writer.raw(type.value)
-        writer.key("data")
-        writer.beginObject()
-        for field in fields {
-            writer.key(field.name)
-            writer.raw(field.value)
+        guard first != part.value else { return }
+        let (old, new) = (ChatJSON.excerpt(first), ChatJSON.excerpt(part.value))
+        names.refuse(part.name, "is \(new), but \(name) is also \(old); send it once")
+    }
+
+    private mutating func ignore(_ part: RequestParameter) {
+        let restriction = Self.unsupported[type].flatMap {
+            FieldNames.spelling(of: part.name, among: $0)
         }
-        writer.endObject()
-        writer.endObject()
-        // This cannot fail: all parts were parsed before.
-        try? reader.parse(writer.bytes)
-        let names = FieldNames.truncated(ignored)
-        return Names(
-            ignored: names.isEmpty ? nil : Ignored(names: names, replyPrefix: schema.replyPrefix),
-            refused: FieldNames.truncated(refused))
+        guard restriction == nil || ["", "false"].contains(part.text) else {
+            return refuseUnknown(part)
+        }
+        ignored.append(part.name)
+    }
+
+    private mutating func refuseUnknown(_ part: RequestParameter) {
+        let problem =
+            "is not a field of \(type), which has "
+            + (known.joined(separator: ", ").unlessEmpty ?? "none")
+        names.refuse(part.name, problem)
+    }
+}
+
+extension RequestParameter {
+    /// False for numbers, Booleans and empty values, such as the `[]` that PHP writes for `{}`.
+    fileprivate var mayHoldFields: Bool {
+        #"{[""#.utf8.contains(value[0]) && !["", "{}", "[]", "null"].contains(text)
     }
 }

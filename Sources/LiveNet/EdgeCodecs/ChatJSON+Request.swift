@@ -10,6 +10,15 @@ extension ChatJSON {
             answer.text("}}")
         }
 
+        /// Adds `detail`. The error's own text stays, because clients compare it.
+        func explained(by problems: [String]) -> Refusal {
+            guard !problems.isEmpty else { return self }
+            return Refusal {
+                $0 += answer.dropLast(2)
+                $0.text(#","detail":"#, problems.joined(separator: " "))
+            }
+        }
+
         /// The text is not a JSON object.
         public static let notJSON = Refusal {
             $0.text(#"{"type":"error","data":{"success":false,"message":"Invalid JSON format""#)
@@ -39,10 +48,15 @@ extension ChatJSON {
                 }
             }
             guard reader.root == .object else { throw .notJSON }
-            let names = readNames(text, reader)
-            return Request(
-                request: try read(Fields(reader: reader, refused: names.refused)),
-                ignored: names.ignored)
+            // A missing type is reported as None, as clients of the documented protocol expect.
+            var type = reader.string("type") ?? "None"
+            let names = readNames(text, of: &type, reader)
+            do throws(Refusal) {
+                let request = try read(type, Fields(reader: reader, refused: names.refused))
+                return Request(request: request, ignored: names.ignored)
+            } catch {
+                throw error.explained(by: names.problems + FieldLog(of: type, reader).problems)
+            }
         }
     }
 
@@ -96,9 +110,7 @@ extension ChatJSON {
         }
     }
 
-    private static func read(_ fields: Fields) throws(Refusal) -> ClientRequest {
-        // A missing type is reported as None, as clients of the documented protocol expect.
-        let type = fields.reader.string("type") ?? "None"
+    static func read(_ type: String, _ fields: Fields) throws(Refusal) -> ClientRequest {
         var fields = fields
         switch type {
         case "send_message":
@@ -150,9 +162,8 @@ extension ChatJSON {
         // Empty content is not a missing field: the node replies INVALID_CONTENT.
         let content = fields.required("content", mayBeEmpty: true)
         let name = fields.optional("client_message_id")
-        let marksRead = fields.flag("mark_read")
+        let (data, marksRead) = (fields.json("data"), fields.flag("mark_read"))
         let id = try id(of: room, fields) { messageFailed($0, name, $1, $2, &$3) }
-        let data = fields.reader.nonNullText("data", "data")
         if marksRead {
             return .sendAndMarkRead(
                 room: id, user: user, content: content, clientMessageID: name, data: data)
@@ -168,11 +179,16 @@ extension ChatJSON {
         var fields = fields
         let (name, creator) = (fields.required("room_name"), fields.required("creator_id"))
         let (description, users) = (fields.optional("description") ?? "", fields.privateUsers())
+        let roles = fields.roles(isPrivate: users != nil)
         if let errorMessage = fields.errorMessage {
             throw Refusal { createFailed(.invalidRequest, errorMessage, &$0) }
         }
         guard let users else {
             return .createRoom(name: name, creator: creator, description: description)
+        }
+        guard roles.isEmpty else {
+            return .createRoomWithRoles(
+                name: name, creator: creator, description: description, users: users, roles: roles)
         }
         return .createPrivateRoom(
             name: name, creator: creator, description: description, users: users)
@@ -185,7 +201,13 @@ extension ChatJSON {
         let query = RoomQuery(
             isGlobal: isGlobal, name: fields.optional("name"), after: fields.optional("after"),
             limit: fields.optionalNumber("limit"), user: fields.optional("username"))
-        fields.invalidNames += query.invalidFields
+        for name in query.invalidFields {
+            switch name {
+            case "after": fields.reject("after", mustBe: "the next of an earlier page")
+            case "limit": fields.reject("limit", mustBe: "at least 1")
+            default: fields.reject(name == "name" ? "name" : "username", mustBe: "1 to 255 bytes")
+            }
+        }
         if let errorMessage = fields.errorMessage {
             throw Refusal { failed(.invalidRequest, errorMessage, &$0) }
         }
@@ -207,66 +229,6 @@ extension ChatJSON {
             } else {
                 refuse(given, .roomNotFound, "\(RequestError.roomNotFound.explanation)", &$0)
             }
-        }
-    }
-
-    /// Reads the fields of `data` and collects the names of invalid ones.
-    public struct Fields {
-        let reader: JSONReader
-        /// Unknown names that could change the meaning of the request.
-        var refused: [String] = []
-        var invalidNames: [String] = []
-
-        mutating func required(_ name: StaticString, mayBeEmpty: Bool = false) -> String {
-            guard let value = reader.string("data", name), mayBeEmpty || !value.isEmpty else {
-                invalidNames.append("\(name)")
-                return ""
-            }
-            return value
-        }
-
-        /// A string that may be absent or null.
-        mutating func optional(_ name: StaticString) -> String? {
-            reader.string("data", name) ?? expectAbsent(name)
-        }
-
-        /// A non-negative integer that may be absent or null.
-        mutating func optionalNumber(_ name: StaticString) -> UInt64? {
-            ChatJSON.number(reader, name) ?? expectAbsent(name)
-        }
-
-        /// Returns nil, and records the field as invalid unless it is absent or null.
-        mutating func expectAbsent<Value>(_ name: StaticString) -> Value? {
-            let kind = reader.kind("data", name)
-            if kind != .missing, kind != .null { invalidNames.append("\(name)") }
-            return nil
-        }
-
-        /// The error message for invalid or refused fields; `nil` if there are none.
-        var errorMessage: String? {
-            guard invalidNames.isEmpty else {
-                return "Missing or invalid fields: " + invalidNames.joined(separator: ", ")
-            }
-            guard !refused.isEmpty else { return nil }
-            return "Not understood, and without it the request would mean something else: "
-                + refused.joined(separator: ", ")
-        }
-
-        /// The client's session and request number; nil if it leaves numbering to the node.
-        mutating func numbering() -> RequestNumbering? {
-            let session = optionalNumber("session_id")
-            let number = optionalNumber("request")
-            let acknowledged = optionalNumber("acknowledged_below")
-            if let session, let number, number > 0, acknowledged ?? 0 <= number {
-                return RequestNumbering(
-                    session: SessionID(session), sequence: number,
-                    acknowledgedBelow: acknowledged ?? 0)
-            }
-            // The three fields are only valid together, with request numbers starting at 1.
-            if session != nil || number != nil || acknowledged != nil {
-                invalidNames.append("session_id with request and acknowledged_below")
-            }
-            return nil
         }
     }
 }

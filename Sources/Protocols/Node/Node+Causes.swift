@@ -108,16 +108,17 @@ private struct RoomUse {
     var key = ""
     var user: String?
     /// Nil if the request changes nothing in the room.
-    var action: RoomCommand.Action?
+    var command: RoomCommand?
     var signal: Signal?
+
+    var action: RoomCommand.Action? { command?.action }
 
     init?(_ request: ClientRequest) {
         switch request {
         case .service(let message, _):
             let commands = message.batch?.commands ?? [message]
             guard commands.count == 1, commands[0].service == Chat.number else { return nil }
-            let command = commands[0].roomCommand
-            (key, action) = (commands[0].key, command?.action)
+            (key, command) = (commands[0].key, commands[0].roomCommand)
             user = (command?.requester ?? message.chatQuery?.requester)?.user
         case .chat(.joinRoom(let room, let name, _, _)),
             .chat(.joinWithUpdates(let room, let name, _)), .chat(.leaveRoom(let room, let name)):
@@ -131,14 +132,13 @@ private struct RoomUse {
             (signal, user) = (sent, sent.user)
             if case .room(let room) = sent.target { key = "\(room)" }
         case .chat(let other):
-            guard let (room, command) = other.change else { return nil }
-            (key, user, action) = (room, command.requester.user, command.action)
+            guard let (room, change) = other.change else { return nil }
+            (key, user, command) = (room, change.requester.user, change)
         case .openSession, .watch, .images: return nil
         }
     }
 
     func fault(tokenUser: String?) -> String? {
-        let command = action.map { RoomCommand($0, by: user) }
         if let fault = signal?.fault ?? command?.fault(for: key) { return fault }
         guard user == nil, signal != nil || command?.needsUser == true else {
             return TextRules.fault(ofName: user, in: "username")

@@ -133,7 +133,7 @@ struct ChatJSONTests {
         }
         #expect(
             refusal(#"{"type":"delete_room","data":{}}"#)
-                == #"{"type":"delete_room_failed","data":{"room_id":null,"reason":"Missing or invalid fields: room_id, username","error_code":"INVALID_REQUEST"}}"#
+                == #"{"type":"delete_room_failed","data":{"room_id":null,"reason":"Missing or invalid fields: room_id, username","error_code":"INVALID_REQUEST","detail":"room_id is missing, but must be a string that is not empty. username is missing, but must be a string that is not empty."}}"#
         )
         #expect(refusal(#"{"type":"remove_room","data":{}}"#) == unknown("remove_room"))
         #expect(refusal(#"{"type":"a\"b"}"#) == unknown(#"a\"b"#))
@@ -145,6 +145,11 @@ struct ChatJSONTests {
 
     @Test("missing or mistyped fields get the error type of their request")
     func badFields() {
+        /// Without `detail`, which is the last field.
+        func refusal(_ text: String) -> String {
+            let parts = self.refusal(text).split(separator: #","detail":"#)
+            return String(parts[0]) + (parts.count > 1 ? "}}" : "")
+        }
         let r = Self.roomText
         func end(_ fields: String, _ code: String = "INVALID_REQUEST") -> String {
             #""Missing or invalid fields: \#(fields)","error_code":"\#(code)""#

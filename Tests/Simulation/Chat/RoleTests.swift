@@ -46,6 +46,33 @@ struct RoleTests {
         try room.expectSnapshotRestores()
     }
 
+    @Test(
+        "a room is created with roles from cluster version 18 on", arguments: [17, 18] as [UInt32])
+    func initialRoles(version: UInt32) throws {
+        var room = RoomDriver(version: version)
+        var command = RoomCommand.creation(
+            description: "", users: ["cat"],
+            roles: [("ben", .editor), ("ben", .reader), ("ann", .poster)], by: "ann")
+        (command.requester.role, command.origin.id) = (.moderator, roomID(2))
+        let outcome = room.apply(.service(.room("desk", command)))
+        guard version == 18 else { return #expect(outcome == .refused(.malformed)) }
+        let (created, users) = (try #require(room.state.room(roomID(2))), ["ann", "ben", "cat"])
+        #expect(users.allSatisfy { created.lists($0) })
+        #expect(users.map { created.role(of: $0) } == [.poster, .reader, .editor])
+        try room.expectSnapshotRestores()
+    }
+
+    @Test("a retry may reorder the roles of a new room, but not change them")
+    func identityOfCreation() {
+        func identity(_ roles: (user: String, role: UserRole)...) -> ServiceMessage {
+            Chat.identity(
+                of: .room("a", .creation(description: "", users: [], roles: roles, by: "ann")))
+        }
+        #expect(
+            identity(("a", .reader), ("b", .poster)) == identity(("b", .poster), ("a", .reader)))
+        #expect(identity(("a", .reader)) != identity(("a", .poster)))
+    }
+
     @Test("a closed room is read-only, but a moderator can still erase")
     func closing() throws {
         var room = RoomDriver.withMessage()

@@ -16,6 +16,9 @@ struct RoomJSONTests {
             .sendMessageWithData(
                 room: room, user: "u", content: "c", clientMessageID: "k", data: data),
             .createPrivateRoom(name: "n", creator: "u", description: "", users: []),
+            .createRoomWithRoles(
+                name: "n", creator: "u", description: "", users: ["v"],
+                roles: UserRole.allCases.map { InitialRole(user: "\($0)", role: $0) }),
             .findRooms(RoomQuery(user: "u")), .joinWithUpdates(room: room, user: "u", start),
             .watchRoom(room: room, user: nil, DeliveryStart(revision: current)),
             .unwatchRoom(room: room),

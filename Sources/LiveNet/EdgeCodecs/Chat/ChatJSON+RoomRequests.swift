@@ -15,8 +15,11 @@ extension ChatJSON {
         case "edit_message":
             let (user, sequence) = (fields.optional("username"), fields.requiredSequence())
             let edit = MessageEdit(
-                content: fields.optional("content"), data: fields.reader.dataEdit("data", "data"))
-            if edit == MessageEdit() { fields.invalidNames.append("content or data") }
+                content: fields.optional("content"),
+                data: fields.reader.dataEdit("data", fields.declare("data")))
+            if edit == MessageEdit() {
+                fields.reject("content or data", because: "An edit needs content, data or both.")
+            }
             build = { .editMessage(room: $0, user: user, sequence: sequence, edit) }
         case "delete_message":
             let (user, sequence) = (fields.optional("username"), fields.requiredSequence())
@@ -39,17 +42,17 @@ extension ChatJSON {
     private static func signalRequest(_ fields: Fields) throws(Refusal) -> ChatRequest {
         var fields = fields
         let (user, name) = (fields.optional("username"), fields.required("name"))
+        let data = fields.json("data")
         let target: Signal.Target
         if let receiver = fields.optional("to_user") {
             if fields.optional("room_id") != nil {
-                fields.invalidNames.append("room_id or to_user")
+                fields.reject("room_id or to_user", because: "Send room_id or to_user, not both.")
             }
             if let message = fields.errorMessage { throw refusal("signal", fields, message) }
             target = .user(receiver)
         } else {
             target = .room(try room(of: "signal", fields))
         }
-        let data = fields.reader.nonNullText("data", "data")
         return .signal(Signal(to: target, from: user, name: name, data: data))
     }
 
@@ -89,11 +92,6 @@ extension ChatJSON {
 }
 
 extension ChatJSON.Fields {
-    /// A Boolean that may be absent or null.
-    mutating func flag(_ name: StaticString) -> Bool {
-        reader.bool("data", name) ?? expectAbsent(name) ?? false
-    }
-
     /// A sequence number or revision, in the request's `epoch`.
     private mutating func optionalSequence(_ name: StaticString, epoch: UInt64?) -> UInt64? {
         optionalNumber(name).map { ChatFields.sequence($0, epoch: epoch) }
@@ -101,8 +99,8 @@ extension ChatJSON.Fields {
 
     fileprivate mutating func requiredSequence() -> UInt64 {
         let epoch = optionalNumber("epoch")
-        guard let number = ChatJSON.number(reader, "sequence_number") else {
-            invalidNames.append("sequence_number")
+        guard let number = ChatJSON.number(reader, declare("sequence_number")) else {
+            reject("sequence_number", mustBe: "an integer from 0 to 2^63 - 1")
             return 0
         }
         return ChatFields.sequence(number, epoch: epoch)
@@ -122,16 +120,43 @@ extension ChatJSON.Fields {
             before: optionalSequence("before", epoch: epoch),
             after: optionalSequence("after", epoch: epoch),
             limit: optionalNumber("limit").map { Int(clamping: $0) } ?? HistoryRange.defaultLimit)
-        if !range.isValid { invalidNames.append("limit") }
+        if !range.isValid { reject("limit", mustBe: "from 1 to 200") }
         return range
     }
 
     /// The users of a new private room; nil for a public one.
     mutating func privateUsers() -> [String]? {
         let limit = RoomCommand.maximumInitialUsers
-        let users = reader.strings("data", "users", limit: limit) ?? expectAbsent("users")
+        let users =
+            reader.strings("data", declare("users"), limit: limit)
+            ?? expectAbsent("users", or: "a list of at most 1,000 names")
         guard !flag("private") else { return users ?? [] }
-        if users?.isEmpty == false { invalidNames.append("users without private") }
+        if users?.isEmpty == false {
+            reject("users without private", because: #"users needs "private": true."#)
+        }
         return nil
+    }
+
+    /// The roles of a new room.
+    mutating func roles(isPrivate: Bool) -> [InitialRole] {
+        // PHP and Lua write an empty map as a list.
+        guard let text = json("roles"), text != Array("[]".utf8) else { return [] }
+        guard let members = RequestParameter.all(in: text),
+            members.count <= RoomCommand.maximumInitialUsers
+        else {
+            reject("roles", mustBe: #"an object such as {"ben": "reader"}, of at most 1,000 names"#)
+            return []
+        }
+        if let member = members.first(where: { UserRole(name: $0.text) == nil }) {
+            let (user, value) = (
+                ChatJSON.excerpt(Array(member.name.utf8)), ChatJSON.excerpt(member.value)
+            )
+            reject(
+                "roles",
+                because: "roles has \(value) for \(user), but a role is reader, poster or editor.")
+        } else if !isPrivate, !members.isEmpty {
+            reject("roles without private", because: #"roles needs "private": true."#)
+        }
+        return members.map { InitialRole(user: $0.name, role: UserRole(name: $0.text) ?? .reader) }
     }
 }
