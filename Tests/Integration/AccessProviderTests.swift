@@ -299,6 +299,10 @@ struct IdentityProviderTests {
             let unverified = token(issuer, #""email":"op@x.org","email_verified":false"#)
             #expect(result(unverified, byEmail).contains("`email_verified` must be true"))
             #expect(result(unverified, bySubject).contains("no rule"))
+            let respelled = token(issuer, #""email":"op@x.org","emailVerified":false"#)
+            #expect(result(respelled, bySubject).contains("no rule"))
+            let twice = token(issuer, #""hd":"example.org","hd":"x.org""#)
+            #expect(result(twice, bySubject).contains("`hd` must be there only once"))
         }
     }
 

@@ -3,7 +3,7 @@
 /// `JSONReader` must have accepted the document.
 package struct JSONObject {
     private let text: [UInt8]
-    private let members: [JSONScanner.Member]
+    private var members: [JSONScanner.Member]
 
     /// Anything but an object has no members.
     package init(_ text: [UInt8], at offset: Int = 0) {
@@ -15,6 +15,27 @@ package struct JSONObject {
     package var names: [String] { members.map(\.name) }
 
     package func has(_ name: String) -> Bool { range(of: name) != nil }
+
+    /// Each member that has this name, as an object of its own. Case, spaces and the separators
+    /// `_-.:` do not matter.
+    package func spellings(of name: String) -> [(name: String, object: JSONObject)] {
+        func letters(_ name: String) -> some Sequence<UInt8> {
+            name.utf8.lazy.map { (0x41...0x5A).contains($0) ? $0 | 0x20 : $0 }
+                .filter { $0 != 0x5F && $0 != 0x2D && $0 != 0x2E && $0 != 0x3A && $0 != 0x20 }
+        }
+        return members.filter { letters($0.name).elementsEqual(letters(name)) }.map { member in
+            var object = self
+            object.members = [member]
+            return (member.name, object)
+        }
+    }
+
+    /// True if the member at a path, or one of its parents, occurs twice with different values.
+    package func isAmbiguous(_ path: ArraySlice<String>) -> Bool {
+        guard let name = path.first, let first = range(of: name) else { return false }
+        return members.contains { $0.name == name && text[$0.value] != text[first] }
+            || path.count > 1 && object(name)?.isAmbiguous(path.dropFirst()) == true
+    }
 
     /// The member as an object.
     package func object(_ name: String) -> JSONObject? {

@@ -68,13 +68,14 @@ public final class AccessKeys {
         try parse(parts[0])
         let (algorithm, keyID) = (reader.string("alg"), reader.string("kid"))
         guard reader.kind("crit") == .missing else { throw .critical }
-        let claims = try parse(parts[1])
+        let claims = JSONObject(try parse(parts[1]))
         guard let name = try text("iss") else { throw .missing("iss") }
 
         let signed = token[..<parts[1].endIndex]
         if let issuer = issuers[name] {
             try issuer.verify(signed, signature, algorithm: algorithm, keyID: keyID)
-            return try access(of: issuer, JSONObject(claims), at: now)
+            try issuer.policy.checkAudience(of: claims)
+            return try access(issuer: issuer.name, issuer.policy, claims, at: now)
         }
         // Only identity providers have URLs as names, or sign with a private key.
         let isAsymmetric = ["RS", "PS", "ES", "Ed"].contains(algorithm?.prefix(2))
@@ -89,44 +90,35 @@ public final class AccessKeys {
                 ? .unknownIssuer(name, similar: similarIssuer(to: name)) : .signature(issuer: name)
         }
         // A backend's key is specific to Parley, so its tokens need no audience.
-        if reader.kind("aud") != .missing {
-            try IssuerPolicy().checkAudience(of: JSONObject(claims))
-        }
-        return try access(
-            issuer: name, user: try text("sub"), write: try scopes("write"),
-            read: try scopes("read"), isReadOnly: try isReadOnly(), at: now)
+        try IssuerPolicy().checkAudience(of: claims, isRequired: false)
+        return try access(issuer: name, IssuerPolicy(), claims, at: now)
     }
 
-    /// Reads the claims of a provider's token whose signature has been verified.
+    /// Reads the claims of a token whose signature has been verified.
+    ///
+    /// A claim restricts in every spelling and each time it occurs, but grants only in its own.
     private func access(
-        of issuer: Issuer, _ claims: JSONObject, at now: WallTime
+        issuer: String, _ policy: IssuerPolicy, _ claims: JSONObject, at now: WallTime
     ) throws(TokenError) -> Access {
-        let policy = issuer.policy
-        try policy.checkAudience(of: claims)
-        let user = policy.userClaim == nil ? try text("sub") : try policy.user(in: claims)
-        if let (write, read, isReadOnly) = try policy.permissions(for: claims) {
-            return try access(
-                issuer: issuer.name, user: user, write: write, read: read,
-                isReadOnly: try self.isReadOnly() || isReadOnly,
-                at: now)
+        try policy.checkDuplicates(in: claims)
+        let user = policy.userClaim == nil ? try subject(claims) : try policy.user(in: claims)
+        var (write, read, isReadOnly): ([Scope], [Scope], Bool)
+        if let granted = try policy.permissions(for: claims) {
+            (write, read, isReadOnly) = granted
+        } else {
+            (write, read, isReadOnly) = (try scopes("write"), try scopes("read"), false)
         }
-        let (write, read) = (try scopes("write"), try scopes("read"))
-        return try access(
-            issuer: issuer.name, user: user, write: write, read: read, isReadOnly: try isReadOnly(),
-            at: now)
-    }
-
-    private func access(
-        issuer: String, user: String?, write: [Scope], read: [Scope], isReadOnly: Bool,
-        at now: WallTime
-    ) throws(TokenError) -> Access {
-        guard let expires = try time("exp") else { throw .missing("exp") }
+        if try Self.isReadOnly(claims) { isReadOnly = true }
+        guard claims.has("exp"), let expires = try Self.times("exp", claims).min() else {
+            throw .missing("exp")
+        }
         let latest = now.milliseconds + Access.leeway.milliseconds
-        if let start = try time("nbf"), start.milliseconds > latest {
+        if let start = try Self.times("nbf", claims).max(), start.milliseconds > latest {
             throw .notYetValid(from: start, now: now)
         }
         // An invalid or future `iat` counts as missing, so that it cannot evade a revocation.
-        let issued = (try? time("iat")).flatMap { $0.milliseconds <= latest ? $0 : nil }
+        let times = claims.has("iat") ? (try? Self.times("iat", claims)) ?? [] : []
+        let issued = times.allSatisfy { $0.milliseconds <= latest } ? times.min() : nil
         let access = Access(
             issuer: issuer, user: user, issued: issued, expires: expires, write: write, read: read,
             isReadOnly: isReadOnly)
@@ -138,15 +130,30 @@ public final class AccessKeys {
         return access
     }
 
-    /// The claim `read_only`. Some providers can only add strings to a token.
-    private func isReadOnly() throws(TokenError) -> Bool {
-        guard ![.missing, .null].contains(reader.kind("read_only")) else { return false }
-        guard
-            let flag = reader.bool("read_only") ?? reader.string("read_only").flatMap({ Bool($0) })
-        else {
-            throw .invalid("read_only", mustBe: "true or false")
+    /// The claim `sub`. It binds a token to a user, but also opens that user's private rooms. So
+    /// another spelling can be neither ignored nor honored.
+    private func subject(_ claims: JSONObject) throws(TokenError) -> String? {
+        if let user = try text("sub") { return user }
+        for (name, claim) in claims.spellings(of: "sub") where claim.values(name).joined() != "" {
+            throw .invalid(name, mustBe: "spelled `sub`")
         }
-        return flag
+        return nil
+    }
+
+    /// The claim `read_only`. Some providers can only add strings to a token.
+    private static func isReadOnly(_ claims: JSONObject) throws(TokenError) -> Bool {
+        var isReadOnly = false
+        for (name, claim) in claims.spellings(of: "read_only")
+        where claim.compactJSON(name) != "null" {
+            let value = claim.string(name) ?? claim.compactJSON(name) ?? ""
+            // Another spelling may be meant for a service with other conventions.
+            let converted = ["0": false, "1": true][value] ?? Bool(value.lowercased())
+            guard let flag = name == "read_only" ? Bool(value) : converted else {
+                throw .invalid(name, mustBe: "true or false")
+            }
+            if flag { isReadOnly = true }
+        }
+        return isReadOnly
     }
 
     private func similarIssuer(to name: String) -> String? {
@@ -174,14 +181,21 @@ public final class AccessKeys {
         return text.unlessEmpty
     }
 
-    /// A time claim: seconds since 1970, possibly fractional (RFC 7519, section 2). A year beyond
-    /// 9999 is rejected, because it means that the issuer wrote milliseconds.
-    private func time(_ claim: StaticString) throws(TokenError) -> WallTime? {
-        guard reader.kind(claim) != .missing else { return nil }
-        guard let seconds = reader.double(claim), (0..<253_402_300_800).contains(seconds) else {
-            throw .invalid("\(claim)", mustBe: "in seconds since 1970")
+    /// The values of a time claim: seconds since 1970, possibly fractional (RFC 7519, section 2). A
+    /// year beyond 9999 is rejected, because it means that the issuer wrote milliseconds.
+    private static func times(_ claim: String, _ claims: JSONObject) throws(TokenError)
+        -> [WallTime]
+    {
+        var times: [WallTime] = []
+        for (name, object) in claims.spellings(of: claim) {
+            let value = object.compactJSON(name) ?? ""
+            if value == "null", name != claim { continue }
+            guard let seconds = Double(value), (0..<253_402_300_800).contains(seconds) else {
+                throw .invalid(name, mustBe: "in seconds since 1970")
+            }
+            times.append(WallTime(milliseconds: Int64(seconds * 1000)))
         }
-        return WallTime(milliseconds: Int64(seconds * 1000))
+        return times
     }
 
     /// The entries of `read` or `write`: an array, or one space-separated string, as identity

@@ -69,13 +69,26 @@ public struct IssuerPolicy: Sendable {
         }
     }
 
-    func checkAudience(of claims: JSONObject) throws(TokenError) {
-        guard claims.has(audienceClaim) else {
+    func checkAudience(of claims: JSONObject, isRequired: Bool = true) throws(TokenError) {
+        guard claims.has(audienceClaim) || !isRequired else {
             throw audienceClaim == "aud" && claims.has("client_id")
                 ? .onlyClientID : .missing(audienceClaim)
         }
-        guard claims.values(audienceClaim).contains(where: audiences.contains) else {
-            throw .audience(expected: audiences, claim: audienceClaim)
+        // `clientId` may mean something else than `client_id`, but `AUD` is an audience.
+        for (name, claim) in claims.spellings(of: audienceClaim)
+        where name == audienceClaim || audienceClaim == "aud" && claim.compactJSON(name) != "null" {
+            guard claim.values(name).contains(where: audiences.contains) else {
+                throw .audience(expected: audiences, claim: name)
+            }
+        }
+    }
+
+    /// Refuses a claim that grants something and has two values, of which neither is the more
+    /// restrictive (RFC 7519, section 4).
+    func checkDuplicates(in claims: JSONObject) throws(TokenError) {
+        let granting = rules?.flatMap { $0.conditions.map(\.path) } ?? [["read"], ["write"]]
+        for path in [["iss"], [userClaim ?? "sub"]] + granting where claims.isAmbiguous(path[...]) {
+            throw .invalid(path.joined(separator: "."), mustBe: "there only once")
         }
     }
 
@@ -116,6 +129,6 @@ public struct IssuerPolicy: Sendable {
 
     /// Some providers let anybody enter any email address (OpenID Connect Core, 5.1).
     private static func hasUnverifiedEmail(_ claims: JSONObject) -> Bool {
-        claims.has("email_verified") && claims.values("email_verified") != ["true"]
+        claims.spellings(of: "email_verified").contains { $0.object.values($0.name) != ["true"] }
     }
 }

@@ -31,7 +31,9 @@ struct IssuerFile {
         guard case .object(let all) = json else { return nil }
         // A JWK set that also has settings is rejected below, because they would be ignored.
         let hasKeys = all.contains { ["keys", "kty", "jwks_uri"].contains($0.key) }
-        if hasKeys, !all.contains(where: { Self.names.contains($0.key) }) { return nil }
+        let settings = Self.names + ["read_only"]
+        let hasSettings = all.contains { FieldNames.spelling(of: $0.key, among: settings) != nil }
+        if hasKeys, !hasSettings { return nil }
         let fields = try Self.fields(all, among: Self.names)
         try readSources(
             fields, directory: path.lastIndex(of: "/").map { String(path[...$0]) } ?? "")
