@@ -40,6 +40,8 @@ public struct Arguments {
     /// The option that `next` last returned and its value, if they were joined by `=`.
     private var inlineValue: (option: String, value: String)?
     private var isAfterSeparator = false
+    /// The help text of the command, which names its options.
+    var usage = ""
 
     /// Takes the arguments that follow the name of a program or command.
     public init(_ arguments: some Sequence<String>) { remaining = Array(arguments)[...] }
@@ -70,6 +72,12 @@ public struct Arguments {
 
     /// Consumes an option's value, which must be valid UTF-8.
     public mutating func value(of option: String) throws(UsageError) -> String {
+        // With an empty variable, `--user $NAME --read-only` must not lose its restriction.
+        if inlineValue == nil, let next = remaining.first, isOption(next) {
+            throw UsageError(
+                "\(option) requires a value, but \(next) follows; if that is the value, write \(option)=\(next)"
+            )
+        }
         let value = inlineValue?.value ?? remaining.popFirst()
         inlineValue = nil
         guard let value else { throw UsageError("\(option) requires a value") }
@@ -107,21 +115,33 @@ public struct Arguments {
     public mutating func duration(
         of option: String, upTo maximum: Interval = .seconds(86_400)
     ) throws(UsageError) -> Interval {
-        let text = try value(of: option)
-        var long: Interval?
-        if let seconds: Int64 = text.hasSuffix("h") ? 3_600 : text.hasSuffix("d") ? 86_400 : nil,
-            let count = Int64(text.dropLast()), (1...10_000).contains(count)
+        try Self.duration(value(of: option), of: option, upTo: maximum)
+    }
+
+    /// Parses a positive duration.
+    public static func duration(_ text: String, of option: String, upTo maximum: Interval)
+        throws(UsageError) -> Interval
+    {
+        var duration = Interval(text.last?.isNumber == true ? text + "s" : text)
+        // `Interval` parses neither hours and days, nor more than ten days.
+        let units: [Character: Int64] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
+        let unit = text.last.flatMap { units[$0] }
+        if duration == nil, !text.hasPrefix("-"),
+            let thousandths = Interval.scaled(text.dropLast(unit == nil ? 0 : 1), 1_000),
+            thousandths <= maximum.milliseconds / (unit ?? 1)
         {
-            long = .seconds(count * seconds)
+            duration = .milliseconds(thousandths * (unit ?? 1))
         }
-        guard let duration = long ?? Interval(text) ?? Interval(text + "s"), duration > .zero,
-            duration <= maximum
-        else {
-            throw UsageError(
-                "\(option) \(text): expected a duration such as 60s, 500ms or 2m, up to \(maximum.text)"
-            )
-        }
-        return duration
+        if let duration, duration > .zero, duration <= maximum { return duration }
+        let (days, rest) = maximum.milliseconds.quotientAndRemainder(dividingBy: 86_400_000)
+        throw UsageError(
+            "\(option) \(text.isEmpty ? "''" : text): expected a duration such as 60s, 500ms, 2m, 1.5h or 1d, "
+                + "with one unit, above 0 and up to \(rest == 0 ? "\(days)d" : maximum.text)")
+    }
+
+    private func isOption(_ argument: String) -> Bool {
+        guard argument.hasPrefix("--"), argument != "--" else { return false }
+        return usage.split { !$0.isLetter && $0 != "-" }.contains(argument.prefix { $0 != "=" })
     }
 
     private static func number(
@@ -129,7 +149,8 @@ public struct Arguments {
     ) throws(UsageError) -> Int {
         guard let number = Int(text), range.contains(number) else {
             throw UsageError(
-                "\(option) must be from \(range.lowerBound) to \(range.upperBound), not \(text)")
+                "\(option) must be \(Int(text) == nil ? "a whole number " : "")from \(range.lowerBound) to \(range.upperBound), "
+                    + "not \(text.isEmpty ? "''" : text)")
         }
         return number
     }

@@ -57,6 +57,7 @@ public struct Program: Sendable {
         guard let command = commands.first(where: { $0.name == first }) else {
             return reportUsageError("unknown command '\(first)'", "\(name) --help")
         }
+        arguments.usage = command.usage
         let isHelp = { $0 == "--help" || $0 == "-h" }
         // Arguments after `--` belong to another program.
         if !command.takesRawArguments,

@@ -55,6 +55,7 @@ enum AccessCommand {
             positional.append(argument)
             return true
         }
+        if action == "revoke" || action == "allow" { try RequestFields.checkName(positional.first) }
         switch (action, positional.count) {
         case ("key", 1):
             Output.line(AccessKeys.key(of: try issuer(positional[0]), cluster: try clusterKey()))
@@ -241,13 +242,13 @@ enum AccessCommand {
             }
         }
 
-        /// Parses a duration in minutes, hours or days, up to ten years.
+        /// Parses a duration of up to ten years. It needs a unit, because 30 may mean days.
         private static func duration(_ text: String) throws(UsageError) -> Interval {
-            let units: [Character: Int64] = ["m": 60, "h": 3_600, "d": 86_400]
-            guard let unit = text.last.flatMap({ units[$0] }), let count = Int64(text.dropLast()),
-                (1...(3_660 * 86_400 / unit)).contains(count)
-            else { throw UsageError("--for \(text): expected a duration such as 45m, 12h or 30d") }
-            return .seconds(count * unit)
+            guard text.last?.isNumber != true else {
+                throw UsageError(
+                    "--for \(text): expected a duration with a unit, such as 45m, 12h or 30d")
+            }
+            return try Arguments.duration(text, of: "--for", upTo: .seconds(3_660 * 86_400))
         }
     }
 }

@@ -49,6 +49,7 @@ enum CacheCommand {
             }
             return true
         }
+        try RequestFields.checkName(positional.first)
         let path = positional.first.map { "/cache/\(pathSegment($0))" } ?? ""
         nodes.version = version
         switch (action, positional.count) {

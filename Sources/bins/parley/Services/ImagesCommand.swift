@@ -57,7 +57,11 @@ enum ImagesCommand {
             throw UsageError("--room applies only to send-image")
         }
         if let room = options.room, UniqueID(room) == nil {
-            throw UsageError("--room expects the ID of a room, which parley room list shows")
+            throw UsageError(
+                "--room expects the ID of a room, which parley room list shows, not '\(room)'")
+        }
+        guard options.owner != "" else {
+            throw UsageError("--owner expects ISSUER/USER, such as web/ann, not ''")
         }
         guard options.owner == nil || command == ["list"] || command == ["uploads"] else {
             throw UsageError("--owner applies only to list and uploads")

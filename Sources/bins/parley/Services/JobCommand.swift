@@ -78,7 +78,11 @@ enum JobCommand {
         case ("pause", 1), ("resume", 1): try settings.add("paused", json: "\(action == "pause")")
         case ("limit", 2):
             let rate = positional[1] == "none" ? "null" : Int(positional[1]).map { "\($0)" }
-            guard let rate else { throw UsageError("limit expects a number of jobs, or none") }
+            guard let rate else {
+                throw UsageError(
+                    "limit expects a number of jobs, or none, not '\(positional[1])'; --per sets the period"
+                )
+            }
             try settings.add("rate", json: rate)
             // The node would keep the period of an earlier limit.
             if rate != "null", !settings.has("per") { settings.add("per", seconds: .seconds(1)) }

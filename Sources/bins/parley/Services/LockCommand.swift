@@ -59,8 +59,11 @@ enum LockCommand {
             return true
         }
         guard let name else { throw UsageError("the lock name is missing") }
+        try RequestFields.checkName(name)
         guard !command.isEmpty else { throw UsageError("the command is missing") }
-        guard lease >= .seconds(1) else { throw UsageError("--ttl must be at least one second") }
+        guard lease >= .seconds(1) else {
+            throw UsageError("--ttl must be at least one second, not \(lease.text)")
+        }
         var run = LockRunner(
             nodes, path: "/lock/\(pathSegment(name))", lease: lease, keep: keep,
             command: command)

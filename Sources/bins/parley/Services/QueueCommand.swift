@@ -85,6 +85,7 @@ enum QueueCommand {
             return true
         }
         query += job.fields.query
+        try RequestFields.checkName(positional.first)
         let path = positional.first.map { "/queue/\(pathSegment($0))" } ?? ""
         switch (action, positional.count) {
         case ("send", 2) where positional[1] != "-":

@@ -12,6 +12,11 @@ struct RequestFields {
         if ["", ".", ".."].contains(text) { throw UsageError("'\(text)' is not a name or an ID") }
     }
 
+    /// An empty name, as from an unset variable, would select another route.
+    static func checkName(_ name: String?) throws(UsageError) {
+        if name == "" { throw UsageError("the name is empty, but must have 1 to 255 bytes") }
+    }
+
     /// The argument, or standard input if it is `-`.
     mutating func data(_ argument: String) throws(UsageError) -> String {
         guard argument == "-" else { return argument }
