@@ -85,7 +85,8 @@ public struct Chat: Service {
     public mutating func apply(
         _ command: ChatCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ChatAnswer> {
-        guard entry.version >= UserRole.since || command.since <= max(entry.version, 1) else {
+        // The shortcut must name the highest `since` of all commands.
+        guard entry.version >= InitialRole.since || command.since <= max(entry.version, 1) else {
             throw .malformed
         }
         let session = entry.ticket.session
