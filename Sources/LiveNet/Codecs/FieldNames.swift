@@ -106,7 +106,7 @@ package enum FieldNames {
     /// is much faster than `meaning`.
     package static func spelling(of name: String, among known: [String]) -> String? {
         if known.contains(name) { return name }
-        let letters = words(of: name).joined().utf8
+        let letters = words(of: name).joined().utf8.filter { $0 != UInt8(ascii: ".") }
         return known.first { $0.utf8.lazy.filter { $0 != 0x5F }.elementsEqual(letters) }
     }
 
@@ -115,12 +115,9 @@ package enum FieldNames {
     package static func meaning(of name: String, among known: [String], echoed: [String] = [])
         -> Meaning
     {
-        if known.contains(name) { return .known(name) }
+        if let match = spelling(of: name, among: known) { return .known(match) }
         let words = words(of: name)
         let normalized = words.joined()
-        if let match = known.first(where: { self.words(of: $0).joined() == normalized }) {
-            return .known(match)
-        }
         if let group = synonyms.first(where: { $0.contains(normalized) }),
             let match = known.first(where: { group.contains(self.words(of: $0).joined()) })
         {

@@ -7,7 +7,7 @@ package struct JSONScanner {
     /// A syntax error, worded for the author of the document.
     package struct SyntaxError: Error, Equatable { package let text: String }
 
-    package struct Member {
+    package struct Member: Equatable, Sendable {
         package let name: String
         package let value: Range<Int>
     }
@@ -78,23 +78,18 @@ package struct JSONScanner {
         return members
     }
 
-    /// Scans `{"name": [{...}, {...}]}` in one pass, and returns the members of each inner object.
-    /// Nil if the next value has another form, or more than `limit` objects.
-    package mutating func objects(
-        inOnlyMember name: String, limit: Int
-    ) throws(SyntaxError) -> [[Member]]? {
-        skipSpace()
-        guard next == UInt8(ascii: "{"), try nextItem(isFirst: true, before: UInt8(ascii: "}")),
-            Self.string(text[try skipName()]) == name
-        else { return nil }
+    /// The members of the first `limit` objects in the next array, and the number of its elements.
+    /// Nil if the next value is not an array of objects.
+    package mutating func objects(limit: Int) throws(SyntaxError) -> ([[Member]], count: Int)? {
         skipSpace()
         guard next == UInt8(ascii: "[") else { return nil }
-        var objects: [[Member]] = []
-        while try nextElement(isFirst: objects.isEmpty) {
-            guard objects.count < limit, let members = try members() else { return nil }
-            objects.append(members)
+        var (objects, count) = ([[Member]](), 0)
+        while try nextElement(isFirst: count == 0) {
+            guard let members = try members() else { return nil }
+            if count < limit { objects.append(members) }
+            count += 1
         }
-        return try nextItem(isFirst: false, before: UInt8(ascii: "}")) ? nil : objects
+        return (objects, count)
     }
 
     /// Moves to the value of the first member with this name in the next object. Returns its range,

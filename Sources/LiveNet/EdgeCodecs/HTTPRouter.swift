@@ -94,7 +94,7 @@ public enum HTTPRouter {
     private static func action(
         of request: HTTPRequest, _ isRPCPort: Bool, _ subject: HTTPSubject, _ host: any HTTPHost
     ) throws(HTTPProblem) -> HTTPAction {
-        if !isRPCPort, let action = try HTTPAction.ofImage(request) { return action }
+        if !isRPCPort, let action = try ImageEdge.transfer(request, at: host) { return action }
         if subject == .page, request.method == .options,
             let preflight = AllowedOrigins.answer(toPreflight: request)
         {
@@ -199,7 +199,8 @@ public enum HTTPRouter {
         if request.method == .get, target.segments.count == 1, target.segments[0] == "backup" {
             return .queryNode(.backup)
         }
-        let found = try ServiceRoutes.match(request, target, host.reader, at: host)
+        let found = try ServiceRoutes.match(
+            request, target, in: RouteRequest.Context(host.reader, at: host))
         if let serviceRequest = found.request {
             guard serviceRequest.nodeRequest != nil else {
                 return .queryNode(.staleRead(serviceRequest))
@@ -208,7 +209,7 @@ public enum HTTPRouter {
                 ImageEdge.hasBytes(request.fields)
             else { return .service(serviceRequest) }
             return .createImage(
-                serviceRequest, hasChecksum: try Checksum.read(request.fields) != nil)
+                serviceRequest, hasChecksum: Checksum(in: request.fields) != nil)
         }
         // A trailing slash is ignored.
         let path = target.segments.last == "" ? target.segments.dropLast() : target.segments

@@ -41,6 +41,34 @@ public protocol ServiceEdge: Sendable {
         -> ServerMessage?
 }
 
+/// What an edge needs, besides a service's answer, to build the HTTP response.
+public struct ResponseContext {
+    /// The command or query that was answered.
+    public var request: ServiceMessage
+    /// True if the node answered from a local read, without contacting another node.
+    public var isLocalRead: Bool
+    public var leader: NodeID?
+    /// The reachable nodes, including this one, in ascending order.
+    public let live: [NodeID]
+    /// The fingerprint of the answer, which a client can send back to wait for a change; 0 unless
+    /// the edge has an `indexedQuery`.
+    public var index: UInt64
+    /// For a bulk: the `index` of each answer in `ServiceMessage.indexedQueries`.
+    public var indexes: [UInt64] = []
+    /// The causes of errors that the node has found, by position in a bulk; 0 for other requests.
+    public var causes: [Int: String] = [:]
+
+    public init(
+        request: ServiceMessage, isLocalRead: Bool, leader: NodeID?, live: [NodeID], index: UInt64
+    ) {
+        self.request = request
+        self.isLocalRead = isLocalRead
+        self.leader = leader
+        self.live = live
+        self.index = index
+    }
+}
+
 extension ServiceEdge {
     /// By default, Parley's own clients do not use the service over HTTP.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? { nil }

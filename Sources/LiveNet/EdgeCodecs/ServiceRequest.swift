@@ -1,37 +1,26 @@
 extension ServiceRequest {
-    /// Wraps the message that a route produced. Throws if the request's `Idempotency-Key`,
-    /// `consistency` or `index` is invalid.
+    /// Wraps the message that a route produced, as the request's `CommonFields` ask.
     init(
         _ message: ServiceMessage, _ edge: any ServiceEdge.Type, _ request: RouteRequest
     ) throws(HTTPProblem) {
-        let ignored = FieldNames.truncated(request.ignoredNames.list)
-        let waits = request.parameters.contains {
-            $0.name == "wait" || $0.name == "timeout" || $0.name == "index"
-        }
+        let waits = request.has(CommonFields.wait) || request.has(CommonFields.index)
         guard !message.isQuery else {
             self.init(
-                message, service: edge.service, nodeRequest: try Self.nodeRequest(message, request),
-                waits: waits, knownTag: request.http.fields["if-none-match"],
-                unknownParameters: ignored)
+                message, service: edge.service, nodeRequest: Self.nodeRequest(message, request),
+                waits: waits, knownTag: request[CommonFields.knownTags],
+                requiredTag: request[CommonFields.requiredTags],
+                unknownParameters: request.unusedNames)
             return
         }
-        guard let key = request.http.fields["idempotency-key"] else {
+        let ignored = request.unusedNames
+        guard let key = request[CommonFields.idempotencyKey] else {
             self.init(
                 message, service: edge.service, nodeRequest: .service(message, request: nil),
                 waits: waits, unknownParameters: ignored)
             return
         }
-        // Invalid UTF-8 was replaced by U+FFFD, which could make different keys collide.
-        guard (1...255).contains(key.utf8.count), !Self.hasReplacementCharacter(key) else {
-            throw .invalid("Idempotency-Key", "It has 1 to 255 bytes of UTF-8.")
-        }
         guard !waits || Services.traits(of: message).maxWait == .zero else {
-            throw .invalid("Idempotency-Key", "It cannot be combined with waiting.")
-        }
-        guard !IdempotencySlot.isMalformed(key) else {
-            throw .invalid(
-                "Idempotency-Key",
-                "The key of a slot is parley-slot/NAME/NUMBER, with numbers from 1.")
+            throw .invalid("Idempotency-Key", "Idempotency-Key cannot be combined with wait.")
         }
         let batch = ServiceMessage(Batch(message.batch?.commands ?? [message], key: key))
         self.init(
@@ -39,32 +28,18 @@ extension ServiceRequest {
             nodeRequest: .service(batch, request: nil), waits: waits, unknownParameters: ignored)
     }
 
-    private static func hasReplacementCharacter(_ text: String) -> Bool {
-        var text = text
-        return text.withUTF8 { $0.contains(0xEF) } && text.unicodeScalars.contains("\u{FFFD}")
-    }
-
     private static func nodeRequest(
         _ query: ServiceMessage, _ request: RouteRequest
-    ) throws(HTTPProblem) -> ClientRequest? {
+    ) -> ClientRequest? {
         if case .signal(let signal)? = query.chatQuery?.subject {
             return .chat(.postSignal(signal))
         }
-        switch request["consistency"] {
-        case "stale": return nil
-        case nil, "linearizable": break
-        default:
-            throw .invalid("consistency", "It must be linearizable (the default) or stale.")
+        let isStale = request[CommonFields.consistency] == "stale"
+        guard let known = request[CommonFields.index] else {
+            return isStale ? nil : .service(query, request: nil)
         }
-        guard let text = request["index"] else { return .service(query, request: nil) }
-        guard let known = UInt64(text) else {
-            throw .invalid("index", "It is the one that came with the last answer.")
-        }
-        let wait = try request.seconds("wait", .seconds(60), .zero...maxWait)
-        return .watch(query, known: known, wait: wait)
+        return .watch(query, known: known, wait: request[CommonFields.wait])
     }
-
-    private static let maxWait = Interval.seconds(3_600)
 
     /// The answer as an HTTP response, which lists the ignored names.
     public func response(_ answer: ServiceMessage, in context: ResponseContext) -> HTTPResponse {
@@ -86,10 +61,10 @@ extension ServiceRequest {
         let edge = edge(of: service)
         guard let keyedCommand else {
             let response = edge.response(answer, in: context)
-            guard let knownTag, response.status == .ok, response.fields["etag"] == knownTag else {
-                return response
-            }
-            return HTTPResponse(HTTPStatus(304), fields: ["ETag": knownTag], body: [])
+            guard knownTag != nil || requiredTag != nil, response.status == .ok,
+                let tag = response.fields["etag"]
+            else { return response }
+            return .conditional(on: tag, ifMatch: requiredTag, ifNoneMatch: knownTag) ?? response
         }
         var context = context
         context.request = keyedCommand

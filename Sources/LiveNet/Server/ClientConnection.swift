@@ -471,7 +471,7 @@ extension ClientConnection: ConversationCodec {
             requestedAt = request.waits ? nil : now
         case .createImage, .upload:
             countRequest()
-            checksum = (try? Checksum.read(request.fields)) ?? nil
+            checksum = Checksum(in: request.fields)
         case .download: countRequest()
         case .respond, .refuse, .queryNode, .backup: break
         }

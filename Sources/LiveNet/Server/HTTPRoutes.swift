@@ -2,7 +2,7 @@
 extension LiveNode {
     /// The methods that the node's own routes allow at this path.
     static func methods(at path: [String]) -> [HTTPMethod] {
-        routes.filter { $0.matches(to: path) }.map(\.method)
+        routes.filter { $0.matches(to: path) }.map(\.declaration.method)
     }
 
     /// Resolves a request that only the node can answer.
@@ -19,7 +19,7 @@ extension LiveNode {
             answerFromReplica(request) { completion(.respond($0)) }
         case .status(let request, let path):
             let found = Self.routes.first {
-                $0.matches(to: path) && $0.method.serves(request.method)
+                $0.matches(to: path) && $0.declaration.method.serves(request.method)
             }
             guard let route = found else { preconditionFailure("no route for \(path)") }
             if !request.isPublic,
@@ -27,7 +27,12 @@ extension LiveNode {
             {
                 return completion(.refuse(problem))
             }
-            completion(.respond(route.answer(self)(request)))
+            do throws(HTTPProblem) {
+                let fields = try RouteRequest(request, to: route.declaration)
+                completion(.respond(route.answer(self, request, fields)))
+            } catch {
+                completion(.refuse(error))
+            }
         case .backup:
             let everything = Permission(Permission.everything, nil, isWrite: false)
             if let problem = refusal(of: everything, by: access, from: address) {
@@ -47,107 +52,39 @@ extension LiveNode {
     }
 
     private func requiredPermission(of route: Route) -> Permission {
-        Permission(Permission.node, settings.node.description, isWrite: route.method == .post)
+        Permission(
+            Permission.node, settings.node.description, isWrite: route.declaration.method == .post)
     }
 
     private struct Route {
-        let id: String
-        let path: [String]
-        var method = HTTPMethod.get
-        let summary: String
-        var answers = [HTTPResponseSpec(200, "done")]
-        let answer: (LiveNode) -> (HTTPRequest) -> HTTPResponse
+        let declaration: HTTPRoute
+        let answer: (LiveNode, HTTPRequest, RouteRequest) -> HTTPResponse
 
-        func matches(to other: [String]) -> Bool {
-            path.last == "{file}" ? BrowserFile.at(other) != nil : path == other
+        func matches(to path: [String]) -> Bool {
+            declaration === NodeRoutes.file
+                ? BrowserFile.at(path) != nil : declaration.segments == path
         }
     }
 
-    nonisolated(unsafe) private static let routes: [Route] = [
-        Route(
-            id: "node.greeting", path: [], summary: "A greeting; for browsers, the console",
-            answer: LiveNode.greeting),
-        Route(
-            id: "node.health", path: ["health"], summary: "Whether the node is alive",
-            answer: LiveNode.health),
-        Route(
-            id: "node.ready", path: ["ready"], summary: "Whether the node is ready to serve",
-            answer: LiveNode.ready),
-        Route(
-            id: "cluster.get", path: ["cluster"], summary: "The node's view of the cluster",
-            answer: LiveNode.cluster),
-        Route(
-            id: "cluster.create", path: ["cluster", "create"], method: .post,
-            summary: "Bootstrap a new cluster with only this node",
-            answers: [HTTPResponseSpec(200, "done"), HTTPResponseSpec(409, "there is a cluster")],
-            answer: LiveNode.create),
-        Route(
-            id: "cluster.transfer", path: ["cluster", "transfer"], method: .post,
-            summary: "For older scripts: POST /members/{node}/lead does this at any node",
-            answers: [
-                HTTPResponseSpec(202, "another member will lead"),
-                HTTPResponseSpec(409, "this node does not lead"),
-            ], answer: LiveNode.transfer),
-        Route(id: "node.metrics", path: ["metrics"], summary: "Metrics", answer: LiveNode.metrics),
-        Route(
-            id: "node.openapi", path: ["openapi.yaml"], summary: "This description",
-            answers: [HTTPResponseSpec(200, "it", type: "application/yaml")],
-            answer: LiveNode.description),
-        Route(
-            id: "node.file", path: ["clients", "{file}"],
-            summary:
-                "A file of the console or of the JavaScript library, such as javascript/index.js",
-            answers: [HTTPResponseSpec(200, "it", type: "text/javascript")], answer: LiveNode.file),
+    nonisolated(unsafe) private static let routes = [
+        Route(declaration: NodeRoutes.greeting) { node, request, _ in node.greeting(request) },
+        Route(declaration: NodeRoutes.health) { node, _, _ in node.health() },
+        Route(declaration: NodeRoutes.ready) { node, _, _ in node.ready() },
+        Route(declaration: NodeRoutes.cluster) { node, request, _ in node.cluster(request) },
+        Route(declaration: NodeRoutes.create) { node, _, _ in node.create() },
+        Route(declaration: NodeRoutes.transfer) { node, _, fields in
+            node.transfer(to: fields[NodeRoutes.successor])
+        },
+        Route(declaration: NodeRoutes.metrics) { node, request, _ in node.metrics(request) },
+        Route(declaration: NodeRoutes.description) { node, _, _ in node.description() },
+        Route(declaration: NodeRoutes.file) { node, request, _ in node.file(request) },
     ]
 
-    /// Routes that `Conversation` handles, because their bodies are streamed.
-    private static let streamingRoutes = [
-        OpenAPI.Call(
-            "image.get", .get, "/images/{id}", "The bytes of an image",
-            fields: ["Range": "only these bytes", "If-None-Match": "the cached ETag"],
-            responses: [
-                HTTPResponseSpec(
-                    200, "all", fields: ["ETag", "Content-Disposition"],
-                    type: "application/octet-stream"),
-                HTTPResponseSpec(
-                    206, "a part", fields: ["ETag", "Content-Range", "Content-Disposition"],
-                    type: "application/octet-stream"),
-                HTTPResponseSpec(304, "the value still matches If-None-Match", type: nil),
-                HTTPResponseSpec(404, "there is no complete image"),
-                HTTPResponseSpec(416, "the image has no such bytes", type: nil),
-            ]),
-        OpenAPI.Call(
-            "image.append", .patch, "/images/{id}", "The next bytes of an upload",
-            fields: [
-                "Upload-Offset": "the offset of these bytes",
-                "Upload-Checksum": "sha256 and the checksum in Base64",
-            ], body: .bytes("application/offset+octet-stream"),
-            responses: [
-                HTTPResponseSpec(
-                    204, "the bytes are stored", fields: ["Upload-Offset", "Upload-Expires"],
-                    type: nil),
-                HTTPResponseSpec(404, "there is no such upload"),
-                HTTPResponseSpec(409, "the upload is at another offset", fields: ["Upload-Offset"]),
-                HTTPResponseSpec(415, "the body has another type, or is compressed"),
-                HTTPResponseSpec(460, "the checksum does not match; nothing is stored"),
-            ]),
-        OpenAPI.Call(
-            "node.backup", .get, "/backup", "The state, for parley restore",
-            responses: [HTTPResponseSpec(200, "all of it", type: "application/octet-stream")]),
-    ]
+    private static let openAPI = Array(
+        OpenAPI.text(and: [NodeRoutes.backup] + routes.map(\.declaration)).utf8)
 
-    private func description(_ request: HTTPRequest) -> HTTPResponse {
-        HTTPResponse(
-            .ok, fields: ["Content-Type": "application/yaml"],
-            body: Array(
-                OpenAPI.text(
-                    and: Self.streamingRoutes
-                        + Self.routes.map {
-                            OpenAPI.Call(
-                                $0.id, $0.method, "/" + $0.path.joined(separator: "/"), $0.summary,
-                                responses: $0.answers)
-                        }
-                ).utf8))
+    private func description() -> HTTPResponse {
+        HTTPResponse(.ok, fields: ["Content-Type": "application/yaml"], body: Self.openAPI)
     }
 
     private func file(_ request: HTTPRequest) -> HTTPResponse {
@@ -178,14 +115,14 @@ extension LiveNode {
     }
 
     /// 200 as long as the process could serve requests, given a leader.
-    private func health(_ request: HTTPRequest) -> HTTPResponse {
+    private func health() -> HTTPResponse {
         if node.notReady == .diskStalled, !isWaitingForSpace {
             return problem(.serviceUnavailable, "Not healthy", text(of: .diskStalled))
         }
         return .healthy(settings.node)
     }
 
-    private func ready(_ request: HTTPRequest) -> HTTPResponse {
+    private func ready() -> HTTPResponse {
         node.notReady.map(notReady) ?? .json { $0.field("status", "ready") }
     }
 
@@ -300,7 +237,7 @@ extension LiveNode {
     }
 
     /// Bootstraps a new cluster at an operator's request.
-    private func create(_ request: HTTPRequest) -> HTTPResponse {
+    private func create() -> HTTPResponse {
         guard node.state.founders.isEmpty, node.cluster == nil else {
             return problem(
                 .conflict, "There is a cluster", "\(settings.node) already belongs to one.")
@@ -313,13 +250,14 @@ extension LiveNode {
     }
 
     /// Transfers leadership, to the member given as `?to=node2` if there is one.
-    private func transfer(_ request: HTTPRequest) -> HTTPResponse {
+    private func transfer(to name: String?) -> HTTPResponse {
         var target: NodeID?
-        if let name = (try? HTTPTarget(request.target))?["to"] {
+        if let name {
             let others = node.members.filter { $0 != settings.node }
             guard let member = others.first(where: { "\($0)" == name }) else {
                 let names = others.map(\.description).joined(separator: ", ")
-                return problem(.badRequest, "No such member", "The other members are: \(names).")
+                return problem(
+                    .badRequest, "No such member", "to must be one of the other members: \(names).")
             }
             target = member
         }

@@ -19,7 +19,7 @@ extension TextRules {
         name.map(hasValidNameLength) == false ? fault(ofName: name, in: field) : nil
     }
 
-    fileprivate static func fault(ofContent content: String?, data: [UInt8]?) -> String? {
+    package static func fault(ofContent content: String?, data: [UInt8]?) -> String? {
         if let content {
             if !fitsContentLimit(content) { return "content is longer than 5,000 characters" }
             if !isContent(content) {

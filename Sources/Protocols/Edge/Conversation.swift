@@ -298,7 +298,7 @@ public struct Conversation: Equatable, Sendable {
             transfer = ImageTransfer(upload: id, hasChecksum: hasChecksum)
             sendRequest(.images(.append(id: id, at: offset, hasChecksum: hasChecksum)), for: nil)
         // Only a complete image can be downloaded.
-        case .download(let id, _, _):
+        case .download(let id, _, _, _, _):
             sendRequest(.service(.images(.state, id), request: nil), for: action)
         // A linearizable read comes first, so that a partitioned node never serves a stale backup.
         case .backup: sendRequest(.readRegister(key: ""), for: action)
@@ -357,8 +357,13 @@ public struct Conversation: Equatable, Sendable {
             refuse(HTTPProblem(error), codec)
         case (.service(let request), .answered(let message)):
             respond(codec.response(message, to: request), codec)
-        case (.download(let id, let range, let ifNoneMatch), .answered(let message)):
-            download(id, range, ifNoneMatch, message, codec)
+        case (
+            .download(let id, let range, let known, let ifMatch, let ifRange),
+            .answered(let message)
+        ):
+            download(id, message, codec) {
+                $0.head(range: range, known: known, ifMatch: ifMatch, ifRange: ifRange)
+            }
         case (.createImage(let request, let hasChecksum), .answered(let message)):
             let response = codec.response(message, to: request)
             guard response.status == HTTPStatus(201) else {
@@ -376,14 +381,14 @@ public struct Conversation: Equatable, Sendable {
     }
 
     private mutating func download(
-        _ id: String, _ range: String?, _ ifNoneMatch: String?, _ answer: ServiceMessage,
-        _ codec: any ConversationCodec
+        _ id: String, _ answer: ServiceMessage, _ codec: any ConversationCodec,
+        select: (ImageView) -> (HTTPResponse, Range<UInt64>)
     ) {
         guard case .state(let view)? = answer.answer(of: Images.self), view.isComplete else {
             return refuse(
                 HTTPProblem(.notFound, "No such image", "There is no complete image \(id)."), codec)
         }
-        let (head, bytes) = view.head(range: range, known: ifNoneMatch)
+        let (head, bytes) = select(view)
         guard !bytes.isEmpty else { return respond(head, codec) }
         send(ImageTransfer(download: id, bytes, head), codec)
     }

@@ -12,8 +12,10 @@ public enum HTTPAction: Equatable, Sendable {
     case createImage(ServiceRequest, hasChecksum: Bool)
     /// Upload the request body as the bytes of an image at `offset`.
     case upload(id: String, offset: UInt64, hasChecksum: Bool)
-    /// Send an image or a range of it, unless the client's copy is current.
-    case download(id: String, range: String?, ifNoneMatch: String?)
+    /// Send an image or a range of it, if the conditions hold.
+    indirect case download(
+        id: String, range: String?, ifNoneMatch: String?, ifMatch: String? = nil,
+        ifRange: String? = nil)
     /// Send a backup of the whole state.
     case backup
     /// Execute the calls of an XML-RPC request.
@@ -52,6 +54,7 @@ public struct ServiceRequest: Equatable, Sendable {
         let nodeRequest: ClientRequest?
         let waits: Bool
         let knownTag: String?
+        let requiredTag: String?
         let unknownParameters: [String]
         let operations: [Result<ServiceRequest, HTTPProblem>]
     }
@@ -72,6 +75,8 @@ public struct ServiceRequest: Equatable, Sendable {
     public var waits: Bool { fields[0].waits }
     /// The entity tag that the client has. A response with the same tag is not sent again.
     public var knownTag: String? { fields[0].knownTag }
+    /// The `If-Match` of a read.
+    public var requiredTag: String? { fields[0].requiredTag }
     /// Unknown parameter names.
     public var unknownParameters: [String] { fields[0].unknownParameters }
     /// The operations of a bulk, or why they are invalid; empty for other requests.
@@ -80,13 +85,15 @@ public struct ServiceRequest: Equatable, Sendable {
     public init(
         _ message: ServiceMessage, service: UInt8, keyedCommand: ServiceMessage? = nil,
         nodeRequest: ClientRequest?, waits: Bool = false, knownTag: String? = nil,
+        requiredTag: String? = nil,
         unknownParameters: [String] = []
     ) {
         fields = [
             Fields(
                 message: message, service: service, keyedCommand: keyedCommand,
                 nodeRequest: nodeRequest, waits: waits,
-                knownTag: knownTag, unknownParameters: unknownParameters, operations: [])
+                knownTag: knownTag, requiredTag: requiredTag, unknownParameters: unknownParameters,
+                operations: [])
         ]
     }
 
@@ -101,6 +108,7 @@ public struct ServiceRequest: Equatable, Sendable {
             Fields(
                 message: message, service: Bulk.service, keyedCommand: nil,
                 nodeRequest: .service(message, request: nil), waits: false, knownTag: nil,
+                requiredTag: nil,
                 unknownParameters: [], operations: operations)
         ]
     }

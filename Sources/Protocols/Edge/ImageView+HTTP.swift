@@ -2,10 +2,15 @@ extension ImageView {
     /// The response head for the image or a range of it, and the range of bytes to send.
     /// `known` is the value of `If-None-Match`.
     public func head(range text: String?, known: String?) -> (HTTPResponse, Range<UInt64>) {
+        head(range: text, known: known, ifMatch: nil, ifRange: nil)
+    }
+
+    func head(range text: String?, known: String?, ifMatch: String?, ifRange: String?) -> (
+        HTTPResponse, Range<UInt64>
+    ) {
         let tag = "\"\(String(tag, radix: 16))\""
-        // The client may send a list of tags, and a proxy may put `W/` before them.
-        if let known, known == "*" || known.contains(tag) {
-            return (HTTPResponse(HTTPStatus(304), fields: ["ETag": tag], body: []), 0..<0)
+        if let response = HTTPResponse.conditional(on: tag, ifMatch: ifMatch, ifNoneMatch: known) {
+            return (response, 0..<0)
         }
         let name = fileName
         let type = Self.mediaType(of: name)
@@ -19,7 +24,10 @@ extension ImageView {
                 "X-Content-Type-Options": "nosniff", "Content-Disposition": disposition,
             ])
         var range = 0..<length
-        if let text, text.hasPrefix("bytes="), !text.contains(",") {
+        // A date or a weak tag in `If-Range` never matches (RFC 9110, 13.1.5).
+        if let text, ifRange ?? tag == tag, text.lowercased().hasPrefix("bytes="),
+            !text.contains(",")
+        {
             let parts = text.dropFirst(6).split(separator: "-", omittingEmptySubsequences: false)
             let (first, last) = (
                 parts.first.flatMap { UInt64($0) }, parts.last.flatMap { UInt64($0) }

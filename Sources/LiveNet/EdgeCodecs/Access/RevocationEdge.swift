@@ -13,43 +13,53 @@ public enum RevocationEdge: ServiceEdge {
     public static let routes = [
         HTTPRoute(
             "access.list", .get, "/access/revoked", "List the revoked callers",
-            responses: [
-                HTTPResponseSpec(200, "all of them", #"{"revoked": [{"name": "web/ann"}]}"#)
-            ]
+            responses: [.ok("all of them", ["revoked": .array(revocation, "The revocations.")])]
         ) { _ in ServiceMessage(Revocations.self, "", query: Nothing()) },
         HTTPRoute(
             "access.revoke", .post, "/access/revoked/{name}",
             "Revoke the tokens of a user, as web/ann, or of a whole issuer, as web",
-            [
-                "issued_before":
-                    "now, or seconds since 1970: only tokens whose iat is not later, or missing"
-            ], body: .ignored
-        ) { request throws(HTTPProblem) in
-            try checkName(request.key)
-            return ServiceMessage(Revocations.self, request.key, command: try revocation(request))
+            path: [caller], query: [issuedBefore], body: .optional([]), responses: [done]
+        ) { request in
+            let command = request[issuedBefore].map {
+                RevocationCommand.revokeIssued(before: $0 ?? .now)
+            }
+            return ServiceMessage(Revocations.self, request[caller], command: command ?? .revoke)
         },
         HTTPRoute(
             "access.allow", .delete, "/access/revoked/{name}", "Lift a revocation",
-            responses: [
-                HTTPResponseSpec(200, "done"), HTTPResponseSpec(404, "they were not revoked"),
-            ]
+            responses: [done, HTTPResponseSpec(404, "they were not revoked")]
         ) { ServiceMessage(Revocations.self, $0.key, command: RevocationCommand.allow) },
     ]
 
-    private static func revocation(
-        _ request: RouteRequest
-    ) throws(HTTPProblem) -> RevocationCommand {
-        guard let text = request["issued_before"] else { return .revoke }
-        let now = WallTime.now
-        if text == "now" { return .revokeIssued(before: now) }
-        let latest = Double(now.milliseconds + Access.leeway.milliseconds) / 1_000
-        guard let seconds = Double(text), (0...latest).contains(seconds) else {
-            throw .invalid(
-                "issued_before",
-                "issued_before must be now, or a time in the past in seconds since 1970.")
-        }
-        return .revokeIssued(before: WallTime(milliseconds: Int64((seconds * 1_000).rounded())))
-    }
+    private static let caller = Field(
+        required: "name",
+        .reference.map { name, _ throws(HTTPProblem) in
+            try checkName(name)
+            return name
+        }, "An issuer, or an issuer and a user. Write the slash as `%2F`.")
+    /// Nil stands for now.
+    private static let issuedBefore = Field(
+        "issued_before",
+        FieldType<WallTime?>(.string, "now, or a time in the past in seconds since 1970") {
+            raw throws(HTTPProblem) in
+            let text = try raw.text()
+            guard text != "now" else { return nil }
+            guard let seconds = Double(text), seconds >= 0 else {
+                throw raw.invalid("is not a number of seconds")
+            }
+            let latest = Double(WallTime.now.milliseconds + Access.leeway.milliseconds) / 1_000
+            guard seconds <= latest else {
+                throw raw.invalid("is in the future, or in milliseconds")
+            }
+            return WallTime(milliseconds: Int64((seconds * 1_000).rounded()))
+        }.example("now"),
+        "`now`, or seconds since 1970. Tokens whose `iat` is later stay valid.")
+
+    private static let done = HTTPResponseSpec.ok("it is recorded", ["status": .status("done")])
+    private static let revocation = Schema.object([
+        "name": .string("An issuer, or an issuer and a user."),
+        "issued_before": .time("Tokens that were issued later are valid.").optional,
+    ])
 
     /// Throws if no caller can have this name, regardless of the configured issuers.
     private static func checkName(_ name: String) throws(HTTPProblem) {

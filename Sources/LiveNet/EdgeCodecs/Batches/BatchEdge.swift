@@ -19,14 +19,18 @@ public enum BatchEdge: ServiceEdge {
         HTTPRoute(
             "batch", .post, "/batch",
             "Do several operations or none",
-            body: .object(
-                #"{"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}"#),
+            body: .object([operations], example: OperationList.example),
             responses: [
-                HTTPResponseSpec(200, "all is done", #"{"status": "all done", "answers": [{}]}"#),
+                .ok(
+                    "all is done",
+                    [
+                        "status": .status("all done"),
+                        "answers": .array(.any, "The body of each operation's response."),
+                    ]),
                 HTTPResponseSpec(409, "nothing was done: an operation failed"),
-                HTTPResponseSpec(422, "the Idempotency-Key came with another request"),
-            ], request: commands)
+            ], isShareable: true, handler: commands)
     ]
+    private static let operations = OperationList.field(limit: Batch.maximumCount)
 
     /// The maximum number of operations in a batch that acquire locks or receive messages
     /// (`Batch.isValid`).
@@ -34,23 +38,13 @@ public enum BatchEdge: ServiceEdge {
 
     private static func commands(_ batchRequest: RouteRequest) throws(HTTPProblem) -> ServiceMessage
     {
-        try batchRequest.parseObject("{\"operations\": [...]}")
-        let reader = batchRequest.reader
-        let texts = reader.map("operations") { reader.rootText }
-        guard let operations = texts, !operations.isEmpty else {
-            throw HTTPProblem(
-                .badRequest, "No operations",
-                "\"operations\" must be a list of 1 to \(Batch.maximumCount) operations.")
-        }
-        guard operations.count <= Batch.maximumCount else {
-            throw HTTPProblem(
-                .badRequest, "Too many operations",
-                "A batch has at most \(Batch.maximumCount) operations, and this one has "
-                    + "\(operations.count).")
-        }
         var commands: [ServiceMessage] = []
-        for (index, operation) in operations.enumerated() {
-            commands.append(try command(operation, index, batchRequest))
+        for index in batchRequest[operations].operations.indices {
+            do throws(HTTPProblem) {
+                commands.append(try command(index, of: batchRequest))
+            } catch {
+                throw .invalid("operation", "Operation \(index): \(error.detail)")
+            }
         }
         for command in commands.compactMap(\.roomCommand) {
             try batchRequest.checkNoUserIsIgnored(unless: command.requester.user)
@@ -65,60 +59,35 @@ public enum BatchEdge: ServiceEdge {
         return ServiceMessage(Batch(commands))
     }
 
-    /// Routes one operation as if it were a separate request. Besides `method`, `path` and `body`,
-    /// it may have conditions and parameters.
-    private static func command(
-        _ text: [UInt8], _ index: Int, _ batchRequest: RouteRequest
-    ) throws(HTTPProblem) -> ServiceMessage {
-        func invalid(_ reason: String) -> HTTPProblem {
-            HTTPProblem(.badRequest, "Invalid operation", "Operation \(index): \(reason)")
+    private static func command(_ index: Int, of batch: RouteRequest) throws(HTTPProblem)
+        -> ServiceMessage
+    {
+        let list = batch[operations]
+        var request = try NestedRequest(list.operations[index], in: list.text, batch.context.reader)
+        func refusal(_ reason: String) -> HTTPProblem {
+            .invalid("operation", "\(request.title) cannot be part of a batch: \(reason).")
         }
-        var parts: [String: RequestParameter] = [:]
-        var others: [RequestParameter] = []
-        for part in RequestParameter.all(in: text) ?? [] where !part.isNull {
-            guard let name = FieldNames.spelling(of: part.name, among: ["method", "path", "body"])
-            else {
-                // `headers` holds what would be the header fields of a separate request.
-                let fields = part.name == "headers" ? RequestParameter.all(in: part.value) : nil
-                others += fields ?? [part]
-                continue
-            }
-            guard parts.updateValue(part, forKey: name) == nil else {
-                throw invalid("\"\(name)\" is there twice.")
-            }
-        }
-        let path = parts["path"]?.text ?? ""
-        guard let method = parts["method"].flatMap({ HTTPMethod(rawValue: $0.text.uppercased()) }),
-            !path.isEmpty, let target = try? HTTPTarget(path)
-        else { throw invalid("it needs a \"method\" such as POST and a \"path\".") }
-        guard target.segments.first != BulkEdge.name else { throw invalid("it is a bulk.") }
-        let request = HTTPRequest(
-            method: method, target: path, body: parts["body"]?.value ?? [])
-        let found: ServiceRequest?
-        do throws(HTTPProblem) {
-            found = try ServiceRoutes.match(
-                request, target, batchRequest.reader, others, at: batchRequest.host,
-                counting: batchRequest.counts
-            ).request
-        } catch {
-            throw invalid(error.detail)
-        }
-        guard let found, !found.message.isQuery, found.message.batch == nil else {
-            throw invalid(
-                ServiceRoutes.hint(method, target)
-                    ?? "\(method.name) \(path) changes no lock, queue or value.")
+        guard request.target.segments.first != name else { throw refusal("it is a batch itself") }
+        request.http.body = JSONScanner(request.http.body).compact(request.http.body.indices)
+        let found = try request.routed(within: batch)
+        let message = found.message
+        guard !message.isQuery else { throw refusal("it changes no lock, queue, value or room") }
+        guard message.batch == nil else {
+            throw refusal("only the whole batch can have an idempotency_key")
         }
         // A proxy that blocks `/members` would not block a batch.
-        guard found.message.service != Members.number else {
-            throw invalid("members are changed one at a time, at /members.")
+        guard message.service != Members.number else {
+            throw refusal("members are changed one at a time")
         }
-        guard Services.traits(of: found.message).maxWait == .zero else {
-            throw invalid("nothing in a batch can wait.")
+        guard Services.traits(of: message).maxWait == .zero else {
+            throw refusal("nothing in a batch can wait")
         }
-        batchRequest.ignoredNames.list += found.unknownParameters.map {
-            "operations[\(index)].\($0)"
+        guard message.service != Chat.number || list.operations.count == 1 || Bulk.accepts(message)
+        else {
+            throw refusal("a room is created or deleted by a request of its own")
         }
-        return found.message
+        batch.ignoredNames += found.unknownParameters.map { "operations[\(index)].\($0)" }
+        return message
     }
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {

@@ -15,17 +15,55 @@ public enum BulkEdge: ServiceEdge {
     public static let routes: [HTTPRoute] = [
         HTTPRoute(
             "bulk", .post, "/bulk", "Do several independent operations",
-            body: .object(
-                #"{"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}"#),
+            headers: [noKey], body: .object([operations], example: OperationList.example),
             responses: [
-                HTTPResponseSpec(
-                    200, "the response to each operation, in order",
-                    #"{"responses": [{"status": 200, "body": {}}]}"#),
-                HTTPResponseSpec(429, "the rate limit is exceeded; nothing was done"),
+                .ok(
+                    "each operation is answered",
+                    ["responses": .array(result, "The responses, in order.")]),
                 HTTPResponseSpec(501, "not all members support bulks yet; nothing was done"),
             ]
         ) { bulk throws(HTTPProblem) in try request(bulk).message }
     ]
+
+    private static let operations = OperationList.field(limit: Bulk.maximumCount)
+    private static let noKey = Field(
+        CommonFields.idempotencyKey.name,
+        .refused("Give each operation its own \"idempotency_key\"."), "")
+    private static let result = Schema.object([
+        "status": .integer("The status that a separate request would get."),
+        "headers": .map(of: .string)("`retry-after`, if the response has it.").optional,
+        "body": .any("The body of the response, or null."),
+    ])
+
+    /// Throws only if the bulk as a whole is invalid.
+    static func request(_ bulk: RouteRequest) throws(HTTPProblem) -> ServiceRequest {
+        if let name = bulk.ignoredNames.first {
+            throw .invalid(
+                "body",
+                "A bulk has only \"operations\". Give \"\(name.prefix(64))\" to each of them.")
+        }
+        let list = bulk[operations]
+        let operations = list.operations.map { members in
+            Result { () throws(HTTPProblem) in
+                guard bulk.context.counts.schedules < Bulk.maximumCount else {
+                    throw HTTPProblem(.overloaded)
+                }
+                let operation = try NestedRequest(members, in: list.text, bulk.context.reader)
+                    .routed(within: bulk)
+                if case .watch? = operation.nodeRequest {
+                    throw HTTPProblem.invalid("operation", "Nothing in a bulk can wait.")
+                }
+                // The node would refuse it too, but a signal would first make the bulk a mix.
+                guard Bulk.accepts(operation.message) else { throw separateRequestProblem }
+                return operation
+            }
+        }
+        let kinds = operations.lazy.compactMap { try? $0.get().message.isQuery }
+        guard !kinds.contains(true) || !kinds.contains(false) else {
+            throw .invalid("operations", "A bulk has either only reads or only changes.")
+        }
+        return ServiceRequest(operations: operations)
+    }
 
     /// A keyed command is sent as itself rather than as a batch, as the libraries do.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
@@ -120,7 +158,7 @@ public enum BulkEdge: ServiceEdge {
         body.text("}")
     }
 
-    static let separateRequestProblem = HTTPProblem.invalid(
+    private static let separateRequestProblem = HTTPProblem.invalid(
         "operation", "Send this operation as a separate request.")
 
     /// Explains why the node refused an operation. Its route has accepted it, so an invalid one has

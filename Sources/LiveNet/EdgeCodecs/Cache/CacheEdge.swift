@@ -10,70 +10,87 @@ public enum CacheEdge: ServiceEdge {
 
     public static let routes = [
         HTTPRoute(
-            "cache.get", .get, "/cache/{key}", "Read a value", fields: HTTPRoute.readConditions,
+            "cache.get", .get, "/cache/{key}", "Read a value", headers: CommonFields.readConditions,
             responses: [
-                HTTPResponseSpec(
-                    200, "the value",
-                    #"{"key": "page", "data": null, "source": "cache (LRU)", "version": 17}"#,
-                    fields: ["ETag", "Age"]),
-                HTTPResponseSpec(304, "the value still matches If-None-Match", type: nil),
-                HTTPResponseSpec(404, "there is no value"),
-            ]
+                .ok(
+                    "the value",
+                    versioned + [
+                        "data": .any("The value."),
+                        "cache_state": .string("Always `S`, for clients of older systems."),
+                        "source": .string(
+                            "`cache (LRU)` if the node answered without asking another one."),
+                    ], headers: CommonFields.entityTag + CommonFields.age),
+                CommonFields.notModified, HTTPResponseSpec(404, "there is no value"),
+                CommonFields.conditionFailed,
+            ], isShareable: true
         ) { .cached($0.key) },
         HTTPRoute(
-            "cache.set", .post, "/cache/{key}", "Write a value",
-            ["ttl": "the value ends after so many seconds; never if missing"],
-            fields: HTTPRoute.writeConditions, body: .object(#"{"data": "any JSON value"}"#),
+            "cache.set", .post, "/cache/{key}", "Write a value", query: [lifetime],
+            headers: CommonFields.writeConditions,
+            body: .object([data], example: #"{"data": "any JSON value"}"#),
             responses: [
-                HTTPResponseSpec(
-                    200, "it is written",
-                    #"{"status": "data updated", "key": "page", "new_data": null, "version": 17}"#,
-                    fields: ["ETag"]),
-                HTTPResponseSpec(412, "the condition is not met", fields: ["ETag"]),
-            ], request: write),
+                .ok(
+                    "it is written",
+                    versioned + [
+                        "status": .status("data updated"), "new_data": .any("The value."),
+                        "cache_state": .string("Always `M`, for clients of older systems."),
+                    ], headers: CommonFields.entityTag), CommonFields.conditionFailed,
+            ], isShareable: true
+        ) {
+            .cache($0.key, .put($0[data], ifVersion: $0[CommonFields.ifMatch], life: $0[lifetime]))
+        },
         HTTPRoute(
             "cache.delete", .delete, "/cache/{key}", "Delete a value",
-            fields: HTTPRoute.writeConditions,
+            headers: CommonFields.writeConditions,
             responses: [
-                HTTPResponseSpec(
-                    200, "there is no value now", #"{"status": "data deleted", "key": "page"}"#),
-                HTTPResponseSpec(404, "there was none"),
-                HTTPResponseSpec(412, "the condition is not met", fields: ["ETag"]),
-            ]
-        ) { request throws(HTTPProblem) in
-            try request.expectNoBody()
-            return .cache(request.key, .remove(ifVersion: try request.expectedVersion()))
-        },
+                .ok("there is no value now", ["status": .status("data deleted"), "key": key]),
+                HTTPResponseSpec(404, "there was none"), CommonFields.conditionFailed,
+            ], isShareable: true
+        ) { .cache($0.key, .remove(ifVersion: $0[CommonFields.ifMatch])) },
         HTTPRoute(
             "cache.invalidate", .post, "/cache/invalidate/{key}",
             "For clients of older systems: no copy is ever out of date here, so nothing is dropped",
-            body: .ignored
+            body: .ignored,
+            responses: [
+                .ok("the copy is current", ["status": .status("cache invalidated"), "key": key])
+            ]
         ) { ServiceMessage(Cache.self, $0.key, query: CacheQuery.invalidation) },
         HTTPRoute(
             "cache.increment", .post, "/cache/{key}/increment",
-            "Add to an integer; a missing value counts as 0",
-            [
-                "by": "the amount, which may be negative; 1 if missing",
-                "ttl": "if this creates the value, it ends after so many seconds; never if missing",
-            ],
+            "Add to an integer; a missing value counts as 0", query: [amount, firstLifetime],
             responses: [
-                HTTPResponseSpec(
-                    200, "the new value", #"{"key": "visits", "data": 3, "version": 17}"#,
-                    fields: ["ETag"]),
+                .ok(
+                    "the new value",
+                    versioned + ["data": .integer("The sum."), "ttl": expiry.optional],
+                    headers: CommonFields.entityTag),
                 HTTPResponseSpec(409, "the value is not an integer, or the sum would overflow"),
-            ]
-        ) { request throws(HTTPProblem) in
-            try request.expectNoBody()
-            let amount = try request.number("by", 1, Int.min...Int.max)
-            return .cache(request.key, .increment(by: amount, life: try lifetime(request)))
-        },
+            ], isShareable: true
+        ) { .cache($0.key, .increment(by: $0[amount], life: $0[firstLifetime])) },
         HTTPRoute(
-            "cache.list", .get, "/cache", "All keys, without their values",
-            ["after": "begin with this key"]
-        ) {
-            ServiceMessage(Cache.self, $0["after"] ?? "", query: CacheQuery.list)
-        },
+            "cache.list", .get, "/cache", "List the keys, without their values",
+            query: [CommonFields.after],
+            responses: [
+                .ok("one page", ["values": .array(summary, "The keys, in order."), "next": .next])
+            ]
+        ) { ServiceMessage(Cache.self, $0[CommonFields.after] ?? "", query: CacheQuery.list) },
     ]
+
+    private static let data = Field(
+        required: "data", .json(maxBytes: Cache.maxValueBytes).null(means: Array("null".utf8)),
+        "The value.")
+    private static let lifetimes = FieldType.seconds(Cache.minLifetime...Cache.maxLifetime)
+    private static let lifetime = Field(
+        "ttl", lifetimes, "Seconds until the value expires. Without it, the value stays.")
+    private static let firstLifetime = Field(
+        "ttl", lifetimes, "If this request creates the value: seconds until it expires.")
+    private static let amount = Field(
+        "by", .integer(Int.min...Int.max), default: 1, "The amount, which may be negative.")
+
+    private static let key = Schema.string("The key of the value.")
+    private static let expiry = Schema.number("Seconds until the value expires, if it does.")
+    private static let versioned: Schema.Properties = ["key": key, "version": CommonFields.version]
+    private static let summary = Schema.object(
+        versioned + ["bytes": .integer("The size of the value."), "expires_in": expiry.nullable])
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         switch message.command(to: Cache.self) {
@@ -91,24 +108,6 @@ public enum CacheEdge: ServiceEdge {
             HTTPRequest(.get, "cache", query: ["after": message.key.unlessEmpty])
         case nil: HTTPRequest(.get, "cache", message.key)
         }
-    }
-
-    private static func write(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        try request.parseObject("{\"data\": ...}")
-        guard let value = request.reader.text("data") else {
-            throw HTTPProblem(
-                .badRequest, "No data", "The body must be {\"data\": ...} with any JSON value.")
-        }
-        guard value.count <= Cache.maxValueBytes else {
-            throw HTTPProblem(HTTPStatus(413), "Too large", "A value has at most 1 MiB.")
-        }
-        let lifetime = try lifetime(request)
-        return .cache(
-            request.key, .put(value, ifVersion: try request.expectedVersion(), life: lifetime))
-    }
-
-    private static func lifetime(_ request: RouteRequest) throws(HTTPProblem) -> Interval? {
-        try request.seconds("ttl", .zero, Cache.minLifetime...Cache.maxLifetime).unlessZero
     }
 
     /// The value, the result of a change, or 412 with the current version.

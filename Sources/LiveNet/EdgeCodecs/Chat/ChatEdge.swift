@@ -26,238 +26,241 @@ public enum ChatEdge: ServiceEdge {
         return problem
     }
 
-    private static let actingUser = "the acting user; the token's sub if missing"
-    private static let epoch = "the epoch of the numbers; the current one if missing"
-    private static let paging: KeyValuePairs = [
-        "username": actingUser, "after": "the next of the previous page",
-        "limit": "at most this many, up to 1,000",
-    ]
+    private typealias Fields = RoomFields
+    private static let inRoom: [AnyField] = [Fields.room]
+    private static let inMessage: [AnyField] = [Fields.room, Fields.sequence]
+    private static let reading = [Fields.actingUser] + Fields.reads
+    private static let paging = [CommonFields.after, Fields.listLimit] + reading
     private static let noRoom = HTTPResponseSpec(404, "there is no such room")
     private static let noMessage = HTTPResponseSpec(404, "there is no such room or message")
     private static let foreign = HTTPResponseSpec(409, "another cluster hosts the room")
     private static let closed = HTTPResponseSpec(
         409, "the room is closed, or another cluster hosts it")
     private static let notPrivate = HTTPResponseSpec(409, "the room is not private")
-    private static let room =
-        #"{"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "#
-        + #""member_count": 0, "admin_node": "node1", "private": false, "#
-        + #""last_sequence_number": 0, "revision": 0}"#
+
+    private static func done(_ meaning: String, _ status: String, _ more: Schema.Properties = [:])
+        -> HTTPResponseSpec
+    {
+        .ok(meaning, ["room_id": RoomSchemas.id, "status": .status(status)] + more)
+    }
 
     private static let roomRoutes = [
         HTTPRoute(
             "room.create", .post, "/rooms", "Create a room",
             body: .object(
-                #"{"room_name": "tea", "creator_id": "ann", "description": "", "private": true, "#
-                    + #""users": ["ann"]}"#),
+                [
+                    Fields.roomName, Fields.creator, Fields.description, Fields.isPrivate,
+                    Fields.users,
+                ],
+                example: #"{"room_name": "tea", "creator_id": "ann"}"#),
             responses: [
-                HTTPResponseSpec(201, "the new room", room, fields: ["Location"]),
+                HTTPResponseSpec(
+                    201, "the new room", RoomSchemas.room,
+                    headers: ["Location": .string("The path of the room.")]),
                 HTTPResponseSpec(409, "the name is taken; room_id names the room"),
                 HTTPResponseSpec(429, "ROOM_LIMIT is reached"),
             ]
         ) { request throws(HTTPProblem) in try request.roomCreation() },
         HTTPRoute(
-            "room.list", .get, "/rooms", "The rooms that the acting user may read",
-            [
-                "name": "only the room with this name", "username": actingUser,
-                "after": "the next of the previous page", "limit": "at most this many, up to 1,000",
-            ],
-            responses: [HTTPResponseSpec(200, "a page of rooms", #"{"rooms": [{}], "next": null}"#)]
+            "room.list", .get, "/rooms", "List the rooms that the acting user may read",
+            query: [Fields.wantedName] + paging, responses: [.ok("one page", RoomSchemas.rooms)]
         ) { request throws(HTTPProblem) in
-            try request.chatQuery(.rooms(name: request["name"], try request.paging()), key: "")
+            let subject = ChatQuery.Subject.rooms(name: request[Fields.wantedName], request.paging)
+            return .room("", query: ChatQuery(subject, by: try request.actingUser()))
         },
         HTTPRoute(
-            "room.get", .get, "/rooms/{room}", "Describe a room", ["username": actingUser],
-            responses: [HTTPResponseSpec(200, "the room", room), noRoom, foreign]
-        ) { request throws(HTTPProblem) in try request.chatQuery(.room) },
+            "room.get", .get, "/rooms/{room}", "Describe a room", path: inRoom, query: reading,
+            responses: [HTTPResponseSpec(200, "the room", RoomSchemas.room), noRoom, foreign]
+        ) { request throws(HTTPProblem) in try request.roomQuery(.room) },
         HTTPRoute(
             "room.delete", .delete, "/rooms/{room}", "Delete a room with its history",
-            ["username": actingUser],
+            path: inRoom, query: [Fields.actingUser],
             responses: [
-                HTTPResponseSpec(200, "it is gone", #"{"room_id": "", "status": "room deleted"}"#),
-                noRoom,
+                done("it is gone", "room deleted"), noRoom,
                 HTTPResponseSpec(409, "it is closed or being deleted, or another cluster hosts it"),
             ]
         ) { request throws(HTTPProblem) in try request.roomCommand(.deleteRoom) },
         HTTPRoute(
             "room.close", .post, "/rooms/{room}/close",
             "Make a room read-only; a moderator can still delete it and its messages",
-            ["username": actingUser],
-            responses: [
-                HTTPResponseSpec(200, "it is closed", #"{"room_id": "", "status": "room closed"}"#),
-                noRoom, foreign,
-            ]
+            path: inRoom, query: [Fields.actingUser],
+            responses: [done("it is closed", "room closed"), noRoom, foreign]
         ) { request throws(HTTPProblem) in try request.roomCommand(.setClosed(true)) },
         HTTPRoute(
             "room.reopen", .post, "/rooms/{room}/reopen", "Reopen a closed room",
-            ["username": actingUser],
-            responses: [
-                HTTPResponseSpec(200, "it is open", #"{"room_id": "", "status": "room reopened"}"#),
-                noRoom, foreign,
-            ]
+            path: inRoom, query: [Fields.actingUser],
+            responses: [done("it is open", "room reopened"), noRoom, foreign]
         ) { request throws(HTTPProblem) in try request.roomCommand(.setClosed(false)) },
     ]
 
-    private static let shortLimit = "at most this many, up to 100; 50 if missing"
-    private static let page = HTTPResponseSpec(
-        200, "the page",
-        #"{"room_id": "", "messages": [{}], "has_more": false, "history_from": 1, "#
-            + #""last_sequence_number": 1, "revision": 0}"#)
+    private static let page = HTTPResponseSpec.ok("one page", RoomSchemas.page)
 
     private static let messageRoutes = [
         HTTPRoute(
             "room.publish", .post, "/rooms/{room}/messages", "Send a message without joining",
+            path: inRoom,
             body: .object(
-                #"{"username": "ann", "content": "hello", "data": {}, "client_message_id": "a1", "#
-                    + #""mark_read": false}"#),
+                [
+                    Fields.sender, Fields.content, Fields.data, Fields.clientMessageID,
+                    Fields.marksRead,
+                ],
+                example: #"{"username": "ann", "content": "hello"}"#),
             responses: [
-                HTTPResponseSpec(
-                    201, "it is in the history",
-                    #"{"room_id": "", "message_id": "", "sequence_number": 1, "timestamp": ""}"#),
-                noRoom, closed,
+                HTTPResponseSpec(201, "it is in the history", .object(RoomSchemas.sent)), noRoom,
+                closed,
                 HTTPResponseSpec(422, "the client_message_id belongs to another message"),
-            ]
-        ) { request throws(HTTPProblem) in try request.publication() },
+            ], isShareable: true
+        ) { request throws(HTTPProblem) in
+            try request.roomCommand(
+                .publish(
+                    content: request[Fields.content], data: request[Fields.data],
+                    clientMessageID: request[Fields.clientMessageID]))
+        },
         HTTPRoute(
             "room.history", .get, "/rooms/{room}/messages", "A page of messages, oldest first",
-            [
-                "before": "only messages below this sequence number",
-                "after": "the oldest messages above this sequence number; else the newest",
-                "limit": "at most this many, up to 200; 50 if missing", "username": actingUser,
-                "epoch": epoch,
-            ],
+            path: inRoom,
+            query: [Fields.before, Fields.after, Fields.historyLimit, Fields.rangeEpoch] + reading,
             responses: [page, noRoom, foreign]
-        ) { request throws(HTTPProblem) in try request.chatQuery(.history(try request.range())) },
+        ) { request throws(HTTPProblem) in try request.roomQuery(.history(request.historyRange)) },
         HTTPRoute(
             "room.message", .get, "/rooms/{room}/messages/{sequence_number}",
-            "One message as it is now, also if it is deleted",
-            ["username": actingUser, "epoch": epoch],
+            "One message as it is now, also if it is deleted", path: inMessage,
+            query: reading + [Fields.epoch],
             responses: [
-                HTTPResponseSpec(
-                    200, "the message",
-                    #"{"message_id": "", "room_id": "", "username": "ann", "content": "hello", "#
-                        + #""sequence_number": 1, "timestamp": ""}"#),
-                noMessage, foreign,
-            ]
-        ) { request throws(HTTPProblem) in
-            try request.chatQuery(.message(try request.sequenceInPath()))
-        },
+                HTTPResponseSpec(200, "the message", RoomSchemas.message), noMessage, foreign,
+            ], isShareable: true
+        ) { request throws(HTTPProblem) in try request.roomQuery(.message(request.sequence)) },
         HTTPRoute(
             "room.changes", .get, "/rooms/{room}/changes",
             "A page of edited and deleted messages, by the revision of their last change",
-            [
-                "revision": "only changes after this one; while has_more, pass the last message's",
-                "limit": shortLimit, "username": actingUser, "epoch": epoch,
-            ], responses: [page, noRoom, foreign]
-        ) { request throws(HTTPProblem) in try request.chatQuery(try request.changes()) },
+            path: inRoom,
+            query: [Fields.revision, Fields.shortLimit, Fields.epoch] + reading,
+            responses: [page, noRoom, foreign]
+        ) { request throws(HTTPProblem) in
+            try request.roomQuery(
+                .changes(
+                    after: request.inEpoch(request[Fields.revision]),
+                    limit: request[Fields.shortLimit]))
+        },
         HTTPRoute(
             "room.edit", .patch, "/rooms/{room}/messages/{sequence_number}",
-            "Edit a message; a missing field stays, and data: null removes the data",
-            ["epoch": epoch],
-            body: .object(#"{"username": "ann", "content": "hello", "data": {}}"#),
-            responses: [
-                HTTPResponseSpec(
-                    200, "it is edited",
-                    #"{"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "#
-                        + #""edited_at": "", "remote_copies": false}"#),
-                noMessage, closed,
-            ]
+            "Change the content of a message, its data, or both", path: inMessage,
+            query: [Fields.epoch],
+            body: .object(
+                [Fields.actingUser, Fields.newContent, Fields.newData],
+                example: #"{"username": "ann", "content": "hello"}"#),
+            responses: [.ok("it is edited", RoomSchemas.change), noMessage, closed],
+            isShareable: true
         ) { request throws(HTTPProblem) in try request.messageEdit() },
         HTTPRoute(
             "room.deleteMessage", .delete, "/rooms/{room}/messages/{sequence_number}",
-            "Erase the content and data of a message", ["username": actingUser, "epoch": epoch],
-            responses: [
-                HTTPResponseSpec(
-                    200, "it is deleted",
-                    #"{"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "#
-                        + #""remote_copies": false}"#),
-                noMessage, closed,
-            ]
+            "Erase the content and data of a message", path: inMessage,
+            query: [Fields.actingUser, Fields.epoch],
+            responses: [.ok("it is deleted", RoomSchemas.change), noMessage, closed],
+            isShareable: true
         ) { request throws(HTTPProblem) in
-            try request.roomCommand(.deleteMessage(sequence: try request.sequenceInPath()))
+            try request.roomCommand(.deleteMessage(sequence: request.sequence))
         },
         HTTPRoute(
             "room.markRead", .put, "/rooms/{room}/read", "Move a user's read position forward",
-            ["epoch": epoch], body: .object(#"{"username": "ann", "sequence_number": 1}"#),
-            responses: [
-                HTTPResponseSpec(
-                    200, "the position",
-                    #"{"room_id": "", "username": "ann", "read_sequence_number": 1, "#
-                        + #""last_sequence_number": 1, "unread_count": 0}"#),
-                noRoom, foreign,
-            ]
-        ) { request throws(HTTPProblem) in try request.readMark() },
+            path: inRoom, query: [Fields.epoch],
+            body: .object(
+                [Fields.sender, Fields.sequence],
+                example: #"{"username": "ann", "sequence_number": 1}"#),
+            responses: [.ok("the position", RoomSchemas.position), noRoom, foreign],
+            isShareable: true
+        ) { request throws(HTTPProblem) in
+            try request.roomCommand(.markRead(sequence: request.sequence))
+        },
     ]
 
     private static let signal = HTTPBody.object(
-        #"{"username": "ann", "name": "typing", "data": {}}"#)
+        [Fields.sender, Fields.signalName, Fields.data],
+        example: #"{"username": "ann", "name": "typing"}"#)
     private static let signalSent = HTTPResponseSpec(
-        202, "it is delivered at most once", #"{"status": "signal sent"}"#)
+        202, "it is delivered at most once", .object(["status": .status("signal sent")]))
 
     private static let userRoutes = [
         HTTPRoute(
-            "room.members", .get, "/rooms/{room}/members", "The users who have joined a room",
-            paging,
+            "room.members", .get, "/rooms/{room}/members", "List the users who have joined a room",
+            path: inRoom, query: paging,
             responses: [
-                HTTPResponseSpec(
-                    200, "a page of names",
-                    #"{"room_id": "", "members": ["ann"], "member_count": 1, "next": null}"#),
+                .ok(
+                    "one page",
+                    [
+                        "room_id": RoomSchemas.id, "members": .strings("Their names."),
+                        "member_count": .integer("Their number, on all pages."), "next": .next,
+                    ]),
                 noRoom, foreign,
             ]
-        ) { request throws(HTTPProblem) in try request.chatQuery(.members(try request.paging())) },
+        ) { request throws(HTTPProblem) in try request.roomQuery(.members(request.paging)) },
         HTTPRoute(
-            "room.users", .get, "/rooms/{room}/users", "The users of a private room", paging,
+            "room.users", .get, "/rooms/{room}/users", "List the users of a private room",
+            path: inRoom, query: paging,
             responses: [
-                HTTPResponseSpec(
-                    200, "a page of names", #"{"room_id": "", "users": ["ann"], "next": null}"#),
-                noRoom, notPrivate,
+                .ok(
+                    "one page",
+                    [
+                        "room_id": RoomSchemas.id, "users": .strings("Their names."), "next": .next,
+                        "roles": .map(of: RoomSchemas.role)(
+                            "The role of each of them who is not an editor."
+                        ).optional,
+                    ]), noRoom, notPrivate,
             ]
-        ) { request throws(HTTPProblem) in try request.chatQuery(.users(try request.paging())) },
+        ) { request throws(HTTPProblem) in try request.roomQuery(.users(request.paging)) },
         HTTPRoute(
             "room.addUser", .put, "/rooms/{room}/users/{user}",
             "Add a user to a private room, or change their role",
-            [
-                "role":
-                    "reader, poster (no edits or deletions) or editor; if missing, unchanged, or editor for a new user",
-                "username": actingUser,
-            ],
+            path: [Fields.room, Fields.newUser], query: [Fields.role, Fields.actingUser],
             responses: [
-                HTTPResponseSpec(
-                    200, "the user is on the list",
-                    #"{"room_id": "", "user": "ann", "status": "user added"}"#), noRoom, notPrivate,
-            ]
-        ) { request throws(HTTPProblem) in try request.roomCommand(try request.addition()) },
+                done(
+                    "the user is on the list", "user added",
+                    [
+                        "user": RoomSchemas.user,
+                        "role": RoomSchemas.role("The role that you sent.").optional,
+                    ]),
+                noRoom, notPrivate,
+            ], isShareable: true
+        ) { request throws(HTTPProblem) in
+            let user = request[Fields.newUser]
+            return try request.roomCommand(
+                request[Fields.role].map { .setRole(user, $0) } ?? .addUser(user))
+        },
         HTTPRoute(
             "room.removeUser", .delete, "/rooms/{room}/users/{user}",
             "Remove a user from a private room, and end the delivery to that user",
-            ["username": actingUser],
+            path: inRoom, query: [Fields.actingUser],
             responses: [
-                HTTPResponseSpec(
-                    200, "the user is not on the list",
-                    #"{"room_id": "", "user": "ann", "status": "user removed"}"#), noRoom,
-                notPrivate,
-            ]
+                done("the user is not on the list", "user removed", ["user": RoomSchemas.user]),
+                noRoom, notPrivate,
+            ],
+            isShareable: true
         ) { request throws(HTTPProblem) in try request.roomCommand(.removeUser(request.item)) },
         HTTPRoute(
             "room.signal", .post, "/rooms/{room}/signals", "Send a transient event to a room",
-            body: signal, responses: [signalSent, noRoom, closed]
-        ) { request throws(HTTPProblem) in try request.signal(to: .room(try request.room())) },
+            path: inRoom, headers: [CommonFields.undocumentedKey], body: signal,
+            responses: [signalSent, noRoom, closed]
+        ) { request throws(HTTPProblem) in try request.signal(to: .room(request[Fields.room])) },
         HTTPRoute(
             "user.signal", .post, "/users/{user}/signals",
-            "Send a transient event to all connections of a user", body: signal,
+            "Send a transient event to all connections of a user",
+            path: [Fields.newUser], headers: [CommonFields.undocumentedKey], body: signal,
             responses: [signalSent]
-        ) { request throws(HTTPProblem) in try request.signal(to: .user(request.key)) },
+        ) { request throws(HTTPProblem) in try request.signal(to: .user(request[Fields.newUser])) },
         HTTPRoute(
             "user.inbox", .get, "/users/{user}/inbox",
-            "The rooms that a user may read, by latest message, each with last_message and unread_count",
-            [
-                "prefix": "only rooms whose names begin with this",
-                "after": "the next of the previous page", "limit": shortLimit,
+            "List the rooms that a user may read, by latest message, each with last_message and unread_count",
+            query: [
+                Fields.prefix, Fields.inboxPosition, Fields.shortLimit,
+                Fields.consistency("An inbox is never stale."), Fields.noIndex,
             ],
-            responses: [
-                HTTPResponseSpec(
-                    200, "a page of rooms; those without messages are last",
-                    #"{"rooms": [{}], "next": null}"#)
-            ]
-        ) { request throws(HTTPProblem) in try request.inbox() },
+            responses: [.ok("one page; rooms without messages are last", RoomSchemas.rooms)]
+        ) { request in
+            let paging = Paging(
+                after: request[Fields.inboxPosition], limit: request[Fields.shortLimit])
+            return .room(
+                "",
+                query: ChatQuery(.inbox(prefix: request[Fields.prefix], paging), by: request.key))
+        },
     ]
 }

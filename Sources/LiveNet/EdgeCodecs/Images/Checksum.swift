@@ -4,6 +4,7 @@ import COpenSSL
 public final class Checksum {
     /// The algorithms, as tus names them.
     public static let names = ["sha1", "sha256", "md5"]
+    static let fieldName = "Upload-Checksum"
 
     private let expected: [UInt8]
     private let context: OpaquePointer
@@ -27,14 +28,9 @@ public final class Checksum {
         self.context = context
     }
 
-    /// Reads a request's `Upload-Checksum`; nil if it has none.
-    public static func read(_ fields: HTTPFields) throws(HTTPProblem) -> Checksum? {
-        guard let text = fields["upload-checksum"] else { return nil }
-        guard let checksum = Checksum(text) else {
-            throw .invalid(
-                "Upload-Checksum", "It is one of \(names), and the checksum in Base64.")
-        }
-        return checksum
+    /// The checksum of a request that its route has accepted; nil if it has none.
+    public convenience init?(in fields: HTTPFields) {
+        self.init(fields.values(spelled: HTTPFields.Spelling(Self.fieldName)).first ?? "")
     }
 
     deinit { EVP_MD_CTX_free(context) }

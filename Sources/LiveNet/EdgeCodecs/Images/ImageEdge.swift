@@ -17,56 +17,6 @@ public enum ImageEdge: ServiceEdge {
     /// The version of tus that the server supports.
     public static let version = "1.0.0"
 
-    public static let routes = [
-        HTTPRoute(
-            "image.begin", .post, "/images",
-            "Begin a tus 1.0 upload; the first bytes may come with it",
-            fields: [
-                "Upload-Length": "how many bytes the image has",
-                "Upload-Metadata": "filename and parley-room, with values in Base64. parley-room "
-                    + "is the ID of a room whose readers may download the image, and with which it "
-                    + "is deleted",
-                "Upload-Checksum": "of the bytes in the body: sha256 and the checksum in Base64",
-            ], body: .bytes(bytesType),
-            responses: [
-                HTTPResponseSpec(
-                    201, "the upload is begun",
-                    fields: ["Location", "Upload-Offset", "Upload-Expires"], type: nil),
-                HTTPResponseSpec(404, "this cluster has no such room"),
-                HTTPResponseSpec(409, "the room is closed"),
-                HTTPResponseSpec(413, "the image is too large"),
-                HTTPResponseSpec(415, "the body has another type"),
-            ], request: create),
-        HTTPRoute(
-            "image.progress", .head, "/images/{id}", "How far an upload has come",
-            responses: [
-                HTTPResponseSpec(
-                    200, "the upload's progress",
-                    fields: [
-                        "Upload-Offset", "Upload-Length", "Upload-Metadata", "Upload-Expires",
-                    ],
-                    type: nil),
-                HTTPResponseSpec(404, "there is no such upload or image", type: nil),
-                HTTPResponseSpec(423, "the state is temporarily unknown; try again", type: nil),
-            ]
-        ) { .images(.state, $0.key) },
-        HTTPRoute(
-            "image.delete", .delete, "/images/{id}", "Delete an image, or end its upload",
-            responses: [
-                HTTPResponseSpec(204, "it is gone", type: nil),
-                HTTPResponseSpec(404, "there is none"),
-            ]
-        ) { .image($0.key, .remove) },
-        HTTPRoute(
-            "image.list", .get, "/images", "All complete images, or all unfinished uploads",
-            [
-                "after": "begin with this id; only a next of null ends the list",
-                "unfinished": "true for unfinished uploads",
-                "owner":
-                    "only those of this caller, such as web/ann, including its unfinished uploads",
-            ], request: list),
-    ]
-
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         let id = message.key
         switch message.command(to: Images.self) {
@@ -95,68 +45,6 @@ public enum ImageEdge: ServiceEdge {
     /// True if the request's content type announces image bytes. Such a body is streamed.
     public static func hasBytes(_ fields: HTTPFields) -> Bool {
         fields.mediaType == bytesType
-    }
-
-    private static func create(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        let fields = request.http.fields
-        if !hasBytes(fields) {
-            // Some clients send an empty object instead of no body.
-            guard (try? request.expectNoBody()) != nil else {
-                throw HTTPProblem(
-                    .unsupportedMediaType, "Another type",
-                    "The bytes of an image have the type \(bytesType), here and in PATCH. Forms are not "
-                        + "understood.")
-            }
-        }
-        _ = try Checksum.read(fields)
-        // Each upload gets a new id and timestamp, so a retried request would not be recognized.
-        guard fields["idempotency-key"] == nil else {
-            throw .invalid(
-                "Idempotency-Key",
-                "It cannot be used with a new upload. If the response was lost, start another one: an upload "
-                    + "that makes no progress expires after a day.")
-        }
-        guard let text = fields["upload-length"], let length = UInt64(text) else {
-            throw .invalid(
-                "Upload-Length", "Upload-Length must give the size of the image in bytes.")
-        }
-        guard length <= Images.maxLength else {
-            throw HTTPProblem(
-                .contentTooLarge, "The image is too large",
-                "An image has at most \(Images.maxLength) bytes.")
-        }
-        if hasBytes(fields), let count = fields["content-length"].flatMap({ UInt64($0) }) {
-            guard count <= length else {
-                throw .invalid(
-                    "Upload-Length", "The body has \(count) bytes, more than Upload-Length says.")
-            }
-        }
-        let metadata = fields["upload-metadata"] ?? ""
-        guard metadata.utf8.count <= 4_096, let values = NewImage.values(inMetadata: metadata)
-        else {
-            throw .invalid(
-                "Upload-Metadata",
-                "It has pairs of a name and a value in Base64, separated by commas, 4,096 bytes.")
-        }
-        let name = values["filename"] ?? values["name"] ?? ""
-        let new = NewImage(
-            length: length, name: String(name.prefix(200)), metadata: metadata, at: .now)
-        guard !new.hasInvalidRoom else {
-            throw .invalid(
-                "Upload-Metadata", "\(NewImage.roomKey) must be the ID of a room, in Base64.")
-        }
-        return .image(hexString(randomBytes(16)), .make(new))
-    }
-
-    private static func list(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        let (isUnfinished, start) = (try request.flag("unfinished"), request["after"] ?? "")
-        guard let owner = request["owner"] else {
-            return .images(isUnfinished ? .uploads : .list, start)
-        }
-        guard TextRules.hasValidNameLength(owner) else {
-            throw .invalid("owner", "It names a token's issuer and user, as in web/ann.")
-        }
-        return .images(of: owner, onlyUnfinished: isUnfinished, from: start)
     }
 
     public static func response(
@@ -267,43 +155,5 @@ public enum ImageEdge: ServiceEdge {
             "Tus-Checksum-Algorithm": Checksum.names.joined(separator: ","),
             "Tus-Max-Size": "\(Images.maxLength)",
         ]
-    }
-}
-
-extension HTTPAction {
-    /// The action for a request that uploads or downloads image bytes; nil for any other request.
-    static func ofImage(_ request: HTTPRequest) throws(HTTPProblem) -> HTTPAction? {
-        guard ImageEdge.isAddressed(by: request) else { return nil }
-        if let version = request.fields["tus-resumable"], version != ImageEdge.version,
-            request.method != .options
-        {
-            throw HTTPProblem(
-                HTTPStatus(412), "Another version",
-                "tus \(ImageEdge.version) is the only supported version.")
-        }
-        guard let target = try? HTTPTarget(request.target), target.segments.first == "images",
-            request.method == .patch || request.method == .get
-        else { return nil }
-        // A trailing slash is ignored.
-        let names = target.segments.dropFirst().filter { !$0.isEmpty }
-        guard names.count == 1, let id = names.first else { return nil }
-        guard request.method == .patch else {
-            return .download(
-                id: id, range: request.fields["range"], ifNoneMatch: request.fields["if-none-match"]
-            )
-        }
-        guard ImageEdge.hasBytes(request.fields) else {
-            throw HTTPProblem(
-                .unsupportedMediaType, "Another type",
-                "Pieces of an image have the type \(ImageEdge.bytesType).")
-        }
-        guard let text = request.fields["upload-offset"], let offset = UInt64(text) else {
-            throw .invalid(
-                "Upload-Offset",
-                "Upload-Offset must give the offset of these bytes; HEAD returns the current offset."
-            )
-        }
-        return .upload(
-            id: id, offset: offset, hasChecksum: try Checksum.read(request.fields) != nil)
     }
 }

@@ -12,111 +12,128 @@ public enum LockEdge: ServiceEdge {
     public static let routes = [
         HTTPRoute(
             "lock.acquire", .post, "/lock/{name}", "Acquire a lock",
-            [
-                "lock_type": "exclusive or shared; exclusive if missing",
-                "ttl": "the lock ends after so many seconds; 60 if missing",
-                "wait": "how many seconds to wait for it; 0 if missing",
-                "timeout": "the same as wait", "owner": "who takes it",
-            ],
+            query: [isShared, lease, wait, timeout, owner],
             responses: [
-                HTTPResponseSpec(200, "you have the lock", grantExample),
+                .ok("you have the lock", ["status": .status("lock acquired")] + grant),
                 HTTPResponseSpec(
                     409, "a deadlock, or the lease ended before the answer: ask again"),
                 HTTPResponseSpec(423, "others have it"),
             ]
-        ) { request throws(HTTPProblem) in .lock(request.key, .acquire(try options(request))) },
+        ) { request in
+            if request[owner] == "" { request.ignoredNames.append(owner.name) }
+            let options = AcquireOptions(
+                owner: request[owner] ?? "", isShared: request[isShared], lease: request[lease],
+                wait: request[wait])
+            return .lock(request.key, .acquire(options))
+        },
         HTTPRoute(
-            "lock.renew", .put, "/lock/{name}", "Renew a lock",
-            [
-                "token": "the token returned when the lock was acquired",
-                "ttl": "seconds from now on; 60 if missing",
-            ],
-            fields: tokenField,
-            responses: [HTTPResponseSpec(200, "the lock is renewed", grantExample)]
+            "lock.renew", .put, "/lock/{name}", "Renew a lock, given its token",
+            query: [token, lease], headers: [tokenHeader],
+            responses: [.ok("the lock is renewed", ["status": .status("lock renewed")] + grant)]
                 + noLongerHeld
         ) { request throws(HTTPProblem) in
-            guard let fence = try token(request) else {
+            guard let fence = request[token] else {
                 throw HTTPProblem(
                     .badRequest, "No token",
                     "Add ?token= with the token that came when the lock was acquired.")
             }
-            return .lock(request.key, .renew(fence: fence, lease: try lease(request)))
+            return .lock(request.key, .renew(fence: fence, lease: request[lease]))
         },
         HTTPRoute(
-            "lock.release", .delete, "/lock/{name}", "Release a lock",
-            ["token": "the token returned when the lock was acquired"],
-            fields: tokenField,
+            "lock.release", .delete, "/lock/{name}", "Release a lock", query: [token],
+            headers: [tokenHeader],
+            responses: [.ok("it is released", release)] + noLongerHeld, isShareable: true
+        ) { .lock($0.key, .release(fence: $0[token])) },
+        HTTPRoute(
+            "lock.get", .get, "/lock/{name}", "Who holds a lock", query: [index, changeWait],
             responses: [
-                HTTPResponseSpec(
-                    200, "it is given back",
-                    #"{"status": "lock released", "lock_name": "report", "released_by": "ann", "granted_to": []}"#
-                )
-            ] + noLongerHeld
-        ) { request throws(HTTPProblem) in .lock(request.key, .release(fence: try token(request)))
-        },
-        HTTPRoute(
-            "lock.get", .get, "/lock/{name}", "Who holds a lock",
-            [
-                "index": "respond when the index differs from this one",
-                "wait": "or after so many seconds; 60 if missing",
-            ]
+                .ok(
+                    "its state",
+                    state + ["index": .integer("Pass it as `index` to wait for a change.")])
+            ],
+            isShareable: true
         ) { .locks(.state, $0.key) },
         HTTPRoute(
-            "lock.list", .get, "/locks", "All locks that are held",
-            ["after": "begin with this name"]
-        ) { .locks(.list, $0["after"] ?? "") },
+            "lock.list", .get, "/locks", "List the locks that are held",
+            query: [CommonFields.after],
+            responses: [.ok("one page", page)]
+        ) { .locks(.list, $0[CommonFields.after] ?? "") },
     ]
 
-    private static let tokenField: KeyValuePairs = ["Lock-Token": "the same as token"]
-    private static let grantExample =
-        #"{"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "#
-        + #""token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}"#
+    // MARK: Fields
+
+    private static let isShared = Field(
+        "lock_type", .choice([false, true]) { $0 ? "shared" : "exclusive" }, default: "exclusive",
+        "Several owners can hold a shared lock together.")
+    private static let lease = Field(
+        "ttl", .seconds(Locks.minLease...Locks.maxLease), default: 60,
+        "The lease: seconds from now until the lock expires.")
+    private static let waitType = FieldType.seconds(.zero...Locks.maxWait)
+    private static let wait = Field("wait", waitType, default: 0, "Seconds to wait for the lock.")
+        .alias(of: CommonFields.wait)
+    private static let timeout = Field("timeout", waitType, default: 0, "Another name for `wait`.")
+        .alias(of: CommonFields.wait)
+    private static let owner = Field(
+        "owner", .label.bytes(0...TextRules.maximumName).name,
+        "Who takes the lock. Deadlocks are found only among named owners.")
+    private static let tokenType = FieldType.parsed(
+        "the token that came when the lock was acquired", example: "17"
+    ) { UInt64($0) }
+    private static let token = Field(
+        "token", tokenType, "The token that came when the lock was acquired.")
+    private static let tokenHeader = Field("Lock-Token", tokenType, "Another place for `token`.")
+        .alias(of: token)
+    private static let index = Field(
+        "index", .unsigned, "Waits until the lock's `index` differs from this one."
+    )
+    .alias(of: CommonFields.index).excludes(CommonFields.consistency)
+    private static let changeWait = Field(
+        "wait", waitType, default: 60, "Seconds to wait for that change."
+    )
+    .alias(of: CommonFields.wait).ignored(without: index)
+
+    private static let lockName = Schema.string("The name of the lock.")
+    private static let leader = Schema.string("The leader of the cluster.").nullable
+    private static let grant: Schema.Properties = [
+        "lock_name": lockName, "lock_type": isShared.schema,
+        "owner": .string("Who holds the lock.").nullable,
+        "token": .string("Renews and releases the lock."),
+        "fence": .integer("Higher than that of every earlier grant."),
+        "expires_in": .number("Seconds until the lease ends."), "leader": leader,
+    ]
+    private static let release: Schema.Properties = [
+        "status": .status("lock released"), "lock_name": lockName,
+        "released_by": .string("Who held the lock.").nullable,
+        "granted_to": .strings("The waiting owners who now have it."),
+    ]
+    static let claims: Schema.Properties = [
+        "owners": .strings("The first holders of the lock."),
+        "owner_count": .integer("The number of the lock's holders."),
+        "waiters": .strings("The first owners who wait for the lock, in order."),
+        "waiter_count": .integer("The number of requests that wait for the lock."),
+        "fence": .integer("The fence of the last of `owners`.").nullable,
+        "expires_in": .number("Seconds until the last of their leases ends.").nullable,
+    ]
+    private static let state =
+        [
+            "lock_name": lockName,
+            "status": .choice(["held", "available"])("Whether anybody holds it."),
+            "type": .string("`exclusive` or `shared`, while it is held.").nullable,
+        ] + claims
+    private static let page: Schema.Properties = [
+        "locks": .array(.object(state), "The locks, by name."),
+        "wait_for_graph": .array(
+            .object([
+                "owner": .string("Who waits."), "lock_name": lockName,
+                "waits_for": .strings("Who holds that lock."),
+            ]),
+            "The named owners who wait for these locks."),
+        "next": .next, "leader": leader,
+    ]
     private static let noLongerHeld = [
         HTTPResponseSpec(404, "nobody has the lock"),
         HTTPResponseSpec(409, "it is not held with this token any more"),
     ]
-
-    private static let defaultLease = Interval.seconds(60)
-
-    private static func options(_ request: RouteRequest) throws(HTTPProblem) -> AcquireOptions {
-        let isShared: Bool
-        switch request["lock_type"] ?? "exclusive" {
-        case "exclusive": isShared = false
-        case "shared": isShared = true
-        default:
-            throw .invalid("lock_type", "lock_type must be exclusive or shared.")
-        }
-        let owner = request["owner"] ?? ""
-        if let fault = TextRules.fault(ofName: owner.unlessEmpty, in: "owner") {
-            throw .invalid("owner", fault)
-        }
-        if owner.isEmpty { request.ignore("owner") }
-        let timeout = try request.seconds("timeout", .zero, .zero...Locks.maxWait)
-        let wait = try request.seconds("wait", timeout, .zero...Locks.maxWait)
-        guard request["timeout"] == nil || timeout == wait else {
-            throw .invalid("timeout", "timeout is the same as wait; send only one of them.")
-        }
-        return AcquireOptions(
-            owner: owner, isShared: isShared, lease: try lease(request), wait: wait)
-    }
-
-    private static func lease(_ request: RouteRequest) throws(HTTPProblem) -> Interval {
-        try request.expectNoBody()
-        return try request.seconds("ttl", defaultLease, Locks.minLease...Locks.maxLease)
-    }
-
-    private static func token(_ request: RouteRequest) throws(HTTPProblem) -> UInt64? {
-        try request.expectNoBody()
-        let field = request.http.fields["lock-token"]
-        guard let text = request["token"] ?? field else { return nil }
-        guard field ?? text == text else {
-            throw .invalid("token", "token and Lock-Token differ; send only one of them.")
-        }
-        guard let fence = UInt64(text) else {
-            throw .invalid("token", "The token is the one that came when the lock was acquired.")
-        }
-        return fence
-    }
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         let name = message.key

@@ -13,52 +13,47 @@ public enum MemberEdge: ServiceEdge {
 
     public static let routes = [
         HTTPRoute(
-            "member.list", .get, "/members",
-            "All known nodes and their desired membership"
-        ) {
-            _ in
-            ServiceMessage(Members.self, "", query: Nothing())
-        },
+            "member.list", .get, "/members", "List the known nodes and their desired membership",
+            responses: [
+                .ok(
+                    "all of them",
+                    ["members": .array(row, "The members, and the nodes that ask to join.")])
+            ]
+        ) { _ in ServiceMessage(Members.self, "", query: Nothing()) },
         HTTPRoute(
             "member.add", .put, "/members/{node}",
             "Add a node that asks to join, perhaps in the place of another",
-            body: .object(#"{"replaces": "node3"}"#), responses: accepted, request: add),
+            path: [node], body: .optional([replaced]), responses: accepted
+        ) { .member($0[node], .add(replacing: $0[replaced])) },
         HTTPRoute(
-            "member.remove", .delete, "/members/{node}", "Remove a member for good",
+            "member.remove", .delete, "/members/{node}", "Remove a member for good", path: [node],
             responses: accepted
-        ) {
-            request throws(HTTPProblem) in .member(try node(request.key), .remove)
-        },
+        ) { .member($0[node], .remove) },
         HTTPRoute(
             "member.lead", .post, "/members/{node}/lead", "Transfer leadership to a member",
-            body: .ignored,
-            responses: accepted
-        ) { request throws(HTTPProblem) in .member(try node(request.key), .lead) },
+            path: [node], body: .ignored, responses: accepted
+        ) { .member($0[node], .lead) },
     ]
+
+    private static let nodeName = FieldType.parsed("the name of a node", example: "node3.2") {
+        NodeID(name: $0)
+    }
+    private static let node = Field(required: "node", nodeName, "The name of the node.")
+    private static let replaced = Field(
+        "replaces", nodeName, "The member that leaves once the new one has caught up.")
+
+    private static let row = Schema.object([
+        "name": .string("The name of the node."),
+        "address": .string("Where the other nodes reach it.").nullable,
+        "wanted": .string("`member` or `gone`, if an operator has decided.").nullable,
+    ])
     private static let accepted = [
         HTTPResponseSpec(
-            202, "it will be done; GET /cluster shows how far it is", #"{"status": "accepted"}"#),
+            202, "it will be done; GET /cluster shows how far it is",
+            .object(["status": .status("accepted")])),
         HTTPResponseSpec(404, "the node is unknown"),
         HTTPResponseSpec(409, "it cannot be done now"),
     ]
-
-    private static func node(_ name: String) throws(HTTPProblem) -> NodeID {
-        guard let id = NodeID(name: name) else {
-            throw HTTPProblem(.badRequest, "No such name", "A node is called node3, or node3.2.")
-        }
-        return id
-    }
-
-    private static func add(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        var replaced: NodeID?
-        if !request.http.body.isEmpty {
-            try request.parseObject("{\"replaces\": \"node3\"}, or nothing")
-            if ![.missing, .null].contains(request.reader.kind("replaces")) {
-                replaced = try node(request.reader.string("replaces") ?? "")
-            }
-        }
-        return .member(try node(request.key), .add(replacing: replaced))
-    }
 
     public static func response(
         _ answer: ServiceMessage, in context: ResponseContext

@@ -5,136 +5,148 @@ extension QueueEdge {
             "queue.schedule", .put, "/queue/{name}/schedules/{id}",
             "Create or replace a schedule, with either cron or every",
             // Older nodes ignore these in the body, but refuse them in the query.
-            [
-                "start_at": "no due time is before this time (RFC 3339)",
-                "end_at": "no due time is after this time (RFC 3339)",
-                "paused": "true: it sends no jobs; unchanged if missing",
-                "overlap": "skip: no job while the previous one is unfinished; allow if missing",
-            ],
+            query: [startAt, endAt, isSchedulePaused, skipsOverlap],
             body: .object(
-                """
-                {"data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", \
-                "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, \
-                "keep": 3600, "time_limit": null, "backoff": null, "start_at": null, \
-                "end_at": null, "paused": false, "overlap": "allow"}
-                """),
+                [data, cron, timeZone, every, missed] + QueueFields.options
+                    + [QueueFields.group, startAt, endAt, isSchedulePaused, skipsOverlap],
+                example: #"{"data": {"report": "sales"}, "cron": "0 3 * * *"}"#),
             responses: [
-                HTTPResponseSpec(200, "the schedule", scheduleExample),
+                HTTPResponseSpec(200, "the schedule", schedule),
                 HTTPResponseSpec(429, "there are too many schedules, or they run too often"),
-            ], request: putSchedule),
+            ], handler: putSchedule),
         HTTPRoute(
             "queue.getSchedule", .get, "/queue/{name}/schedules/{id}", "Look up a schedule",
-            responses: [HTTPResponseSpec(200, "the schedule", scheduleExample), unknownSchedule]
+            responses: [HTTPResponseSpec(200, "the schedule", schedule), unknownSchedule]
         ) { .queues(.schedule($0.item), $0.key) },
         HTTPRoute(
             "queue.unschedule", .delete, "/queue/{name}/schedules/{id}",
             "Delete a schedule; its jobs stay",
             responses: [
-                HTTPResponseSpec(
-                    200, "the schedule is gone",
-                    #"{"status": "schedule deleted", "id": "nightly", "queue": "jobs"}"#),
+                .ok("the schedule is gone", ["status": .status("schedule deleted")] + scheduleName),
                 unknownSchedule,
             ]
-        ) { request throws(HTTPProblem) in
-            try request.expectNoBody()
-            return .queue(request.key, .unschedule(request.item))
-        },
+        ) { .queue($0.key, .unschedule($0.item)) },
         HTTPRoute(
             "queue.schedules", .get, "/queue/{name}/schedules", "List the schedules of a queue",
-            ["after": "only schedules with a later ID; pass the next of the previous page"],
+            query: [CommonFields.after],
             responses: [
-                HTTPResponseSpec(
-                    200, "one page, in order of ID",
-                    #"{"queue": "jobs", "schedules": [\#(scheduleExample)], "next": null}"#)
+                .ok(
+                    "one page",
+                    [
+                        "queue": QueueSchemas.name,
+                        "schedules": .array(schedule, "The schedules, by ID."), "next": .next,
+                    ])
             ]
-        ) { .queues(.schedules(after: $0["after"] ?? ""), $0.key) },
+        ) { .queues(.schedules(after: $0[CommonFields.after] ?? ""), $0.key) },
         HTTPRoute(
             "queue.configure", .put, "/queue/{name}/settings",
             "Pause a queue or limit its rate; missing fields stay as they are",
-            body: .object(#"{"paused": false, "rate": 10, "per": 1}"#),
-            responses: [settingsResponse], request: configure),
+            body: .object([isPaused, rate, period], example: #"{"rate": 100, "per": 60}"#),
+            responses: [settingsResponse]
+        ) {
+            .queue(
+                $0.key,
+                .configure(
+                    QueueSettingsChange(isPaused: $0[isPaused], rate: $0[rate], per: $0[period])))
+        },
         HTTPRoute(
             "queue.settings", .get, "/queue/{name}/settings", "The settings of a queue",
             responses: [settingsResponse]
         ) { .queues(.settings, $0.key) },
     ]
 
-    private static let unknownSchedule = HTTPResponseSpec(404, "there is no such schedule")
-    private static let settingsResponse = HTTPResponseSpec(
-        200, "the settings", #"{"queue": "jobs", "paused": false, "rate": 10, "per": 1}"#)
-    private static let scheduleExample = """
-        {"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", \
-        "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, \
-        "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, \
-        "start_at": null, "end_at": null, "overlap": "allow", "paused": false, "suspended": false, \
-        "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, \
-        "last_job": null, "runs": 0, "skipped": 0}
-        """
+    // MARK: Settings
 
-    private static func configure(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        let request = try request.withBodyAsParameters(#"{"paused": true} or {"rate": 10}"#)
-        var change = QueueSettingsChange()
-        if request["paused"] != nil { change.isPaused = try request.flag("paused") }
-        if request.reader.kind("rate") != .missing {
-            change.rate = try request.number("rate", 0, QueueSettings.rates)
-        }
-        change.per = try request.seconds("per", .zero, QueueSettings.periods).unlessZero
-        return .queue(request.key, .configure(change))
-    }
+    private static let isPaused = Field(
+        "paused", .boolean, "No jobs are delivered. They can still be sent.")
+    private static let rate = Field(
+        "rate", .integer(QueueSettings.rates).null(means: 0),
+        "The most deliveries in one period, to all workers together. Null means no limit.")
+    private static let period = Field(
+        "per", .seconds(QueueSettings.periods),
+        "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.")
+
+    static let settings: Schema.Properties = [
+        "paused": isPaused.schema, "rate": rate.schema, "per": period.schema,
+    ]
+    private static let settingsResponse = HTTPResponseSpec.ok(
+        "the settings", ["queue": QueueSchemas.name] + settings)
+
+    // MARK: Schedules
+
+    private static let data = Field(
+        required: "data", .json(maxBytes: Queues.maxScheduleBytes, isObject: true),
+        "The data of each job.")
+    private static let cron = Field(
+        "cron",
+        FieldType<String>.parsed("a cron expression", example: "0 3 * * *") {
+            text throws(HTTPProblem) in
+            do throws(CronExpression.ParseError) {
+                _ = try CronExpression(text.withoutSurroundingSpace)
+                return text.withoutSurroundingSpace
+            } catch {
+                let subject = error.field == "cron" ? "cron" : "The \(error.field) field of cron"
+                throw .invalid(error.field, "\(subject) is wrong: \(error.reason).")
+            }
+        }, "The due times: minute, hour, day of month, month and day of week.")
+    private static let timeZone = Field(
+        "timezone",
+        .string.example("Europe/Berlin").map { name, _ in name.withoutSurroundingSpace },
+        default: TimeZoneRules.utc.name,
+        "A name in the nodes' `TZDIR` or `/usr/share/zoneinfo`, or a POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`."
+    ).requires(cron)
+    private static let every = Field(
+        "every", .seconds(ScheduleTiming.intervals),
+        "Seconds between due times. They are its multiples since 1970, so 3600 means on the hour."
+    ).excludes(cron)
+    private static let missed = Field(
+        "missed", .choice("once", "skip"), default: "once",
+        "Whether the due times during downtime get one job, or none.")
+    private static let startAt = Field("start_at", .time, "The earliest due time.")
+    private static let endAt = Field("end_at", .time, "The latest due time.")
+    private static let isSchedulePaused = Field(
+        "paused", .boolean,
+        "The schedule sends no jobs. A request without this field leaves it unchanged.")
+    private static let skipsOverlap = Field(
+        "overlap", .choice([false, true]) { $0 ? "skip" : "allow" }, default: "allow",
+        "With `skip`, no job is sent while the previous one is unfinished.")
+
+    private static let unknownSchedule = HTTPResponseSpec(404, "there is no such schedule")
+    private static let scheduleName: Schema.Properties = [
+        "id": .string("The ID of the schedule."), "queue": QueueSchemas.name,
+    ]
+    private static let schedule = Schema.object(
+        scheduleName + [
+            "data": data.schema, "cron": cron.schema.nullable, "timezone": timeZone.schema.nullable,
+            "every": every.schema.nullable, "missed": missed.schema,
+            "group": QueueFields.group.schema.nullable,
+            "start_at": startAt.schema.nullable, "end_at": endAt.schema.nullable,
+            "overlap": skipsOverlap.schema,
+            "paused": isSchedulePaused.schema,
+            "next_run": .time(
+                "The next due time. Null while it is paused or suspended, and after its end."
+            ).nullable,
+            "last_run": .time("The due time of its last job.").nullable,
+            "last_job": .string("The ID of that job.").nullable,
+            "runs": .integer("The due times that got a job."),
+            "skipped": .integer(
+                "The due times that got none, apart from those during a pause or suspension."),
+        ] + QueueSchemas.options, named: "Schedule")
 
     private static func putSchedule(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        request.counts.schedules += 1
-        let request = try request.withBodyAsParameters(#"{"data": {...}, "cron": "0 3 * * *"}"#)
-        guard request.reader.kind("data") == .object, let body = request.reader.text("data") else {
-            throw .invalid("data", "data must be a JSON object: the message of each job.")
-        }
-        guard body.count <= Queues.maxScheduleBytes else {
-            throw HTTPProblem(HTTPStatus(413), "Too large", "A schedule's data has at most 64 KiB.")
-        }
-        var definition = ScheduleDefinition(body, try timing(request))
-        switch request["missed"]?.withoutSurroundingSpace {
-        case nil, "once": break
-        case "skip": definition.missed = .skip
-        default: throw .invalid("missed", "missed must be once or skip.")
-        }
-        definition.priority = try request.number("priority", 0, Queues.priorities)
-        definition.attempts = try request.number("attempts", definition.attempts, Queues.attempts)
-        definition.options = try jobOptions(request)
-        switch request["overlap"]?.withoutSurroundingSpace {
-        case nil, "allow": break
-        case "skip": definition.skipsOverlap = true
-        default: throw .invalid("overlap", "overlap must be allow or skip.")
-        }
-        if request["paused"] != nil { definition.isPaused = try request.flag("paused") }
-        definition.startAt = try time("start_at", request)
-        definition.endAt = try time("end_at", request)
+        request.context.counts.schedules += 1
+        var definition = ScheduleDefinition(request[data], try timing(request))
+        if request[missed] == "skip" { definition.missed = .skip }
+        definition.priority = request[QueueFields.priority]
+        definition.attempts = request[QueueFields.attempts]
+        definition.options = JobOptions(request)
+        definition.skipsOverlap = request[skipsOverlap]
+        definition.isPaused = request[isSchedulePaused]
+        (definition.startAt, definition.endAt) = (request[startAt], request[endAt])
         if let start = definition.startAt, let end = definition.endAt, end < start {
             throw .invalid("end_at", "end_at is before start_at.")
         }
         return .queue(request.key, .schedule(request.item, definition))
-    }
-
-    static func time(_ name: String, _ request: RouteRequest) throws(HTTPProblem)
-        -> WallTime?
-    {
-        guard let text = request[name]?.withoutSurroundingSpace else { return nil }
-        guard text.utf8.count <= 40, case let text = text.uppercased(),
-            let time = CivilTime.parse(text)
-        else {
-            throw .invalid(
-                name, "\(name) must be a date and time (RFC 3339), such as 2027-01-31T09:00:00Z.")
-        }
-        // It could be meant in UTC, in the schedule's zone, or in that of the client.
-        guard text.dropFirst(19).contains(where: { "Z+-".contains($0) }) else {
-            throw .invalid(name, "\(name) must end in Z for UTC, or in an offset such as +01:00.")
-        }
-        let date = String(text.prefix(10))
-        guard let day = CivilTime.parse(date + "T00:00:00"), CivilTime(day).text.hasPrefix(date)
-        else {
-            throw .invalid(name, "The date \(date) does not exist.")
-        }
-        // Programs use the years 1 and 9999 for no bound.
-        return min(max(time, ScheduleTiming.times.lowerBound), ScheduleTiming.times.upperBound)
     }
 
     static func tooFrequent(callerLimit: Int?) -> HTTPProblem {
@@ -152,27 +164,16 @@ extension QueueEdge {
     }
 
     private static func timing(_ request: RouteRequest) throws(HTTPProblem) -> ScheduleTiming {
-        guard (request["cron"] == nil) != (request["every"] == nil) else {
+        let (name, host) = (request[timeZone], request.context.host)
+        if let interval = request[every] { return .every(interval) }
+        guard let text = request[cron] else {
             throw .invalid("schedule", "A schedule needs either cron or every.")
         }
-        let name = request["timezone"]?.withoutSurroundingSpace ?? TimeZoneRules.utc.name
-        guard let text = request["cron"]?.withoutSurroundingSpace else {
-            guard name == TimeZoneRules.utc.name else {
-                throw .invalid("timezone", "timezone applies only to cron, not to every.")
-            }
-            return .every(try request.seconds("every", .zero, ScheduleTiming.intervals))
-        }
-        do throws(CronExpression.ParseError) {
-            _ = try CronExpression(text)
-        } catch {
-            let subject = error.field == "cron" ? "cron" : "The \(error.field) field of cron"
-            throw .invalid(error.field, "\(subject) is wrong: \(error.reason).")
-        }
         if name == TimeZoneRules.utc.name { return .cron(text, .utc) }
-        let file = request.host?.timeZoneFile(named: name)
+        let file = host?.timeZoneFile(named: name)
         let named = file.flatMap { TimeZoneRules(name: name, tzif: $0) }
         guard let zone = named ?? TimeZoneRules(posix: name) else {
-            throw .invalid("timezone", problem(withZone: name, hasFile: file != nil, request.host))
+            throw .invalid("timezone", problem(withZone: name, hasFile: file != nil, host))
         }
         return .cron(text, zone)
     }
@@ -198,22 +199,6 @@ extension QueueEdge {
         }
         return "This node's tzdata has no zone \(name). Names have the form Area/City, and are "
             + "case-sensitive."
-    }
-}
-
-extension RouteRequest {
-    /// Parses the body, and makes its members available as parameters. Null counts as missing.
-    func withBodyAsParameters(_ form: String) throws(HTTPProblem) -> RouteRequest {
-        try parseObject(form)
-        var request = self
-        for member in RequestParameter.all(in: http.body) ?? [] where !member.isNull {
-            if let other = self[member.name], other != member.text {
-                throw .invalid(
-                    member.name, "\(member.name) differs between the query and the body.")
-            }
-            request.parameters.append((member.name, member.text))
-        }
-        return request
     }
 }
 

@@ -5,77 +5,87 @@ extension QueueEdge {
             "queue.source", .put, "/queue/{name}/sources/{id}",
             "Create or replace a source, which sends a job for each event of some rooms",
             body: .object(
-                """
-                {"rooms": "ticket/", "events": ["message", "edited", "deleted"], "priority": 0, \
-                "attempts": 5, "keep": 0, "time_limit": null, "backoff": null, "limit": 1000000}
-                """),
+                [rooms, events] + QueueFields.options + [QueueFields.limit],
+                example: #"{"rooms": "ticket/", "events": ["message", "edited", "deleted"]}"#),
             responses: [
-                HTTPResponseSpec(200, "the source", sourceExample),
+                HTTPResponseSpec(200, "the source", source),
                 HTTPResponseSpec(429, "too many sources match one room, or exist"),
-            ], request: putSource),
+            ]
+        ) { request in
+            var definition = SourceDefinition(rooms: request[rooms])
+            definition.events = RoomChange.Kind.allCases.filter(request[events].contains)
+            definition.priority = request[QueueFields.priority]
+            definition.attempts = request[QueueFields.attempts]
+            definition.limit = request[QueueFields.limit]
+            definition.options = JobOptions(request)
+            return .queue(request.key, .putSource(request.item, definition))
+        },
         HTTPRoute(
             "queue.getSource", .get, "/queue/{name}/sources/{id}", "Look up a source",
-            responses: [HTTPResponseSpec(200, "the source", sourceExample), unknownSource]
+            responses: [HTTPResponseSpec(200, "the source", source), unknownSource]
         ) { .queues(.source($0.item), $0.key) },
         HTTPRoute(
             "queue.deleteSource", .delete, "/queue/{name}/sources/{id}",
             "Delete a source; its jobs stay",
             responses: [
-                HTTPResponseSpec(
-                    200, "the source is gone",
-                    #"{"status": "source deleted", "id": "search", "queue": "jobs"}"#),
+                .ok("the source is gone", ["status": .status("source deleted")] + sourceName),
                 unknownSource,
             ]
-        ) { request throws(HTTPProblem) in
-            try request.expectNoBody()
-            return .queue(request.key, .deleteSource(request.item))
-        },
+        ) { .queue($0.key, .deleteSource($0.item)) },
         HTTPRoute(
             "queue.sources", .get, "/queue/{name}/sources", "List the sources of a queue",
-            ["after": "only sources with a later ID; pass the next of the previous page"],
+            query: [CommonFields.after],
             responses: [
-                HTTPResponseSpec(
-                    200, "one page, in order of ID",
-                    #"{"queue": "jobs", "sources": [\#(sourceExample)], "next": null}"#)
+                .ok(
+                    "one page",
+                    [
+                        "queue": QueueSchemas.name,
+                        "sources": .array(source, "The sources, by ID."), "next": .next,
+                    ])
             ]
-        ) { .queues(.sources(after: $0["after"] ?? ""), $0.key) },
+        ) { .queues(.sources(after: $0[CommonFields.after] ?? ""), $0.key) },
     ]
 
+    private static let rooms = Field(
+        required: "rooms",
+        .string.bytes(0...TextRules.maximumName).map { prefix, raw throws(HTTPProblem) in
+            guard prefix.hasSuffix("*") else { return prefix }
+            throw .invalid(
+                "rooms",
+                "rooms is a prefix and has no wildcards: \(raw.excerpt). Leave out the star; an empty prefix matches all rooms."
+            )
+        } as FieldType<String>,
+        "The beginning of the rooms' names; empty for all rooms. It is not a pattern, and cannot end in `*`."
+    )
+    private static let events = Field(
+        "events", .list(of: .choice(RoomChange.Kind.allCases, name: \.name), 1...1_024),
+        default: SourceDefinition(rooms: "").events.map(\.name),
+        "The events that get a job. A job has `kind`, `source`, `room_id`, `room_name`, `username`, `sequence_number` and `revision`. "
+            + "A job for skipped events, a gap, also has `skipped` and `room_deleted`; its `sequence_number` is the first "
+            + "message to read again, and its `revision` the one before the gap.")
+
     private static let unknownSource = HTTPResponseSpec(404, "there is no such source")
-    private static let sourceExample = """
-        {"id": "search", "queue": "jobs", "rooms": "ticket/", \
-        "events": ["message", "edited", "deleted"], "priority": 0, "attempts": 5, "keep": 0, \
-        "time_limit": null, "backoff": null, "limit": 1000000, "creator": null, \
-        "suspended": false, "cluster_full": false, "jobs": 12, "skipped": 0, "gaps": 0}
-        """
+    private static let sourceName: Schema.Properties = [
+        "id": .string("The ID of the source."), "queue": QueueSchemas.name,
+    ]
+    private static let source = Schema.object(
+        sourceName + [
+            "rooms": .string("The beginning of the rooms' names."),
+            "events": events.schema("The events that get a job."),
+            "limit": QueueFields.limit.schema,
+            "cluster_full": .boolean(
+                "Events are skipped, because the cluster's data is close to `STATE_LIMIT`."),
+            "jobs": .integer("The jobs that it has sent."),
+            "skipped": .integer("The events that got no job."),
+            "gaps": .integer(
+                "The rooms that are owed a gap job. Until there are none, further events are skipped."
+            ),
+        ] + QueueSchemas.options, named: "Source")
 
     static let tooManySources = HTTPProblem(
         HTTPStatus(429), "Too many sources",
         "At most \(Queues.maxSourcesPerRoom) sources match one room, and a cluster has up to "
             + "\(Queues.maxSources), shared by all callers.")
-
-    private static func putSource(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        let request = try request.withBodyAsParameters(#"{"rooms": "ticket/"}"#)
-        guard let rooms = request.reader.string("rooms"), rooms.utf8.count <= TextRules.maximumName
-        else {
-            throw .invalid(
-                "rooms", "rooms must be the prefix of the rooms' names, or \"\" for all rooms.")
-        }
-        var definition = SourceDefinition(rooms: rooms)
-        if request["events"] != nil {
-            let (names, all) = (request.reader.strings("events") ?? [], RoomChange.Kind.allCases)
-            definition.events = all.filter { names.contains($0.name) }
-            guard !names.isEmpty, Set(names).count == definition.events.count else {
-                let known = all.map(\.name).joined(separator: ", ")
-                throw .invalid("events", "events must be a list of some of \(known).")
-            }
-        }
-        definition.priority = try request.number("priority", 0, Queues.priorities)
-        definition.attempts = try request.number("attempts", definition.attempts, Queues.attempts)
-        definition.limit = try request.number("limit", definition.limit, 1...Queues.maxLimit)
-        definition.options = try jobOptions(request)
-        return .queue(request.key, .putSource(request.item, definition))
-    }
 
     static func sourceResponse(_ answer: QueueAnswer, in name: String) -> HTTPResponse {
         switch answer {

@@ -12,24 +12,30 @@ public enum RegisterEdge: ServiceEdge {
     public static let routes = [
         HTTPRoute(
             "register.get", .get, "/registers/{key}", "Read a register",
-            fields: HTTPRoute.readConditions,
+            headers: CommonFields.readConditions,
             responses: [
-                HTTPResponseSpec(
-                    200, "its value", #"{"key": "color", "value": "red", "version": 1}"#,
-                    fields: ["ETag", "Age"]),
-                HTTPResponseSpec(304, "the value still matches If-None-Match", type: nil),
-                HTTPResponseSpec(404, "it was never written"),
-            ]
+                .ok(
+                    "its value", versioned + ["value": .string("The value.")],
+                    headers: CommonFields.entityTag + CommonFields.age),
+                CommonFields.notModified, HTTPResponseSpec(404, "it was never written"),
+                CommonFields.conditionFailed,
+            ], isShareable: true
         ) { ServiceMessage(Registers.self, $0.key, query: Nothing()) },
         HTTPRoute(
             "register.set", .put, "/registers/{key}", "Replace a register",
-            fields: HTTPRoute.writeConditions,
-            body: .object(#"{"value": "a text"}"#),
+            headers: CommonFields.writeConditions,
+            body: .object([value], example: #"{"value": "blue"}"#),
             responses: [
-                HTTPResponseSpec(
-                    200, "it is written", #"{"key": "color", "version": 2}"#, fields: ["ETag"]),
-                HTTPResponseSpec(412, "the condition is not met", fields: ["ETag"]),
-            ], request: write),
+                .ok("it is written", versioned, headers: CommonFields.entityTag),
+                CommonFields.conditionFailed,
+            ],
+            isShareable: true, handler: write),
+    ]
+
+    private static let sizeRule = "With its key, it has at most \(Registers.registerLimit) bytes."
+    private static let value = Field(required: "value", .string, "The value. " + sizeRule)
+    private static let versioned: Schema.Properties = [
+        "key": .string("The name of the register."), "version": CommonFields.version,
     ]
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
@@ -46,17 +52,17 @@ public enum RegisterEdge: ServiceEdge {
     }
 
     private static func write(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        try request.parseObject("{\"value\": \"...\"}")
-        guard let value = request.reader.bytes("value") else {
-            throw HTTPProblem(
-                .badRequest, "No value", "The body must be {\"value\": \"...\"}, a string.")
-        }
+        let value = Array(request[value].utf8)
         let operation: RegisterOperation =
-            if let version = try request.expectedVersion() {
+            if let version = request[CommonFields.ifMatch] {
                 .compareAndSet(expectedVersion: version, value: value)
             } else {
                 .set(value: value)
             }
+        guard Registers.isValid(operation, for: request.key) else {
+            throw HTTPProblem(.invalidRequest).explained(
+                by: "value has \(value.count) bytes. " + sizeRule)
+        }
         return ServiceMessage(Registers.self, request.key, command: operation)
     }
 

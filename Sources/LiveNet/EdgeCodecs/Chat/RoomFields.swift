@@ -1,0 +1,133 @@
+/// The fields of the requests of `ChatEdge`. The rules for their values are the service's own.
+enum RoomFields {
+    private static let name = FieldType.reference.name
+
+    static let room = Field(
+        required: "room",
+        .parsed("the ID of a room", example: "3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f") {
+            text throws(HTTPProblem) in
+            if let id = UniqueID(text) { return id }
+            throw HTTPProblem(.roomNotFound).explained(
+                by: "This is not the ID of a room. GET /rooms?name= finds a room by name.")
+        } as FieldType<UniqueID>, "The ID of the room.")
+    static let newUser = Field(required: "user", name, "The name of the user.")
+    static let actingUser = Field(
+        "username", .reference,
+        "The user on whose behalf you act. Without it, the token's user acts.")
+    static let sender = Field(
+        "username", name,
+        "The user on whose behalf you act. It is required unless the token names one."
+    ).alias(of: actingUser).requiredWithoutToken()
+
+    // MARK: Rooms
+
+    static let roomName = Field(
+        required: "room_name", name, "The name of the room, which is unique.")
+    static let creator = Field(
+        "creator_id", name,
+        "The user who creates the room. It is required unless the token names one."
+    ).alias(of: actingUser).requiredWithoutToken()
+    static let description = Field(
+        "description",
+        .string.bytes(0...TextRules.maximumDescription).map { text, raw throws(HTTPProblem) in
+            guard TextRules.isDescription(text) else {
+                throw raw.invalid("has a control character")
+            }
+            return text
+        }, default: "", "What the room is for.")
+    static let isPrivate = Field(
+        "private", .boolean, default: false, "Only the room's users and moderators may use it.")
+    static let users = Field(
+        "users", .list(of: name, 0...RoomCommand.maximumInitialUsers).example(["ben"]),
+        default: [String](),
+        "The users of a private room. More can be added later."
+    ).requires(isPrivate)
+    static let role = Field(
+        "role", roleType,
+        "A reader cannot post, a poster cannot edit or delete, and an editor can change their own messages. Without it, a new user is an editor, and another keeps their role."
+    )
+    static let roleType = FieldType.choice([UserRole.reader, .poster, .editor], name: \.name)
+
+    // MARK: Messages
+
+    static let content = Field(
+        required: "content", contentType, "The text, which must not be all white space.")
+    static let newContent = Field("content", contentType, "The new text.")
+    static let data = Field(
+        "data", dataType, "Any JSON value of up to 24 levels, for the application.")
+    static let newData = Field(
+        "data", dataType.map { data, _ in MessageEdit.DataEdit.set(data) }.null(means: .set(nil)),
+        "The new data. Null removes the data.")
+    static let clientMessageID = Field(
+        "client_message_id", .reference,
+        "A repetition with the same ID within ten minutes adds no message.")
+    static let marksRead = Field(
+        "mark_read", .boolean, default: false, "Moves the sender's read position to this message.")
+    static let signalName = Field(
+        required: "name", .string.bytes(1...Signal.maximumNameBytes).name,
+        "The kind of event, such as `typing`.")
+    static let sequence = Field(
+        required: "sequence_number", .unsigned, "The number of a message in its room.")
+    static let epoch = Field(
+        "epoch", .unsigned,
+        "The `epoch` that came with the numbers. Without it, they belong to the current one.")
+
+    private static let contentType = FieldType<String>(
+        .string.bounded("Length", 1...TextRules.maximumContent).with("x-unit", "characters"),
+        "a string of 1 to \(TextRules.maximumContent) visible characters, spaces, tabs and line ends"
+    ) { raw throws(HTTPProblem) in
+        let text = try FieldType.string.parse(raw)
+        try refuse(raw, for: TextRules.fault(ofContent: text, data: nil))
+        return text
+    }
+    private static let dataType = FieldType<[UInt8]>(
+        .any.with("x-max-bytes", ChatMessage.maximumDataBytes), "a smaller JSON value"
+    ) { raw throws(HTTPProblem) in
+        let json = try raw.json()
+        try refuse(raw, for: TextRules.fault(ofContent: nil, data: json))
+        return json
+    }
+
+    private static func refuse(_ raw: RawValue, for fault: String?) throws(HTTPProblem) {
+        guard let fault else { return }
+        throw HTTPProblem(.invalidContent).explained(by: raw.invalid(fault: fault).detail)
+    }
+
+    // MARK: Reads
+
+    /// Rooms are always read linearizably.
+    static let reads: [AnyField] = [consistency(""), noIndex]
+    static let noIndex = Field("index", .refused("To wait for changes, watch the room."), "")
+
+    static func consistency(_ description: String) -> AnyField {
+        Field("consistency", .choice("linearizable"), default: "linearizable", description)
+            .alias(of: CommonFields.consistency)
+    }
+
+    static let listLimit = CommonFields.limit(Paging.maximumLimit, default: Paging.maximumLimit)
+    static let historyLimit = CommonFields.limit(
+        HistoryRange.maximumLimit, default: HistoryRange.defaultLimit)
+    static let shortLimit = CommonFields.limit(
+        ChatQuery.maximumScatteredItems, default: HistoryRange.defaultLimit)
+    static let wantedName = Field("name", .string, "Lists only the room with this name.")
+    static let before = Field(
+        "before", .unsigned, "Lists only messages below this sequence number.")
+    static let after = Field(
+        "after", .unsigned,
+        "Lists the oldest messages above this sequence number, instead of the newest.")
+    static let rangeEpoch = Field("epoch", .unsigned, epoch.schema.description).alias(of: epoch)
+        .ignored(without: before, after)
+    static let revision = Field(
+        "revision", .unsigned, default: 0,
+        "Lists the changes after this revision. While `has_more` is true, pass that of the last message."
+    )
+    static let prefix = Field(
+        "prefix", .string.bytes(0...TextRules.maximumName), default: "",
+        "Lists only rooms whose names begin with this. It has no wildcards.")
+    static let inboxPosition = CommonFields.after(
+        FieldType<String>.parsed(
+            "the next of a page of an inbox", example: "5.7.3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"
+        ) {
+            InboxPosition($0) == nil ? nil : $0
+        })
+}

@@ -1,0 +1,196 @@
+extension ImageEdge {
+    public static let routes = [
+        HTTPRoute(
+            "image.begin", .post, "/images",
+            "Begin a tus 1.0 upload; the first bytes may come with it",
+            headers: [length, metadata, checksum, noKey],
+            body: .bytes(bytesType, isRequired: false),
+            responses: [
+                HTTPResponseSpec(
+                    201, "the upload is begun",
+                    headers: ["Location": .string("The path of the image.")] + progress),
+                HTTPResponseSpec(404, "this cluster has no such room"),
+                HTTPResponseSpec(409, "the room is closed"), otherVersion,
+                HTTPResponseSpec(413, "the image is too large"), mismatch,
+            ], handler: create),
+        HTTPRoute(
+            "image.progress", .head, "/images/{id}", "How far an upload has come",
+            headers: CommonFields.readConditions,
+            responses: [
+                HTTPResponseSpec(
+                    200, "the upload's progress",
+                    headers: progress + [
+                        "Upload-Length": length.schema, "Upload-Metadata": metadata.schema,
+                    ]),
+                CommonFields.notModified,
+                HTTPResponseSpec(404, "there is no such upload or image").withoutBody,
+                CommonFields.conditionFailed.withoutBody,
+                HTTPResponseSpec(423, "the state is temporarily unknown; try again").withoutBody,
+            ]
+        ) { .images(.state, $0.key) },
+        HTTPRoute(
+            "image.delete", .delete, "/images/{id}", "Delete an image, or end its upload",
+            responses: [
+                HTTPResponseSpec(204, "it is gone"), HTTPResponseSpec(404, "there is none"),
+            ]
+        ) { .image($0.key, .remove) },
+        HTTPRoute(
+            "image.list", .get, "/images", "List the complete images, or the unfinished uploads",
+            query: [CommonFields.after, isUnfinished, owner], responses: [page]
+        ) { request in
+            let (isUnfinished, start) = (request[isUnfinished], request[CommonFields.after] ?? "")
+            return request[owner].map { .images(of: $0, onlyUnfinished: isUnfinished, from: start) }
+                ?? .images(isUnfinished ? .uploads : .list, start)
+        },
+    ]
+
+    /// The routes that `Conversation` handles, because their bodies are streamed.
+    static let streamingRoutes = [download, append]
+
+    private static let download = HTTPRoute(
+        "image.get", .get, "/images/{id}", "Download an image",
+        headers: [range, ifRange] + CommonFields.readConditions, body: .ignored,
+        responses: [
+            HTTPResponseSpec(
+                200, "the image, with the media type of its name's extension", headers: file
+            )
+            .with("application/octet-stream", .bytes).with("*/*", .bytes),
+            HTTPResponseSpec(
+                206, "a part",
+                headers: file + ["Content-Range": .string("The position of the part.")]
+            )
+            .with("application/octet-stream", .bytes).with("*/*", .bytes),
+            CommonFields.notModified, HTTPResponseSpec(404, "there is no complete image"),
+            CommonFields.conditionFailed,
+            HTTPResponseSpec(416, "the image has no such bytes").withoutBody,
+        ])
+    private static let append = HTTPRoute(
+        "image.append", .patch, "/images/{id}", "Send the next bytes of an upload",
+        headers: [offset, checksum], body: .bytes(bytesType, isRequired: true),
+        responses: [
+            HTTPResponseSpec(204, "the bytes are stored", headers: progress),
+            HTTPResponseSpec(404, "there is no such upload"),
+            HTTPResponseSpec(409, "the upload is at another offset", headers: stored), otherVersion,
+            mismatch,
+        ])
+
+    /// The action for a request that uploads or downloads image bytes; nil for any other request.
+    static func transfer(_ http: HTTPRequest, at host: any HTTPHost) throws(HTTPProblem)
+        -> HTTPAction?
+    {
+        guard isAddressed(by: http) else { return nil }
+        if let sent = http.fields["tus-resumable"], sent != version, http.method != .options {
+            throw HTTPProblem(
+                HTTPStatus(412), "Another version", "tus \(version) is the only supported version.")
+        }
+        guard let target = try? HTTPTarget(http.target), target.segments.first == "images",
+            let route = streamingRoutes.first(where: { $0.method == http.method })
+        else { return nil }
+        // A trailing slash is ignored.
+        let names = target.segments.dropFirst().filter { !$0.isEmpty }
+        guard names.count == 1, let id = names.first else { return nil }
+        let request = try RouteRequest(
+            http, target, to: route, in: RouteRequest.Context(host.reader, at: host))
+        guard route === download else {
+            return .upload(id: id, offset: request[offset], hasChecksum: request.has(checksum))
+        }
+        return .download(
+            id: id, range: request[range], ifNoneMatch: request[CommonFields.knownTags],
+            ifMatch: request[CommonFields.requiredTags], ifRange: request[ifRange])
+    }
+
+    private static func create(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        let (length, metadata) = (request[length], request[metadata])
+        if request.dataLength > length {
+            throw .invalid(
+                "Upload-Length",
+                "The body has \(request.dataLength) bytes, more than Upload-Length says.")
+        }
+        let new = NewImage(
+            length: length, name: metadata?.fileName ?? "", metadata: metadata?.text ?? "", at: .now
+        )
+        return .image(hexString(randomBytes(16)), .make(new))
+    }
+
+    // MARK: Fields
+
+    private static let length = Field(
+        required: "Upload-Length",
+        FieldType<UInt64>(
+            FieldType.integer(0...Images.maxLength).schema,
+            "a number of bytes up to \(Images.maxLength)"
+        ) {
+            raw throws(HTTPProblem) in
+            let length = try FieldType.unsigned.parse(raw)
+            guard length <= Images.maxLength else { throw raw.tooLarge }
+            return length
+        }, "The size of the image in bytes.")
+    private static let metadata = Field(
+        "Upload-Metadata", UploadMetadata.type,
+        "`filename` and `parley-room`, with values in Base64. `parley-room` is the ID of a room whose readers may download the image, and with which it is deleted."
+    ).list()
+    private static let checksum = Field(
+        Checksum.fieldName,
+        FieldType<String>.parsed(
+            "one of \(Checksum.names.joined(separator: ", ")), a space and the checksum in Base64",
+            example: "sha1 2jmj7l5rSw0yVb/vlWAYkK/YBwk="
+        ) { Checksum($0) == nil ? nil : $0 },
+        "The algorithm, and the checksum of this request's body in Base64.")
+    /// Each upload gets a new id and timestamp, so a retried request would not be recognized.
+    private static let noKey = Field(
+        CommonFields.idempotencyKey.name,
+        .refused(
+            "If the response was lost, start another upload: one that makes no progress expires after a day."
+        ), "")
+    private static let offset = Field(
+        required: "Upload-Offset", .unsigned,
+        "The position of these bytes. `image.progress` returns the current one.")
+    private static let range = Field(
+        "Range", .string.example("bytes=0-99"),
+        "One range of bytes. With any other value, the whole image is sent."
+    ).list()
+    private static let ifRange = Field(
+        "If-Range", .string.example(#""3""#),
+        "The ETag of the part that you have. Unless it is current, `Range` is ignored.")
+    private static let isUnfinished = Field(
+        "unfinished", .boolean, default: false, "Lists the unfinished uploads instead.")
+    private static let owner = Field(
+        "owner", .reference,
+        "Lists only the images of this caller, such as `web/ann`, including its unfinished uploads."
+    )
+
+    // MARK: Responses
+
+    private static let otherVersion = HTTPResponseSpec(412, "`Tus-Resumable` names another version")
+    private static let mismatch = HTTPResponseSpec(
+        460, "the checksum does not match; nothing is stored")
+    private static let stored: Schema.Properties = [
+        "Upload-Offset": .integer("The number of bytes that are stored.")
+    ]
+    private static let progress =
+        stored + ["Upload-Expires": .string("When the upload is deleted unless it continues.")]
+    private static let file =
+        CommonFields.entityTag + ["Content-Disposition": .string("The name of the file.")]
+    private static let image: Schema.Properties = [
+        "id": .string("The ID of the image."), "name": .string("The name of the file."),
+        "length": length.schema,
+        "owner": .string("The caller who uploaded it.").nullable,
+        "room_id": .string("The room to which it is attached.").nullable,
+    ]
+    private static let page = HTTPResponseSpec.ok(
+        "one page, which may be empty although more follow",
+        [
+            "images": .array(
+                .object(image + ["complete": .boolean("All its bytes are stored.")]), "The images."
+            ).optional,
+            "uploads": .array(
+                .object(
+                    image + [
+                        "offset": .integer("The number of bytes that are stored."),
+                        "nodes": .strings("The nodes that have them."),
+                    ]),
+                "With `unfinished`: the uploads."
+            ).optional,
+            "next": .next,
+        ])
+}

@@ -1,0 +1,149 @@
+/// What workers report about the jobs that they have received.
+extension QueueEdge {
+    static let reportRoutes = [
+        HTTPRoute(
+            "queue.ack", .post, "/queue/{name}/ack", "Acknowledge that a job is done",
+            body: .object(
+                [QueueFields.receipt, result, isResultDropped],
+                example: #"{"receipt": "8-9", "result": {"width": 640}}"#, repair: droppingResult),
+            responses: reported("message acknowledged"), isShareable: true
+        ) { request in
+            let (receipt, isDropped) = (request[QueueFields.receipt], request[isResultDropped])
+            if let result = request[result] {
+                return .queue(request.key, .complete(receipt, result: result))
+            }
+            return .queue(
+                request.key, isDropped ? .complete(receipt, result: nil) : .acknowledge([receipt]))
+        },
+        HTTPRoute(
+            "queue.nack", .post, "/queue/{name}/nack", "Return a job to the queue",
+            query: [retryDelay, refund],
+            body: .object(
+                [QueueFields.receipt, error, isFinal, trace, worker],
+                example: #"{"receipt": "8-9", "error": "no such file"}"#),
+            responses: reported("message given back"), isShareable: true
+        ) { .queue($0.key, giveBack($0)) },
+        HTTPRoute(
+            "queue.extend", .post, "/queue/{name}/extend", "Extend the lease of a job",
+            query: [QueueFields.visibility],
+            body: .object(
+                [QueueFields.receipt, progress],
+                example: #"{"receipt": "8-9", "progress": {"done": 3}}"#),
+            responses: reported("message kept")
+        ) { request in
+            let (receipt, lease) = (request[QueueFields.receipt], request[QueueFields.visibility])
+            return .queue(
+                request.key,
+                request[progress].map { .report(receipt, lease, progress: $0) }
+                    ?? .extend(receipt, lease))
+        },
+        HTTPRoute(
+            "queue.ackToken", .post, "/queue/ack/{ack_token}",
+            "Acknowledge a job, as clients of older systems do",
+            path: [ackToken], body: .ignored, responses: reported("message acknowledged")
+        ) { $0[ackToken] },
+    ]
+
+    private static func reported(_ status: String) -> [HTTPResponseSpec] {
+        [
+            .ok("it is recorded", ["status": .status(status)] + QueueSchemas.home),
+            HTTPResponseSpec(409, "the job is not yours any more"),
+        ]
+    }
+
+    /// A result that cannot be stored is nil, so that it never fails the acknowledgment.
+    private static let result = Field(
+        "result",
+        FieldType<[UInt8]?>(.any, "a JSON value") { raw in
+            (try? raw.json()).flatMap { $0.count <= Queues.maxResultBytes ? $0 : nil }
+        },
+        "The job's result. It is dropped if it exceeds \(Queues.maxResultBytes >> 10) KiB or is nested too deeply, and the acknowledgment still succeeds."
+    )
+    private static let isResultDropped = Field(
+        "result_dropped", .boolean, default: false,
+        "The worker had a result, but could not send it.")
+    private static let retryDelay = Field(
+        "delay", .seconds(.zero...Queues.maxJobDelay),
+        "Seconds before the job becomes available again, instead of its backoff.")
+    private static let refund = Field(
+        "refund", .boolean, default: false, "This delivery does not count as an attempt.")
+    private static let isFinal = Field(
+        "final", .boolean, default: false, "Makes the job a dead letter at once."
+    ).excludes(refund)
+    private static let error = text("error", cutTo: Queues.maxErrorBytes, "Why the job failed")
+    private static let worker = text(
+        "worker", cutTo: TextRules.maximumName, "The worker's host and process")
+    private static let trace = Field(
+        "trace", .label.map { text, _ in shortenedTrace(Array(text.utf8)) },
+        "The stack trace. Above \(Queues.maxTraceBytes >> 10) KiB, its middle is cut out.")
+    private static let progress = Field(
+        "progress", .json(maxBytes: Queues.maxProgressBytes),
+        "How far the job has come, for those who look it up.")
+    private static let ackToken = Field(
+        required: "ack_token",
+        FieldType<ServiceMessage>.parsed("the one that came with the job", example: "8-9-jobs") {
+            token in
+            let parts = token.split(separator: "-", maxSplits: 2)
+            guard parts.count == 3, let receipt = QueueReceipt(parts[0] + "-" + parts[1]),
+                let queue = try? HTTPTarget(String(parts[2].replacing("~", with: "%"))).segments
+                    .first
+            else { return nil }
+            return .queue(queue, .acknowledge([receipt]))
+        }, "The `ack_token` of a delivery.")
+
+    private static func text(_ name: String, cutTo limit: Int, _ description: String) -> Field<
+        String?
+    > {
+        Field(
+            name, .label.map { text, _ in String(truncating: Array(text.utf8), to: limit) },
+            "\(description), cut to \(limit) bytes.")
+    }
+
+    private static func giveBack(_ request: RouteRequest) -> QueueCommand {
+        let (receipt, delay) = (request[QueueFields.receipt], request[retryDelay])
+        var failure = JobFailure(isFinal: request[isFinal])
+        guard !request[refund] else { return .refund(receipt, delay: delay ?? .zero) }
+        (failure.error, failure.worker, failure.trace) = (
+            request[error], request[worker], request[trace]
+        )
+        // A plain `giveBack` cannot tell a delay of 0 from none, which means the job's backoff.
+        guard failure != JobFailure() || delay == .zero else {
+            return .giveBack(receipt, delay: delay ?? .zero)
+        }
+        failure.delay = delay
+        return .fail(receipt, failure)
+    }
+
+    /// Drops a result that is nested too deeply or is not JSON, as with Python's `NaN`.
+    private static func droppingResult(_ body: [UInt8]) -> [UInt8]? {
+        var outline: [UInt8] = []
+        var (depth, isInString, isEscaped) = (0, false, false)
+        for byte in body {
+            let isOpening = !isInString && (byte == UInt8(ascii: "{") || byte == UInt8(ascii: "["))
+            let isClosing = !isInString && (byte == UInt8(ascii: "}") || byte == UInt8(ascii: "]"))
+            if isClosing { depth -= 1 }
+            // Nested arrays and objects become empty.
+            if depth <= 1 { outline.append(byte) }
+            if isOpening { depth += 1 }
+            if byte == UInt8(ascii: "\""), !isEscaped { isInString.toggle() }
+            isEscaped = isInString && !isEscaped && byte == UInt8(ascii: "\\")
+        }
+        guard let members = RequestParameter.all(in: outline),
+            members.map(\.name).sorted() == ["receipt", "result"],
+            let receipt = members.first(where: { $0.name == "receipt" })
+        else { return nil }
+        return #"{"result_dropped":true,"receipt":"#.utf8 + receipt.value + "}".utf8
+    }
+
+    /// Cuts the middle out of valid UTF-8 that is too long for a trace. Languages differ in which end
+    /// has the place of the error.
+    public static func shortenedTrace(_ bytes: [UInt8]) -> String {
+        guard bytes.count > Queues.maxTraceBytes else {
+            return String(decoding: bytes, as: UTF8.self)
+        }
+        let gap = "\n[...]\n"
+        let half = (Queues.maxTraceBytes - gap.utf8.count) / 2
+        let end = bytes.suffix(half).drop(while: UTF8.isContinuation)
+        return String(truncating: bytes, to: half) + gap + String(decoding: end, as: UTF8.self)
+    }
+}

@@ -1,0 +1,139 @@
+/// What the reader and the OpenAPI description know about a field of a request.
+///
+/// The modifiers change the field itself, so only its declaration may call them.
+public class AnyField: @unchecked Sendable {
+    let name: String
+    /// The name as a member of a JSON object, such as `if_match` for `If-Match`.
+    let memberName: String
+    /// The type, bounds and description.
+    let schema: Schema
+    /// Completes "It must be ...".
+    let expectation: String
+    /// False if null means that the field is absent.
+    let acceptsNull: Bool
+    fileprivate(set) var isRequired = false
+    /// The default as JSON.
+    fileprivate(set) var defaultText: String?
+    /// The field for which this one is another name.
+    fileprivate(set) var original: AnyField?
+    private(set) var prerequisite: AnyField?
+    private(set) var excluded: AnyField?
+    private(set) var activators: [AnyField] = []
+    private(set) var isRequiredWithoutToken = false
+    private(set) var isList = false
+
+    /// A field without a description is accepted, but not documented.
+    var isDocumented: Bool { !schema.description.isEmpty }
+
+    fileprivate init<Value>(_ name: String, of type: FieldType<Value>, _ description: String) {
+        self.name = name
+        memberName = String(name.lowercased().map { $0 == "-" ? "_" : $0 })
+        schema = type.schema(description)
+        expectation = type.expectation
+        acceptsNull = type.acceptsNull
+    }
+
+    func parse(_ raw: RawValue) throws(HTTPProblem) -> AnyFieldValue {
+        preconditionFailure("only a Field can be created")
+    }
+
+    /// A value other than the default is refused unless `other` has one too.
+    func requires(_ other: AnyField) -> Self {
+        prerequisite = other
+        return self
+    }
+
+    /// A value other than the default is refused if `other` has one too.
+    func excludes(_ other: AnyField) -> Self {
+        excluded = other
+        return self
+    }
+
+    /// The field has no effect, whatever its value, unless one of `others` is sent.
+    func ignored(without others: AnyField...) -> Self {
+        activators = others
+        return self
+    }
+
+    /// The field is required on a node that has no token to take it from.
+    func requiredWithoutToken() -> Self {
+        isRequiredWithoutToken = true
+        return self
+    }
+
+    /// Several header lines with this name form one comma-separated list (RFC 9110, 5.3).
+    func list() -> Self {
+        isList = true
+        return self
+    }
+}
+
+/// A field of a request. A route lists it under the place where clients send it, and the route's
+/// handler gets its validated value as `request[field]`.
+public final class Field<Value: Equatable & Sendable>: AnyField, @unchecked Sendable {
+    private let type: FieldType<Value>
+    /// The value if the field is absent; nil if it is required.
+    private(set) var fallback: Value?
+
+    /// A required field.
+    init(required name: String, _ type: FieldType<Value>, _ description: String) {
+        self.type = type
+        super.init(name, of: type, description)
+        isRequired = true
+    }
+
+    /// An optional field.
+    public convenience init<Wrapped>(
+        _ name: String, _ type: FieldType<Wrapped>, _ description: String
+    ) where Value == Wrapped? {
+        self.init(required: name, type.map { value, _ in value }, description)
+        (isRequired, fallback) = (false, .some(nil))
+    }
+
+    /// A field with a default, which is written as a client would send it.
+    convenience init(
+        _ name: String, _ type: FieldType<Value>, default value: some JSONValue,
+        _ description: String
+    ) {
+        self.init(required: name, type, description)
+        var json: [UInt8] = []
+        value.appendJSON(to: &json)
+        fallback = try? type.parse(RawValue(field: self, content: .json(json[...], JSONReader())))
+        precondition(fallback != nil, "the default of \(name) is invalid")
+        (isRequired, defaultText) = (false, String(decoding: json, as: UTF8.self))
+    }
+
+    /// Both fields have one value, and must agree if both are sent.
+    func alias(of other: Field<Value>) -> Self {
+        original = other
+        return self
+    }
+
+    override func parse(_ raw: RawValue) throws(HTTPProblem) -> AnyFieldValue {
+        FieldValue(try type.parse(raw), of: self)
+    }
+}
+
+/// The validated value of a field in one request.
+class AnyFieldValue {
+    final let field: AnyField
+    /// The handler has asked for the value. Otherwise the response lists the field as ignored.
+    final var wasUsed = false
+    var isDefault: Bool { false }
+
+    fileprivate init(field: AnyField) { self.field = field }
+
+    func equals(_ other: AnyFieldValue) -> Bool { false }
+}
+
+final class FieldValue<Value: Equatable & Sendable>: AnyFieldValue {
+    let value: Value
+    override var isDefault: Bool { (field as? Field<Value>)?.fallback == value }
+
+    fileprivate init(_ value: Value, of field: Field<Value>) {
+        self.value = value
+        super.init(field: field)
+    }
+
+    override func equals(_ other: AnyFieldValue) -> Bool { (other as? Self)?.value == value }
+}

@@ -1,0 +1,55 @@
+/// Describes one possible response of a route.
+public struct HTTPResponseSpec: Sendable {
+    let status: UInt16
+    /// When this response is sent.
+    let meaning: String
+    let headers: Schema.Properties
+    /// The schema of the body for each media type; empty if there is no body.
+    private(set) var content: [(type: String, schema: Schema)]
+
+    /// Without `body`, an error has a problem object, and a success has no body.
+    public init(
+        _ status: UInt16, _ meaning: String, _ body: Schema? = nil, headers: Schema.Properties = [:]
+    ) {
+        self.status = status
+        self.meaning = meaning
+        self.headers = headers
+        content = body.map { [("application/json", $0)] } ?? []
+        if status >= 400 { content = [("application/problem+json", Self.problem)] }
+    }
+
+    /// A JSON object with status 200.
+    public static func ok(
+        _ meaning: String, _ members: Schema.Properties, headers: Schema.Properties = [:]
+    ) -> HTTPResponseSpec {
+        HTTPResponseSpec(200, meaning, .object(members), headers: headers)
+    }
+
+    /// Adds a media type that the body may have.
+    public func with(_ type: String, _ schema: Schema = .string) -> HTTPResponseSpec {
+        var spec = self
+        spec.content.append((type, schema))
+        return spec
+    }
+
+    var withoutBody: HTTPResponseSpec {
+        var spec = self
+        spec.content = []
+        return spec
+    }
+
+    /// RFC 9457.
+    private static let problem = Schema.object(
+        [
+            "type": .string("Always `about:blank`."),
+            "title": .string("A summary that is the same for every occurrence."),
+            "status": .integer("The status of the response."),
+            "detail": .string("What is wrong with this request, and what to do."),
+            "error_code": .string("The error code, as over WebSocket.").optional,
+            "operation": .integer("The index, from 0, of the operation that failed a batch.")
+                .optional,
+            "answer": .any("The error of that operation.").optional,
+            "room_id": .string("The room that already has the name, if you may see it.").optional,
+            "cycle": .strings("The owners in a deadlock.").optional,
+        ] + LockEdge.claims.optional, named: "Problem")
+}

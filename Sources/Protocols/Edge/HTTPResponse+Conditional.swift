@@ -1,0 +1,22 @@
+extension HTTPResponse {
+    /// The response to a read whose condition fails; nil if the read goes ahead (RFC 9110, 13.2.2).
+    ///
+    /// Conditions on dates do not apply, because no response has `Last-Modified` (13.1.3, 13.1.4).
+    package static func conditional(on tag: String, ifMatch: String?, ifNoneMatch: String?)
+        -> HTTPResponse?
+    {
+        func has(_ list: String, anyOf tags: String...) -> Bool {
+            list == "*"
+                || list.split { $0 == "," || $0.isWhitespace }.contains {
+                    tags.contains(String($0))
+                }
+        }
+        if let ifMatch, !has(ifMatch, anyOf: tag) {
+            return .problem(
+                HTTPStatus(412), "If-Match lacks the current ETag.", fields: ["ETag": tag])
+        }
+        // Only this comparison is weak: a proxy that compresses puts `W/` before a tag.
+        guard let ifNoneMatch, has(ifNoneMatch, anyOf: tag, "W/" + tag) else { return nil }
+        return HTTPResponse(HTTPStatus(304), fields: ["ETag": tag], body: [])
+    }
+}
