@@ -2,7 +2,10 @@ openapi: 3.1.0
 info:
   title: Parley
   version: "1"
-  description: Chat, locks, queues, cache, registers and images. Any node answers any request.
+  description: >-
+    Chat, locks, queues, cache, registers and images. Any node answers any request.
+    The length of a string counts its bytes in UTF-8, unless it has `x-unit`.
+    Any JSON response may have `ignored`, which lists the request's fields that had no effect.
 # An open node needs no token.
 security: [{bearer: []}, {}]
 x-error-statuses:
@@ -31,67 +34,81 @@ paths:
   /registers/{key}:
     get:
       operationId: register.get
-      x-shareable: true
       summary: "Read a register"
+      x-shareable: true
       parameters:
         - name: key
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
         - name: If-None-Match
           in: header
           required: false
-          description: "the client's ETag: 304 if it is still current"
-          schema: {type: string}
+          description: "The ETags of the copies that you have. If one is current, the status is 304."
+          schema: {type: string, examples: ["\"3\""], x-list: true}
+        - name: If-Match
+          in: header
+          required: false
+          description: "A list of ETags. Unless one is current, the status is 412."
+          schema: {type: string, examples: ["\"3\""], x-list: true}
       responses:
-        "200": {description: "its value", headers: {ETag: {schema: {type: string}}, Age: {schema: {type: integer, format: int64, minimum: 0}}}, content: {application/json: {schema: {type: object, required: [key, value, version], properties: {key: {type: string}, value: {type: string}, version: {type: integer, format: int64}}}, example: {"key": "color", "value": "red", "version": 1}}}}
-        "304": {description: "the value still matches If-None-Match"}
-        "404": {description: "it was never written", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "its value", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}, Age: {description: "For a stale read: how many seconds old the copy may be.", schema: {type: integer, format: int64}}}, content: {"application/json": {schema: {type: object, required: [key, version, value], properties: {key: {description: "The name of the register.", type: string}, version: {description: "Increases with every write of the value.", type: integer, format: int64}, value: {description: "The value.", type: string}}}}}}
+        "304": {description: "`If-None-Match` has the current ETag", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}}
+        "404": {description: "it was never written", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "412": {description: "the condition is not met", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}, content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     put:
       operationId: register.set
-      x-shareable: true
       summary: "Replace a register"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [value], properties: {value: {type: string}}}, example: {"value": "a text"}}}}
+      x-shareable: true
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [value], properties: {value: {description: "The value. With its key, it has at most 65536 bytes.", type: string}}}, example: {"value": "blue"}}}}
       parameters:
         - name: key
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: If-Match
           in: header
           required: false
-          description: "only if the value has this version, in quotes"
-          schema: {type: string}
+          description: "Changes the value only if it has this ETag, which is its version in quotes."
+          schema: {type: string, examples: ["\"3\""]}
         - name: If-None-Match
           in: header
           required: false
-          description: "*: only if there is no value"
-          schema: {type: string}
+          description: "Succeeds only if there is no value."
+          schema: {type: string, enum: ["*"], x-excludes: ["If-Match"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "it is written", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {type: object, required: [key, version], properties: {key: {type: string}, version: {type: integer, format: int64}}}, example: {"key": "color", "version": 2}}}}
-        "412": {description: "the condition is not met", headers: {ETag: {schema: {type: string}}}, content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is written", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}, content: {"application/json": {schema: {type: object, required: [key, version], properties: {key: {description: "The name of the register.", type: string}, version: {description: "Increases with every write of the value.", type: integer, format: int64}}}}}}
+        "412": {description: "the condition is not met", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}, content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -104,155 +121,171 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: lock_type
           in: query
           required: false
-          description: "exclusive or shared; exclusive if missing"
-          schema: {type: string, enum: [exclusive, shared]}
+          description: "Several owners can hold a shared lock together."
+          schema: {type: string, enum: ["exclusive","shared"], default: "exclusive"}
         - name: ttl
           in: query
           required: false
-          description: "the lock ends after so many seconds; 60 if missing"
-          schema: {type: number, minimum: 0}
+          description: "The lease: seconds from now until the lock expires."
+          schema: {type: number, minimum: 0.100, maximum: 86400, default: 60}
         - name: wait
           in: query
           required: false
-          description: "how many seconds to wait for it; 0 if missing"
-          schema: {type: number, minimum: 0}
+          description: "Seconds to wait for the lock."
+          schema: {type: number, minimum: 0, maximum: 3600, default: 0}
         - name: timeout
           in: query
           required: false
-          description: "the same as wait"
-          schema: {type: number, minimum: 0}
+          description: "Another name for `wait`."
+          schema: {type: number, minimum: 0, maximum: 3600, default: 0, x-excludes: ["wait"]}
         - name: owner
           in: query
           required: false
-          description: "who takes it"
-          schema: {type: string}
+          description: "Who takes the lock. Deadlocks are found only among named owners."
+          schema: {type: string, x-converts: true, minLength: 0, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "you have the lock", content: {application/json: {schema: {type: object, required: [status, lock_name, lock_type, owner, token, fence, expires_in, leader], properties: {status: {type: string}, lock_name: {type: string}, lock_type: {type: string}, owner: {type: [string, "null"]}, token: {description: "renews and releases the lock", type: string}, fence: {description: "higher than that of every earlier grant", type: integer, format: int64}, expires_in: {description: "seconds until the lease ends", type: number}, leader: {type: [string, "null"]}}}, example: {"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}}}}
-        "409": {description: "a deadlock, or the lease ended before the answer: ask again", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "423": {description: "others have it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "you have the lock", content: {"application/json": {schema: {type: object, required: [status, lock_name, lock_type, owner, token, fence, expires_in, leader], properties: {status: {description: "The outcome.", type: string, enum: ["lock acquired"]}, lock_name: {description: "The name of the lock.", type: string}, lock_type: {description: "Several owners can hold a shared lock together.", type: string, enum: ["exclusive","shared"]}, owner: {description: "Who holds the lock.", type: [string, "null"]}, token: {description: "Renews and releases the lock.", type: string}, fence: {description: "Higher than that of every earlier grant.", type: integer, format: int64}, expires_in: {description: "Seconds until the lease ends.", type: number}, leader: {description: "The leader of the cluster.", type: [string, "null"]}}}}}}
+        "409": {description: "a deadlock, or the lease ended before the answer: ask again", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "423": {description: "others have it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     put:
       operationId: lock.renew
-      summary: "Renew a lock"
+      summary: "Renew a lock, given its token"
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: token
           in: query
           required: false
-          description: "the token returned when the lock was acquired"
-          schema: {type: string}
+          description: "The token that came when the lock was acquired."
+          schema: {type: string, examples: ["17"]}
         - name: ttl
           in: query
           required: false
-          description: "seconds from now on; 60 if missing"
-          schema: {type: number, minimum: 0}
+          description: "The lease: seconds from now until the lock expires."
+          schema: {type: number, minimum: 0.100, maximum: 86400, default: 60}
         - name: Lock-Token
           in: header
           required: false
-          description: "the same as token"
-          schema: {type: string}
+          description: "Another place for `token`."
+          schema: {type: string, examples: ["17"], x-excludes: ["token"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the lock is renewed", content: {application/json: {schema: {type: object, required: [status, lock_name, lock_type, owner, token, fence, expires_in, leader], properties: {status: {type: string}, lock_name: {type: string}, lock_type: {type: string}, owner: {type: [string, "null"]}, token: {description: "renews and releases the lock", type: string}, fence: {description: "higher than that of every earlier grant", type: integer, format: int64}, expires_in: {description: "seconds until the lease ends", type: number}, leader: {type: [string, "null"]}}}, example: {"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}}}}
-        "404": {description: "nobody has the lock", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it is not held with this token any more", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the lock is renewed", content: {"application/json": {schema: {type: object, required: [status, lock_name, lock_type, owner, token, fence, expires_in, leader], properties: {status: {description: "The outcome.", type: string, enum: ["lock renewed"]}, lock_name: {description: "The name of the lock.", type: string}, lock_type: {description: "Several owners can hold a shared lock together.", type: string, enum: ["exclusive","shared"]}, owner: {description: "Who holds the lock.", type: [string, "null"]}, token: {description: "Renews and releases the lock.", type: string}, fence: {description: "Higher than that of every earlier grant.", type: integer, format: int64}, expires_in: {description: "Seconds until the lease ends.", type: number}, leader: {description: "The leader of the cluster.", type: [string, "null"]}}}}}}
+        "404": {description: "nobody has the lock", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it is not held with this token any more", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: lock.release
-      x-shareable: true
       summary: "Release a lock"
+      x-shareable: true
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: token
           in: query
           required: false
-          description: "the token returned when the lock was acquired"
-          schema: {type: string}
+          description: "The token that came when the lock was acquired."
+          schema: {type: string, examples: ["17"]}
         - name: Lock-Token
           in: header
           required: false
-          description: "the same as token"
-          schema: {type: string}
+          description: "Another place for `token`."
+          schema: {type: string, examples: ["17"], x-excludes: ["token"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "it is given back", content: {application/json: {schema: {type: object, required: [status, lock_name, released_by, granted_to], properties: {status: {type: string}, lock_name: {type: string}, released_by: {type: [string, "null"]}, granted_to: {type: array, items: {type: string}}}}, example: {"status": "lock released", "lock_name": "report", "released_by": "ann", "granted_to": []}}}}
-        "404": {description: "nobody has the lock", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it is not held with this token any more", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is released", content: {"application/json": {schema: {type: object, required: [status, lock_name, released_by, granted_to], properties: {status: {description: "The outcome.", type: string, enum: ["lock released"]}, lock_name: {description: "The name of the lock.", type: string}, released_by: {description: "Who held the lock.", type: [string, "null"]}, granted_to: {description: "The waiting owners who now have it.", type: array, items: {type: string}}}}}}}
+        "404": {description: "nobody has the lock", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it is not held with this token any more", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     get:
       operationId: lock.get
-      x-shareable: true
       summary: "Who holds a lock"
+      x-shareable: true
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: index
           in: query
           required: false
-          description: "respond when the index differs from this one"
-          schema: {type: integer, format: int64, minimum: 0}
+          description: "Waits until the lock's `index` differs from this one."
+          schema: {type: integer, format: int64, minimum: 0, x-excludes: ["consistency"]}
         - name: wait
           in: query
           required: false
-          description: "or after so many seconds; 60 if missing"
-          schema: {type: number, minimum: 0}
+          description: "Seconds to wait for that change."
+          schema: {type: number, minimum: 0, maximum: 3600, default: 60, x-ignored-without: ["index"]}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "its state", content: {"application/json": {schema: {type: object, required: [lock_name, status, type, owners, owner_count, waiters, waiter_count, fence, expires_in, index], properties: {lock_name: {description: "The name of the lock.", type: string}, status: {description: "Whether anybody holds it.", type: string, enum: ["held","available"]}, type: {description: "`exclusive` or `shared`, while it is held.", type: [string, "null"]}, owners: {description: "The first holders of the lock.", type: array, items: {type: string}}, owner_count: {description: "The number of the lock's holders.", type: integer, format: int64}, waiters: {description: "The first owners who wait for the lock, in order.", type: array, items: {type: string}}, waiter_count: {description: "The number of requests that wait for the lock.", type: integer, format: int64}, fence: {description: "The fence of the last of `owners`.", type: [integer, "null"], format: int64}, expires_in: {description: "Seconds until the last of their leases ends.", type: [number, "null"]}, index: {description: "Pass it as `index` to wait for a change.", type: integer, format: int64}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -260,23 +293,27 @@ paths:
   /locks:
     get:
       operationId: lock.list
-      summary: "All locks that are held"
+      summary: "List the locks that are held"
       parameters:
         - name: after
           in: query
           required: false
-          description: "begin with this name"
+          description: "The `next` of the previous page."
           schema: {type: string}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [locks, wait_for_graph, next, leader], properties: {locks: {description: "The locks, by name.", type: array, items: {type: object, required: [lock_name, status, type, owners, owner_count, waiters, waiter_count, fence, expires_in], properties: {lock_name: {description: "The name of the lock.", type: string}, status: {description: "Whether anybody holds it.", type: string, enum: ["held","available"]}, type: {description: "`exclusive` or `shared`, while it is held.", type: [string, "null"]}, owners: {description: "The first holders of the lock.", type: array, items: {type: string}}, owner_count: {description: "The number of the lock's holders.", type: integer, format: int64}, waiters: {description: "The first owners who wait for the lock, in order.", type: array, items: {type: string}}, waiter_count: {description: "The number of requests that wait for the lock.", type: integer, format: int64}, fence: {description: "The fence of the last of `owners`.", type: [integer, "null"], format: int64}, expires_in: {description: "Seconds until the last of their leases ends.", type: [number, "null"]}}}}, wait_for_graph: {description: "The named owners who wait for these locks.", type: array, items: {type: object, required: [owner, lock_name, waits_for], properties: {owner: {description: "Who waits.", type: string}, lock_name: {description: "The name of the lock.", type: string}, waits_for: {description: "Who holds that lock.", type: array, items: {type: string}}}}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}, leader: {description: "The leader of the cluster.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -284,171 +321,187 @@ paths:
   /queue/{name}:
     post:
       operationId: queue.send
+      summary: "Send a job, which is any JSON object"
       x-shareable: true
-      summary: "Send a message, any JSON object"
+      x-body-is-data: true
       requestBody: {required: true, content: {application/json: {schema: {type: object}, example: {"data": "hello"}}}}
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: delay
           in: query
           required: false
-          description: "nobody can receive it for so many seconds; 0 if missing"
-          schema: {type: number, minimum: 0, maximum: 316224000}
+          description: "Seconds before the job becomes available."
+          schema: {type: number, minimum: 0, maximum: 316224000, default: 0}
         - name: at
           in: query
           required: false
-          description: "instead of delay: a time (RFC 3339), up to ten years ahead"
-          schema: {type: string}
+          description: "The time at which the job becomes available, up to ten years ahead."
+          schema: {type: string, format: date-time, examples: ["2027-01-31T09:00:00Z"], x-excludes: ["delay"]}
         - name: priority
           in: query
           required: false
-          description: "0 to 9; the highest are delivered first; 0 if missing"
-          schema: {type: integer, minimum: 0, maximum: 9}
-        - name: dedup
-          in: query
-          required: false
-          description: "a second message with the same text here is not put in for 5 minutes"
-          schema: {type: string, minLength: 1, maxLength: 255}
+          description: "Jobs with a higher priority are delivered first."
+          schema: {type: integer, format: int64, minimum: 0, maximum: 9, default: 0}
         - name: attempts
           in: query
           required: false
-          description: "after so many deliveries it is a dead letter; 5 if missing"
-          schema: {type: integer, minimum: 1}
-        - name: limit
-          in: query
-          required: false
-          description: "refuse it if the queue has so many messages; 1000000 if missing"
-          schema: {type: integer, minimum: 1}
+          description: "The number of failed deliveries after which a job becomes a dead letter."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 5}
         - name: keep
           in: query
           required: false
-          description: "once acknowledged, it stays for so many seconds; 0 if missing"
-          schema: {type: number, minimum: 0, maximum: 2592000}
+          description: "Seconds for which a job and its result stay after the acknowledgment."
+          schema: {type: number, minimum: 0, maximum: 2592000, default: 0}
         - name: time_limit
           in: query
           required: false
-          description: "a delivery fails after so many seconds, even if it is extended"
-          schema: {type: number, minimum: 0}
+          description: "Seconds after which a delivery fails, even if its lease is extended."
+          schema: {type: number, minimum: 0.100, maximum: 604800}
         - name: backoff
           in: query
           required: false
-          description: "seconds to wait after the first failure, doubled after each further one"
-          schema: {type: number, minimum: 0}
+          description: "Seconds to wait after the first failure, doubled after each further one."
+          schema: {type: number, minimum: 0, maximum: 604800, default: 0}
         - name: group
           in: query
           required: false
-          description: "the messages of a group are delivered one at a time, in order"
-          schema: {type: string, minLength: 1, maxLength: 255}
+          description: "The jobs of a group are delivered one at a time, in order."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
+        - name: limit
+          in: query
+          required: false
+          description: "No job is added while the queue has this many, counting dead letters."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 100000000, default: 1000000}
+        - name: dedup
+          in: query
+          required: false
+          description: "Another send with the same value adds nothing for five minutes."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
         - name: key
           in: query
           required: false
-          description: "names the job until it is done, dead or canceled; another send is a duplicate"
-          schema: {type: string, minLength: 1, maxLength: 255}
+          description: "Names the job until it is done, dead or canceled. Another send with it adds nothing."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
         - name: replace
           in: query
           required: false
-          description: "true: replaces the waiting job with this key, or follows the running one in its group"
-          schema: {type: boolean}
+          description: "Replaces the waiting job with this key. If that job is running, the new one runs after it."
+          schema: {type: boolean, default: false, x-requires: ["key"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the message is in the queue", content: {application/json: {schema: {type: object, required: [status, id, queue, node], properties: {status: {type: string}, id: {type: string}, queue: {type: string}, node: {type: [string, "null"]}, duplicate: {type: boolean}, replaced: {description: "the ID of the waiting job that this one has replaced", type: string}}}, example: {"status": "message produced", "id": "8", "queue": "jobs", "node": "node2"}}}}
-        "429": {description: "the queue is full", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the job is in the queue", content: {"application/json": {schema: {type: object, required: [status, id, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["message produced"]}, id: {description: "The ID of the job.", type: string}, duplicate: {description: "Nothing was added, because of `dedup` or `key`. `id` is the earlier job.", type: boolean}, replaced: {description: "The ID of the waiting job that this one has replaced.", type: string}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
+        "429": {description: "the queue is full", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     get:
       operationId: queue.take
-      summary: "Receive a message"
+      summary: "Receive a job"
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: wait
           in: query
           required: false
-          description: "how many seconds to wait for a message; 0 if missing"
-          schema: {type: number, minimum: 0}
+          description: "Seconds to wait for a job."
+          schema: {type: number, minimum: 0, maximum: 3600, default: 0}
         - name: visibility
           in: query
           required: false
-          description: "nobody else gets it for so many seconds; 30 if missing"
-          schema: {type: number, minimum: 0}
+          description: "The lease: seconds from now during which no other worker gets the job."
+          schema: {type: number, minimum: 0.100, maximum: 604800, default: 30}
         - name: max
           in: query
           required: false
-          description: "receive up to so many at once, 1 to 100"
-          schema: {type: integer, minimum: 1, maximum: 100}
+          description: "The most jobs to receive. Above 1, the response has them in `messages`."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 100, default: 1}
         - name: ack
           in: query
           required: false
-          description: "auto: the message is gone at once, also if the answer gets lost"
-          schema: {type: string}
+          description: "Acknowledges the job at once, so it is lost if the response is."
+          schema: {type: string, enum: ["auto"]}
         - name: provisional
           in: query
           required: false
-          description: "true: a message that arrives during the wait is refunded unless extended in a second"
-          schema: {type: boolean}
+          description: "A job that arrives during the wait returns to the queue, without using an attempt, unless it is extended within a second."
+          schema: {type: boolean, default: false, x-excludes: ["ack"]}
       responses:
-        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {description: "identifies one delivery", type: string}, ack_token: {type: string}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, provisional: {description: "confirm the delivery with extend within one second", type: boolean}, key: {description: "names the job until it is done, dead or canceled", type: string}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}, provisional: {type: boolean}, key: {type: string}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
-        "404": {description: "the queue is empty", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the job, or several", content: {"application/json": {schema: {type: object, required: [status, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["message consumed","messages consumed"]}, message: {description: "The data of the job, as it was sent."}, id: {description: "The ID of the job.", type: string}, receipt: {description: "Identifies this delivery. Absent with `ack=auto`, and for a dead letter.", type: string}, ack_token: {description: "The receipt for `queue.ackToken`.", type: string}, deliveries: {description: "The attempts used so far.", type: integer, format: int64}, provisional: {description: "Confirm the delivery with `queue.extend` within one second.", type: boolean}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: string, x-converts: true, minLength: 1, maxLength: 255}, key: {description: "Names the job until it is done, dead or canceled. Another send with it adds nothing.", type: string, x-converts: true, minLength: 1, maxLength: 255}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: number, minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: number, minimum: 0, maximum: 604800}, schedule: {description: "The schedule that created the job.", type: string}, scheduled_at: {description: "The time at which that schedule was due.", type: string, format: date-time}, messages: {description: "The jobs, if `max` is above 1.", type: array, items: {$ref: "#/components/schemas/Delivery"}}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
+        "404": {description: "the queue is empty", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     head:
       operationId: queue.probe
-      summary: "Check that the queue is available, without receiving a message"
+      summary: "Check that the queue is available, without receiving a job"
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
       responses:
         "200": {description: "the queue is available"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: queue.purge
-      summary: "Purge all messages"
+      summary: "Purge all jobs"
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "it is done", content: {"application/json": {schema: {type: object, required: [status, count, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["queue purged"]}, count: {description: "The number of jobs.", type: integer, format: int64}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -456,144 +509,53 @@ paths:
   /queue/{name}/receive:
     post:
       operationId: queue.receive
-      summary: "Receive a message"
+      summary: "Receive a job"
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: wait
           in: query
           required: false
-          description: "how many seconds to wait for a message; 0 if missing"
-          schema: {type: number, minimum: 0}
+          description: "Seconds to wait for a job."
+          schema: {type: number, minimum: 0, maximum: 3600, default: 0}
         - name: visibility
           in: query
           required: false
-          description: "nobody else gets it for so many seconds; 30 if missing"
-          schema: {type: number, minimum: 0}
+          description: "The lease: seconds from now during which no other worker gets the job."
+          schema: {type: number, minimum: 0.100, maximum: 604800, default: 30}
         - name: max
           in: query
           required: false
-          description: "receive up to so many at once, 1 to 100"
-          schema: {type: integer, minimum: 1, maximum: 100}
+          description: "The most jobs to receive. Above 1, the response has them in `messages`."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 100, default: 1}
         - name: ack
           in: query
           required: false
-          description: "auto: the message is gone at once, also if the answer gets lost"
-          schema: {type: string}
+          description: "Acknowledges the job at once, so it is lost if the response is."
+          schema: {type: string, enum: ["auto"]}
         - name: provisional
           in: query
           required: false
-          description: "true: a message that arrives during the wait is refunded unless extended in a second"
-          schema: {type: boolean}
+          description: "A job that arrives during the wait returns to the queue, without using an attempt, unless it is extended within a second."
+          schema: {type: boolean, default: false, x-excludes: ["ack"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, required: [status, queue, node], properties: {status: {type: string}, message: {}, id: {type: string}, receipt: {description: "identifies one delivery", type: string}, ack_token: {type: string}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, queue: {type: string}, node: {type: [string, "null"]}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, provisional: {description: "confirm the delivery with extend within one second", type: boolean}, key: {description: "names the job until it is done, dead or canceled", type: string}, messages: {type: array, items: {type: object, required: [message, id, deliveries], properties: {message: {}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, schedule: {type: [string, "null"]}, scheduled_at: {type: [string, "null"]}, provisional: {type: boolean}, key: {type: string}}}}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
-        "404": {description: "the queue is empty", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the job, or several", content: {"application/json": {schema: {type: object, required: [status, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["message consumed","messages consumed"]}, message: {description: "The data of the job, as it was sent."}, id: {description: "The ID of the job.", type: string}, receipt: {description: "Identifies this delivery. Absent with `ack=auto`, and for a dead letter.", type: string}, ack_token: {description: "The receipt for `queue.ackToken`.", type: string}, deliveries: {description: "The attempts used so far.", type: integer, format: int64}, provisional: {description: "Confirm the delivery with `queue.extend` within one second.", type: boolean}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: string, x-converts: true, minLength: 1, maxLength: 255}, key: {description: "Names the job until it is done, dead or canceled. Another send with it adds nothing.", type: string, x-converts: true, minLength: 1, maxLength: 255}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: number, minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: number, minimum: 0, maximum: 604800}, schedule: {description: "The schedule that created the job.", type: string}, scheduled_at: {description: "The time at which that schedule was due.", type: string, format: date-time}, messages: {description: "The jobs, if `max` is above 1.", type: array, items: {$ref: "#/components/schemas/Delivery"}}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
+        "404": {description: "the queue is empty", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
-        "503": {$ref: "#/components/responses/Unavailable"}
-        "504": {$ref: "#/components/responses/Unknown"}
-        "507": {$ref: "#/components/responses/Full"}
-        default: {$ref: "#/components/responses/Refused"}
-  /queue/{name}/ack:
-    post:
-      operationId: queue.ack
-      x-shareable: true
-      summary: "The work on a message is done"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "identifies one delivery", type: string}, result: {description: "dropped if it exceeds 64 KiB or is nested too deeply; the ack still succeeds"}, result_dropped: {description: "the result was not stored", type: boolean}}}, example: {"receipt": "8-9", "result": {"width": 640}, "result_dropped": false}}}}
-      parameters:
-        - name: name
-          in: path
-          required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
-        - name: Idempotency-Key
-          in: header
-          required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
-      responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object, required: [status, queue], properties: {status: {type: string}, queue: {type: string}}}, example: {"status": "message acknowledged", "queue": "jobs"}}}}
-        "409": {description: "the message is not yours any more", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "400": {$ref: "#/components/responses/Invalid"}
-        "401": {$ref: "#/components/responses/Unauthenticated"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "503": {$ref: "#/components/responses/Unavailable"}
-        "504": {$ref: "#/components/responses/Unknown"}
-        "507": {$ref: "#/components/responses/Full"}
-        default: {$ref: "#/components/responses/Refused"}
-  /queue/{name}/nack:
-    post:
-      operationId: queue.nack
-      x-shareable: true
-      summary: "Return a message to the queue"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "identifies one delivery", type: string}, error: {description: "the last error, cut to 2 KiB", type: [string, "null"]}, final: {description: "true makes the job a dead letter at once", type: boolean}, trace: {description: "the stack trace; above 8 KiB, its middle is cut", type: string}, worker: {description: "the worker's host and process, cut to 255 bytes", type: string}}}, example: {"receipt": "8-9", "error": "no such file", "final": false, "trace": "resize.py, line 12", "worker": "web-3:4711"}}}}
-      parameters:
-        - name: name
-          in: path
-          required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
-        - name: delay
-          in: query
-          required: false
-          description: "nobody can receive it for so many seconds; its backoff if missing"
-          schema: {type: number, minimum: 0, maximum: 316224000}
-        - name: refund
-          in: query
-          required: false
-          description: "true: this delivery does not count as an attempt"
-          schema: {type: boolean}
-        - name: Idempotency-Key
-          in: header
-          required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
-      responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object, required: [status, queue], properties: {status: {type: string}, queue: {type: string}}}, example: {"status": "message acknowledged", "queue": "jobs"}}}}
-        "409": {description: "the message is not yours any more", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "400": {$ref: "#/components/responses/Invalid"}
-        "401": {$ref: "#/components/responses/Unauthenticated"}
-        "403": {$ref: "#/components/responses/Forbidden"}
-        "503": {$ref: "#/components/responses/Unavailable"}
-        "504": {$ref: "#/components/responses/Unknown"}
-        "507": {$ref: "#/components/responses/Full"}
-        default: {$ref: "#/components/responses/Refused"}
-  /queue/{name}/extend:
-    post:
-      operationId: queue.extend
-      summary: "Extend the lease of a message"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "identifies one delivery", type: string}, progress: {description: "up to 4 KiB; more gets 413"}}}, example: {"receipt": "8-9", "progress": {"done": 3}}}}}
-      parameters:
-        - name: name
-          in: path
-          required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
-        - name: visibility
-          in: query
-          required: false
-          description: "seconds from now on; 30 if missing"
-          schema: {type: number, minimum: 0}
-        - name: Idempotency-Key
-          in: header
-          required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
-      responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object, required: [status, queue], properties: {status: {type: string}, queue: {type: string}}}, example: {"status": "message acknowledged", "queue": "jobs"}}}}
-        "409": {description: "the message is not yours any more", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "400": {$ref: "#/components/responses/Invalid"}
-        "401": {$ref: "#/components/responses/Unauthenticated"}
-        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -601,24 +563,28 @@ paths:
   /queue/{name}/stats:
     get:
       operationId: queue.stats
-      x-shareable: true
       summary: "How much is in a queue"
+      x-shareable: true
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "the statistics", content: {"application/json": {schema: {$ref: "#/components/schemas/Queue"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -626,28 +592,32 @@ paths:
   /queue/{name}/dead:
     get:
       operationId: queue.dead
-      summary: "Messages that were delivered too often"
+      summary: "List the dead letters"
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: after
           in: query
           required: false
-          description: "begin with this message"
-          schema: {type: string}
+          description: "The `next` of the previous page."
+          schema: {type: string, examples: ["8"]}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [queue, messages, next], properties: {queue: {description: "The name of the queue.", type: string}, messages: {description: "The dead letters.", type: array, items: {$ref: "#/components/schemas/Delivery"}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -659,18 +629,22 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "it is done", content: {"application/json": {schema: {type: object, required: [status, count, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["dead letters purged"]}, count: {description: "The number of jobs.", type: integer, format: int64}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -683,43 +657,22 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "it is done", content: {"application/json": {schema: {type: object, required: [status, count, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["messages sent again"]}, count: {description: "The number of jobs.", type: integer, format: int64}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
-        "503": {$ref: "#/components/responses/Unavailable"}
-        "504": {$ref: "#/components/responses/Unknown"}
-        "507": {$ref: "#/components/responses/Full"}
-        default: {$ref: "#/components/responses/Refused"}
-  /queue/ack/{ack_token}:
-    post:
-      operationId: queue.ackToken
-      summary: "The work on a message is done"
-      parameters:
-        - name: ack_token
-          in: path
-          required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
-        - name: Idempotency-Key
-          in: header
-          required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
-      responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object, required: [status, queue], properties: {status: {type: string}, queue: {type: string}}}, example: {"status": "message acknowledged", "queue": "jobs"}}}}
-        "409": {description: "the message is not yours any more", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "400": {$ref: "#/components/responses/Invalid"}
-        "401": {$ref: "#/components/responses/Unauthenticated"}
-        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -727,23 +680,164 @@ paths:
   /queues:
     get:
       operationId: queue.list
-      summary: "All queues"
+      summary: "List the queues"
       parameters:
         - name: after
           in: query
           required: false
-          description: "begin with this name"
+          description: "The `next` of the previous page."
           schema: {type: string}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [queues, next], properties: {queues: {description: "The queues, by name.", type: array, items: {$ref: "#/components/schemas/Queue"}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/ack:
+    post:
+      operationId: queue.ack
+      summary: "Acknowledge that a job is done"
+      x-shareable: true
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "Identifies one delivery of a job.", type: string, examples: ["8-9"]}, result: {description: "The job's result. It is dropped if it exceeds 64 KiB or is nested too deeply, and the acknowledgment still succeeds."}, result_dropped: {description: "The worker had a result, but could not send it.", type: boolean, default: false}}}, example: {"receipt": "8-9", "result": {"width": 640}}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "it is recorded", content: {"application/json": {schema: {type: object, required: [status, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["message acknowledged"]}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
+        "409": {description: "the job is not yours any more", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/nack:
+    post:
+      operationId: queue.nack
+      summary: "Return a job to the queue"
+      x-shareable: true
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "Identifies one delivery of a job.", type: string, examples: ["8-9"]}, error: {description: "Why the job failed, cut to 2048 bytes.", type: string, x-converts: true}, final: {description: "Makes the job a dead letter at once.", type: boolean, default: false, x-excludes: ["refund"]}, trace: {description: "The stack trace. Above 8 KiB, its middle is cut out.", type: string, x-converts: true}, worker: {description: "The worker's host and process, cut to 255 bytes.", type: string, x-converts: true}}}, example: {"receipt": "8-9", "error": "no such file"}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: delay
+          in: query
+          required: false
+          description: "Seconds before the job becomes available again, instead of its backoff."
+          schema: {type: number, minimum: 0, maximum: 316224000}
+        - name: refund
+          in: query
+          required: false
+          description: "This delivery does not count as an attempt."
+          schema: {type: boolean, default: false}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "it is recorded", content: {"application/json": {schema: {type: object, required: [status, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["message given back"]}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
+        "409": {description: "the job is not yours any more", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/extend:
+    post:
+      operationId: queue.extend
+      summary: "Extend the lease of a job"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipt], properties: {receipt: {description: "Identifies one delivery of a job.", type: string, examples: ["8-9"]}, progress: {description: "How far the job has come, for those who look it up.", x-max-bytes: 4096}}}, example: {"receipt": "8-9", "progress": {"done": 3}}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: visibility
+          in: query
+          required: false
+          description: "The lease: seconds from now during which no other worker gets the job."
+          schema: {type: number, minimum: 0.100, maximum: 604800, default: 30}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "it is recorded", content: {"application/json": {schema: {type: object, required: [status, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["message kept"]}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
+        "409": {description: "the job is not yours any more", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/ack/{ack_token}:
+    post:
+      operationId: queue.ackToken
+      summary: "Acknowledge a job, as clients of older systems do"
+      x-ignores-body: true
+      parameters:
+        - name: ack_token
+          in: path
+          required: true
+          description: "The `ack_token` of a delivery."
+          schema: {type: string, examples: ["8-9-jobs"]}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
+      responses:
+        "200": {description: "it is recorded", content: {"application/json": {schema: {type: object, required: [status, queue, node], properties: {status: {description: "The outcome.", type: string, enum: ["message acknowledged"]}, queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}}}}}}
+        "409": {description: "the job is not yours any more", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -756,33 +850,37 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: state
           in: query
           required: false
-          description: "ready, delayed, active, dead or done; ready if missing"
-          schema: {type: string, enum: [ready, delayed, active, dead, done]}
+          description: "The state of the jobs to list."
+          schema: {type: string, enum: ["ready","delayed","active","dead","done"], default: "ready"}
         - name: after
           in: query
           required: false
-          description: "only jobs with a greater ID; pass the next of the previous page"
-          schema: {type: string}
+          description: "The `next` of the previous page."
+          schema: {type: string, examples: ["8"]}
         - name: limit
           in: query
           required: false
-          description: "at most so many, 1 to 100; 50 if missing"
-          schema: {type: integer, minimum: 1}
+          description: "The maximum size of the page."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 100, default: 50}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "one page, in order of ID", content: {application/json: {schema: {type: object, required: [queue, messages, next], properties: {queue: {type: string}, messages: {type: array, items: {type: object}}, next: {}}}, example: {"queue": "jobs", "messages": [{"id": "8", "queue": "jobs", "state": "delayed", "message": {"file": "cat.png"}, "deliveries": 1, "attempts": 5, "priority": 0, "group": null, "schedule": null, "scheduled_at": null, "age": 12.5, "started_ago": 3.1, "finished_ago": null, "due_in": 26.9, "error": "no such file", "progress": null, "result": null, "history": [{"delivery": 1, "ago": 3.1, "outcome": "failed", "error": "no such file"}]}], "next": null}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [queue, messages, next], properties: {queue: {description: "The name of the queue.", type: string}, messages: {description: "The jobs, by ID.", type: array, items: {$ref: "#/components/schemas/Job"}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -790,66 +888,73 @@ paths:
   /queue/{name}/messages/{id}:
     get:
       operationId: queue.job
-      x-shareable: true
       summary: "Look up a job"
+      x-shareable: true
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the job."
+          schema: {type: string, examples: ["8"]}
         - name: wait
           in: query
           required: false
-          description: "how many seconds to wait for the job to end; 0 if missing"
-          schema: {type: number, minimum: 0}
+          description: "Seconds to wait for the job to end."
+          schema: {type: number, minimum: 0, maximum: 3600, default: 0}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "the job", content: {application/json: {schema: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {type: string}, queue: {type: string}, state: {description: "ready, delayed, active, dead or done; canceled after a wait", type: string}, message: {}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, attempts: {type: integer, format: int64}, priority: {type: integer, format: int64}, group: {type: [string, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, age: {description: "seconds since the job was sent", type: number}, started_ago: {description: "seconds since its last delivery", type: [number, "null"]}, finished_ago: {description: "seconds since it became done or dead", type: [number, "null"]}, due_in: {description: "seconds until its delay, lease or keep ends", type: [number, "null"]}, error: {description: "the last error, cut to 2 KiB", type: [string, "null"]}, progress: {description: "up to 4 KiB; more gets 413"}, result: {description: "dropped if it exceeds 64 KiB or is nested too deeply; the ack still succeeds"}, history: {description: "the last five failed deliveries; outcome is failed, expired (the lease) or timed_out", type: array, items: {type: object}}, result_dropped: {description: "the result was not stored", type: boolean}, key: {description: "names the job until it is done, dead or canceled", type: string}, at: {description: "the time until which the job is delayed", type: string}}}, example: {"id": "8", "queue": "jobs", "state": "delayed", "message": {"file": "cat.png"}, "deliveries": 1, "attempts": 5, "priority": 0, "group": null, "schedule": null, "scheduled_at": null, "age": 12.5, "started_ago": 3.1, "finished_ago": null, "due_in": 26.9, "error": "no such file", "progress": null, "result": null, "history": [{"delivery": 1, "ago": 3.1, "outcome": "failed", "error": "no such file"}]}}}}
-        "404": {description: "there is no such job, or it is gone", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "429": {description: "too many requests wait for this job", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the job", content: {"application/json": {schema: {$ref: "#/components/schemas/Job"}}}}
+        "404": {description: "there is no such job, or it is gone", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "429": {description: "too many requests wait for this job", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: queue.cancel
-      x-shareable: true
       summary: "Cancel a job"
+      x-shareable: true
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the job."
+          schema: {type: string, examples: ["8"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the job is gone; state is the one it had", content: {application/json: {schema: {type: object, required: [status, id, state, queue], properties: {status: {type: string}, id: {type: string}, state: {description: "ready, delayed, active, dead or done; canceled after a wait", type: string}, queue: {type: string}}}, example: {"status": "message canceled", "id": "8", "state": "ready", "queue": "jobs"}}}}
-        "404": {description: "there is no such job, or it is gone", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the job is gone", content: {"application/json": {schema: {type: object, required: [status, state, queue, id], properties: {status: {description: "The outcome.", type: string, enum: ["message canceled"]}, state: {description: "The state that the job had.", type: string, enum: ["ready","delayed","active","dead","done","canceled"]}, queue: {description: "The name of the queue.", type: string}, id: {description: "The ID of the job.", type: string}}}}}}
+        "404": {description: "there is no such job, or it is gone", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -857,31 +962,35 @@ paths:
   /queue/{name}/messages/{id}/retry:
     post:
       operationId: queue.retry
-      x-shareable: true
       summary: "Retry a dead letter"
+      x-shareable: true
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the job."
+          schema: {type: string, examples: ["8"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the job has all its attempts again", content: {application/json: {schema: {type: object, required: [status, id, queue], properties: {status: {type: string}, id: {type: string}, queue: {type: string}}}, example: {"status": "message sent again", "id": "8", "queue": "jobs"}}}}
-        "404": {description: "there is no such job, or it is gone", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the job is not a dead letter", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the job has all its attempts again", content: {"application/json": {schema: {type: object, required: [status, id, queue], properties: {status: {description: "The outcome.", type: string, enum: ["message sent again"]}, id: {description: "The ID of the job.", type: string}, queue: {description: "The name of the queue.", type: string}}}}}}
+        "404": {description: "there is no such job, or it is gone", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the job is not a dead letter", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -889,60 +998,68 @@ paths:
   /queue/{name}/keys/{key}:
     get:
       operationId: queue.jobByKey
-      x-shareable: true
       summary: "Look up the unfinished job with a key, or its successor if it has one"
+      x-shareable: true
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: key
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "the job", content: {application/json: {schema: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {type: string}, queue: {type: string}, state: {description: "ready, delayed, active, dead or done; canceled after a wait", type: string}, message: {}, deliveries: {description: "the attempts used so far", type: integer, format: int64}, attempts: {type: integer, format: int64}, priority: {type: integer, format: int64}, group: {type: [string, "null"]}, schedule: {description: "the schedule that created the job", type: [string, "null"]}, scheduled_at: {description: "its due time", type: [string, "null"]}, age: {description: "seconds since the job was sent", type: number}, started_ago: {description: "seconds since its last delivery", type: [number, "null"]}, finished_ago: {description: "seconds since it became done or dead", type: [number, "null"]}, due_in: {description: "seconds until its delay, lease or keep ends", type: [number, "null"]}, error: {description: "the last error, cut to 2 KiB", type: [string, "null"]}, progress: {description: "up to 4 KiB; more gets 413"}, result: {description: "dropped if it exceeds 64 KiB or is nested too deeply; the ack still succeeds"}, history: {description: "the last five failed deliveries; outcome is failed, expired (the lease) or timed_out", type: array, items: {type: object}}, result_dropped: {description: "the result was not stored", type: boolean}, key: {description: "names the job until it is done, dead or canceled", type: string}, at: {description: "the time until which the job is delayed", type: string}}}, example: {"id": "8", "queue": "jobs", "state": "delayed", "message": {"file": "cat.png"}, "deliveries": 1, "attempts": 5, "priority": 0, "group": null, "schedule": null, "scheduled_at": null, "age": 12.5, "started_ago": 3.1, "finished_ago": null, "due_in": 26.9, "error": "no such file", "progress": null, "result": null, "history": [{"delivery": 1, "ago": 3.1, "outcome": "failed", "error": "no such file"}]}}}}
-        "404": {description: "no unfinished job has this key", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the job", content: {"application/json": {schema: {$ref: "#/components/schemas/Job"}}}}
+        "404": {description: "no unfinished job has this key", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: queue.cancelByKey
-      x-shareable: true
       summary: "Cancel the unfinished job with a key, and its successor"
+      x-shareable: true
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: key
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the job is gone; state is the one it had", content: {application/json: {schema: {type: object, required: [status, key, state, queue], properties: {status: {type: string}, key: {description: "names the job until it is done, dead or canceled", type: string}, state: {description: "ready, delayed, active, dead or done; canceled after a wait", type: string}, queue: {type: string}}}, example: {"status": "message canceled", "key": "ticket/7", "state": "delayed", "queue": "jobs"}}}}
-        "404": {description: "no unfinished job has this key", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the job is gone", content: {"application/json": {schema: {type: object, required: [status, state, queue, key], properties: {status: {description: "The outcome.", type: string, enum: ["message canceled"]}, state: {description: "The state that the job had.", type: string, enum: ["ready","delayed","active","dead","done","canceled"]}, queue: {description: "The name of the queue.", type: string}, key: {description: "The key of the job.", type: string}}}}}}
+        "404": {description: "no unfinished job has this key", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -951,49 +1068,52 @@ paths:
     put:
       operationId: queue.schedule
       summary: "Create or replace a schedule, with either cron or every"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [data], properties: {data: {description: "the message of each job; up to 64 KiB"}, cron: {description: "minute, hour, day of month, month and day of week", type: [string, "null"]}, timezone: {description: "for cron: a name in the nodes' TZDIR or /usr/share/zoneinfo, or a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3; UTC if missing", type: [string, "null"]}, every: {description: "instead of cron: seconds, at least 1. Due times are its multiples since 1970, so 3600 means on the hour", type: [number, "null"]}, missed: {description: "once or skip: what happens to due times during downtime; once if missing", type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, start_at: {description: "the earliest due time: RFC 3339, with Z or an offset", type: [string, "null"]}, end_at: {description: "the latest due time, in the same format", type: [string, "null"]}, paused: {type: boolean}, overlap: {description: "skip: no job while the previous one is unfinished; allow if missing", type: string}}}, example: {"data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "start_at": null, "end_at": null, "paused": false, "overlap": "allow"}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [data], properties: {data: {description: "The data of each job.", type: object, x-max-bytes: 65536}, cron: {description: "The due times: minute, hour, day of month, month and day of week.", type: string, examples: ["0 3 * * *"]}, timezone: {description: "A name in the nodes' `TZDIR` or `/usr/share/zoneinfo`, or a POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`.", type: string, examples: ["Europe/Berlin"], default: "UTC", x-requires: ["cron"]}, every: {description: "Seconds between due times. They are its multiples since 1970, so 3600 means on the hour.", type: number, minimum: 1, maximum: 31622400, x-excludes: ["cron"]}, missed: {description: "Whether the due times during downtime get one job, or none.", type: string, enum: ["once","skip"], default: "once"}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9, default: 0}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000, default: 5}, keep: {description: "Seconds for which a job and its result stay after the acknowledgment.", type: number, minimum: 0, maximum: 2592000, default: 0}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: number, minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: number, minimum: 0, maximum: 604800, default: 0}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: string, x-converts: true, minLength: 1, maxLength: 255}, start_at: {description: "The earliest due time.", type: string, format: date-time, examples: ["2027-01-31T09:00:00Z"]}, end_at: {description: "The latest due time.", type: string, format: date-time, examples: ["2027-01-31T09:00:00Z"]}, paused: {description: "The schedule sends no jobs. A request without this field leaves it unchanged.", type: boolean}, overlap: {description: "With `skip`, no job is sent while the previous one is unfinished.", type: string, enum: ["allow","skip"], default: "allow"}}}, example: {"data": {"report": "sales"}, "cron": "0 3 * * *"}}}}
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: start_at
           in: query
           required: false
-          description: "no due time is before this time (RFC 3339)"
-          schema: {type: string}
+          description: "The earliest due time."
+          schema: {type: string, format: date-time, examples: ["2027-01-31T09:00:00Z"]}
         - name: end_at
           in: query
           required: false
-          description: "no due time is after this time (RFC 3339)"
-          schema: {type: string}
+          description: "The latest due time."
+          schema: {type: string, format: date-time, examples: ["2027-01-31T09:00:00Z"]}
         - name: paused
           in: query
           required: false
-          description: "true: it sends no jobs; unchanged if missing"
+          description: "The schedule sends no jobs. A request without this field leaves it unchanged."
           schema: {type: boolean}
         - name: overlap
           in: query
           required: false
-          description: "skip: no job while the previous one is unfinished; allow if missing"
-          schema: {type: string}
+          description: "With `skip`, no job is sent while the previous one is unfinished."
+          schema: {type: string, enum: ["allow","skip"], default: "allow"}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the schedule", content: {application/json: {schema: {type: object, required: [id, queue, data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff, start_at, end_at, overlap, paused, suspended, creator, next_run, last_run, last_job, runs, skipped], properties: {id: {type: string}, queue: {type: string}, data: {description: "the message of each job; up to 64 KiB"}, cron: {description: "minute, hour, day of month, month and day of week", type: [string, "null"]}, timezone: {description: "for cron: a name in the nodes' TZDIR or /usr/share/zoneinfo, or a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3; UTC if missing", type: [string, "null"]}, every: {description: "instead of cron: seconds, at least 1. Due times are its multiples since 1970, so 3600 means on the hour", type: [number, "null"]}, missed: {description: "once or skip: what happens to due times during downtime; once if missing", type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, start_at: {description: "the earliest due time: RFC 3339, with Z or an offset", type: [string, "null"]}, end_at: {description: "the latest due time, in the same format", type: [string, "null"]}, overlap: {description: "skip: no job while the previous one is unfinished; allow if missing", type: string}, paused: {type: boolean}, suspended: {description: "true while the creator is revoked", type: boolean}, creator: {description: "the caller who last defined it", type: [string, "null"]}, next_run: {description: "null while the schedule is paused or suspended, and after its end", type: [string, "null"]}, last_run: {type: [string, "null"]}, last_job: {type: [string, "null"]}, runs: {description: "due times that got a job", type: integer, format: int64}, skipped: {description: "due times or events without a job; not the due times during a pause or suspension", type: integer, format: int64}}}, example: {"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "start_at": null, "end_at": null, "overlap": "allow", "paused": false, "suspended": false, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}}}}
-        "429": {description: "there are too many schedules, or they run too often", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the schedule", content: {"application/json": {schema: {$ref: "#/components/schemas/Schedule"}}}}
+        "429": {description: "there are too many schedules, or they run too often", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1005,24 +1125,28 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "the schedule", content: {application/json: {schema: {type: object, required: [id, queue, data, cron, timezone, every, missed, priority, attempts, group, keep, time_limit, backoff, start_at, end_at, overlap, paused, suspended, creator, next_run, last_run, last_job, runs, skipped], properties: {id: {type: string}, queue: {type: string}, data: {description: "the message of each job; up to 64 KiB"}, cron: {description: "minute, hour, day of month, month and day of week", type: [string, "null"]}, timezone: {description: "for cron: a name in the nodes' TZDIR or /usr/share/zoneinfo, or a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3; UTC if missing", type: [string, "null"]}, every: {description: "instead of cron: seconds, at least 1. Due times are its multiples since 1970, so 3600 means on the hour", type: [number, "null"]}, missed: {description: "once or skip: what happens to due times during downtime; once if missing", type: string}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, group: {type: [string, "null"]}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, start_at: {description: "the earliest due time: RFC 3339, with Z or an offset", type: [string, "null"]}, end_at: {description: "the latest due time, in the same format", type: [string, "null"]}, overlap: {description: "skip: no job while the previous one is unfinished; allow if missing", type: string}, paused: {type: boolean}, suspended: {description: "true while the creator is revoked", type: boolean}, creator: {description: "the caller who last defined it", type: [string, "null"]}, next_run: {description: "null while the schedule is paused or suspended, and after its end", type: [string, "null"]}, last_run: {type: [string, "null"]}, last_job: {type: [string, "null"]}, runs: {description: "due times that got a job", type: integer, format: int64}, skipped: {description: "due times or events without a job; not the due times during a pause or suspension", type: integer, format: int64}}}, example: {"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "start_at": null, "end_at": null, "overlap": "allow", "paused": false, "suspended": false, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}}}}
-        "404": {description: "there is no such schedule", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the schedule", content: {"application/json": {schema: {$ref: "#/components/schemas/Schedule"}}}}
+        "404": {description: "there is no such schedule", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1034,24 +1158,28 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the schedule is gone", content: {application/json: {schema: {type: object, required: [status, id, queue], properties: {status: {type: string}, id: {type: string}, queue: {type: string}}}, example: {"status": "schedule deleted", "id": "nightly", "queue": "jobs"}}}}
-        "404": {description: "there is no such schedule", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the schedule is gone", content: {"application/json": {schema: {type: object, required: [status, id, queue], properties: {status: {description: "The outcome.", type: string, enum: ["schedule deleted"]}, id: {description: "The ID of the schedule.", type: string}, queue: {description: "The name of the queue.", type: string}}}}}}
+        "404": {description: "there is no such schedule", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1064,23 +1192,27 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: after
           in: query
           required: false
-          description: "only schedules with a later ID; pass the next of the previous page"
+          description: "The `next` of the previous page."
           schema: {type: string}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "one page, in order of ID", content: {application/json: {schema: {type: object, required: [queue, schedules, next], properties: {queue: {type: string}, schedules: {type: array, items: {type: object}}, next: {}}}, example: {"queue": "jobs", "schedules": [{"id": "nightly", "queue": "jobs", "data": {"report": "sales"}, "cron": "0 3 * * *", "timezone": "Europe/Berlin", "every": null, "missed": "once", "priority": 0, "attempts": 5, "group": null, "keep": 3600, "time_limit": null, "backoff": null, "start_at": null, "end_at": null, "overlap": "allow", "paused": false, "suspended": false, "creator": null, "next_run": "2027-01-02T02:00:00.000+00:00", "last_run": null, "last_job": null, "runs": 0, "skipped": 0}], "next": null}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [queue, schedules, next], properties: {queue: {description: "The name of the queue.", type: string}, schedules: {description: "The schedules, by ID.", type: array, items: {$ref: "#/components/schemas/Schedule"}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1089,23 +1221,27 @@ paths:
     put:
       operationId: queue.configure
       summary: "Pause a queue or limit its rate; missing fields stay as they are"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {paused: {type: boolean}, rate: {description: "deliveries per period, to all workers together; null for no limit", type: [integer, "null"]}, per: {description: "the period in seconds. A delivery may wait 1/64 of it longer than necessary", type: number}}}, example: {"paused": false, "rate": 10, "per": 1}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {paused: {description: "No jobs are delivered. They can still be sent.", type: boolean}, rate: {description: "The most deliveries in one period, to all workers together. Null means no limit.", type: [integer, "null"], format: int64, minimum: 1, maximum: 1000000}, per: {description: "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.", type: number, minimum: 0.001, maximum: 604800}}}, example: {"rate": 100, "per": 60}}}}
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the settings", content: {application/json: {schema: {type: object, required: [queue, paused, rate, per], properties: {queue: {type: string}, paused: {type: boolean}, rate: {description: "deliveries per period, to all workers together; null for no limit", type: [integer, "null"]}, per: {description: "the period in seconds. A delivery may wait 1/64 of it longer than necessary", type: number}}}, example: {"queue": "jobs", "paused": false, "rate": 10, "per": 1}}}}
+        "200": {description: "the settings", content: {"application/json": {schema: {type: object, required: [queue, paused, rate, per], properties: {queue: {description: "The name of the queue.", type: string}, paused: {description: "No jobs are delivered. They can still be sent.", type: boolean}, rate: {description: "The most deliveries in one period, to all workers together. Null means no limit.", type: [integer, "null"], format: int64, minimum: 1, maximum: 1000000}, per: {description: "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.", type: number, minimum: 0.001, maximum: 604800}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1117,18 +1253,22 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "the settings", content: {application/json: {schema: {type: object, required: [queue, paused, rate, per], properties: {queue: {type: string}, paused: {type: boolean}, rate: {description: "deliveries per period, to all workers together; null for no limit", type: [integer, "null"]}, per: {description: "the period in seconds. A delivery may wait 1/64 of it longer than necessary", type: number}}}, example: {"queue": "jobs", "paused": false, "rate": 10, "per": 1}}}}
+        "200": {description: "the settings", content: {"application/json": {schema: {type: object, required: [queue, paused, rate, per], properties: {queue: {description: "The name of the queue.", type: string}, paused: {description: "No jobs are delivered. They can still be sent.", type: boolean}, rate: {description: "The most deliveries in one period, to all workers together. Null means no limit.", type: [integer, "null"], format: int64, minimum: 1, maximum: 1000000}, per: {description: "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.", type: number, minimum: 0.001, maximum: 604800}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1137,29 +1277,32 @@ paths:
     put:
       operationId: queue.source
       summary: "Create or replace a source, which sends a job for each event of some rooms"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [rooms], properties: {rooms: {description: "the prefix of the rooms' names; empty for all rooms", type: string}, events: {description: "some of message, edited, deleted, users, room_created and room_deleted; all if missing. A job has kind, source, room_id, room_name, username, sequence_number and revision. A gap has skipped and room_deleted too; its sequence_number is the first message to read again, and its revision the one before the gap", type: array, items: {type: string}}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, limit: {description: "events are skipped while the queue has so many messages, counting dead letters", type: integer, format: int64}}}, example: {"rooms": "ticket/", "events": ["message", "edited", "deleted"], "priority": 0, "attempts": 5, "keep": 0, "time_limit": null, "backoff": null, "limit": 1000000}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [rooms], properties: {rooms: {description: "The beginning of the rooms' names; empty for all rooms. It is not a pattern, and cannot end in `*`.", type: string, minLength: 0, maxLength: 255}, events: {description: "The events that get a job. A job has `kind`, `source`, `room_id`, `room_name`, `username`, `sequence_number` and `revision`. A job for skipped events, a gap, also has `skipped` and `room_deleted`; its `sequence_number` is the first message to read again, and its `revision` the one before the gap.", type: array, minItems: 1, maxItems: 1024, default: ["message","edited","deleted","users","room_created","room_deleted"], items: {type: string, enum: ["message","edited","deleted","users","room_created","room_deleted"]}}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9, default: 0}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000, default: 5}, keep: {description: "Seconds for which a job and its result stay after the acknowledgment.", type: number, minimum: 0, maximum: 2592000, default: 0}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: number, minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: number, minimum: 0, maximum: 604800, default: 0}, limit: {description: "No job is added while the queue has this many, counting dead letters.", type: integer, format: int64, minimum: 1, maximum: 100000000, default: 1000000}}}, example: {"rooms": "ticket/", "events": ["message", "edited", "deleted"]}}}}
       parameters:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the source", content: {application/json: {schema: {type: object, required: [id, queue, rooms, events, priority, attempts, keep, time_limit, backoff, limit, creator, suspended, cluster_full, jobs, skipped, gaps], properties: {id: {type: string}, queue: {type: string}, rooms: {description: "the prefix of the rooms' names; empty for all rooms", type: string}, events: {description: "some of message, edited, deleted, users, room_created and room_deleted; all if missing. A job has kind, source, room_id, room_name, username, sequence_number and revision. A gap has skipped and room_deleted too; its sequence_number is the first message to read again, and its revision the one before the gap", type: array, items: {type: string}}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, limit: {description: "events are skipped while the queue has so many messages, counting dead letters", type: integer, format: int64}, creator: {description: "the caller who last defined it", type: [string, "null"]}, suspended: {description: "true while the creator is revoked", type: boolean}, cluster_full: {description: "events are skipped, because the cluster's data is close to STATE_LIMIT", type: boolean}, jobs: {type: integer, format: int64}, skipped: {description: "due times or events without a job; not the due times during a pause or suspension", type: integer, format: int64}, gaps: {description: "the rooms that are owed a gap job. Until there are none, further events are skipped", type: integer, format: int64}}}, example: {"id": "search", "queue": "jobs", "rooms": "ticket/", "events": ["message", "edited", "deleted"], "priority": 0, "attempts": 5, "keep": 0, "time_limit": null, "backoff": null, "limit": 1000000, "creator": null, "suspended": false, "cluster_full": false, "jobs": 12, "skipped": 0, "gaps": 0}}}}
-        "429": {description: "too many sources match one room, or exist", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the source", content: {"application/json": {schema: {$ref: "#/components/schemas/Source"}}}}
+        "429": {description: "too many sources match one room, or exist", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1171,24 +1314,28 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "the source", content: {application/json: {schema: {type: object, required: [id, queue, rooms, events, priority, attempts, keep, time_limit, backoff, limit, creator, suspended, cluster_full, jobs, skipped, gaps], properties: {id: {type: string}, queue: {type: string}, rooms: {description: "the prefix of the rooms' names; empty for all rooms", type: string}, events: {description: "some of message, edited, deleted, users, room_created and room_deleted; all if missing. A job has kind, source, room_id, room_name, username, sequence_number and revision. A gap has skipped and room_deleted too; its sequence_number is the first message to read again, and its revision the one before the gap", type: array, items: {type: string}}, priority: {type: integer, format: int64}, attempts: {type: integer, format: int64}, keep: {type: [number, "null"]}, time_limit: {type: [number, "null"]}, backoff: {type: [number, "null"]}, limit: {description: "events are skipped while the queue has so many messages, counting dead letters", type: integer, format: int64}, creator: {description: "the caller who last defined it", type: [string, "null"]}, suspended: {description: "true while the creator is revoked", type: boolean}, cluster_full: {description: "events are skipped, because the cluster's data is close to STATE_LIMIT", type: boolean}, jobs: {type: integer, format: int64}, skipped: {description: "due times or events without a job; not the due times during a pause or suspension", type: integer, format: int64}, gaps: {description: "the rooms that are owed a gap job. Until there are none, further events are skipped", type: integer, format: int64}}}, example: {"id": "search", "queue": "jobs", "rooms": "ticket/", "events": ["message", "edited", "deleted"], "priority": 0, "attempts": 5, "keep": 0, "time_limit": null, "backoff": null, "limit": 1000000, "creator": null, "suspended": false, "cluster_full": false, "jobs": 12, "skipped": 0, "gaps": 0}}}}
-        "404": {description: "there is no such source", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the source", content: {"application/json": {schema: {$ref: "#/components/schemas/Source"}}}}
+        "404": {description: "there is no such source", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1200,24 +1347,28 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the source is gone", content: {application/json: {schema: {type: object, required: [status, id, queue], properties: {status: {type: string}, id: {type: string}, queue: {type: string}}}, example: {"status": "source deleted", "id": "search", "queue": "jobs"}}}}
-        "404": {description: "there is no such source", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the source is gone", content: {"application/json": {schema: {type: object, required: [status, id, queue], properties: {status: {description: "The outcome.", type: string, enum: ["source deleted"]}, id: {description: "The ID of the source.", type: string}, queue: {description: "The name of the queue.", type: string}}}}}}
+        "404": {description: "there is no such source", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1230,23 +1381,27 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: after
           in: query
           required: false
-          description: "only sources with a later ID; pass the next of the previous page"
+          description: "The `next` of the previous page."
           schema: {type: string}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "one page, in order of ID", content: {application/json: {schema: {type: object, required: [queue, sources, next], properties: {queue: {type: string}, sources: {type: array, items: {type: object}}, next: {}}}, example: {"queue": "jobs", "sources": [{"id": "search", "queue": "jobs", "rooms": "ticket/", "events": ["message", "edited", "deleted"], "priority": 0, "attempts": 5, "keep": 0, "time_limit": null, "backoff": null, "limit": 1000000, "creator": null, "suspended": false, "cluster_full": false, "jobs": 12, "skipped": 0, "gaps": 0}], "next": null}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [queue, sources, next], properties: {queue: {description: "The name of the queue.", type: string}, sources: {description: "The sources, by ID.", type: array, items: {$ref: "#/components/schemas/Source"}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1254,108 +1409,126 @@ paths:
   /cache/{key}:
     get:
       operationId: cache.get
-      x-shareable: true
       summary: "Read a value"
+      x-shareable: true
       parameters:
         - name: key
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
         - name: If-None-Match
           in: header
           required: false
-          description: "the client's ETag: 304 if it is still current"
-          schema: {type: string}
+          description: "The ETags of the copies that you have. If one is current, the status is 304."
+          schema: {type: string, examples: ["\"3\""], x-list: true}
+        - name: If-Match
+          in: header
+          required: false
+          description: "A list of ETags. Unless one is current, the status is 412."
+          schema: {type: string, examples: ["\"3\""], x-list: true}
       responses:
-        "200": {description: "the value", headers: {ETag: {schema: {type: string}}, Age: {schema: {type: integer, format: int64, minimum: 0}}}, content: {application/json: {schema: {type: object, required: [key, data, source, version], properties: {key: {type: string}, data: {}, source: {type: string}, version: {type: integer, format: int64}}}, example: {"key": "page", "data": null, "source": "cache (LRU)", "version": 17}}}}
-        "304": {description: "the value still matches If-None-Match"}
-        "404": {description: "there is no value", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the value", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}, Age: {description: "For a stale read: how many seconds old the copy may be.", schema: {type: integer, format: int64}}}, content: {"application/json": {schema: {type: object, required: [key, version, data, cache_state, source], properties: {key: {description: "The key of the value.", type: string}, version: {description: "Increases with every write of the value.", type: integer, format: int64}, data: {description: "The value."}, cache_state: {description: "Always `S`, for clients of older systems.", type: string}, source: {description: "`cache (LRU)` if the node answered without asking another one.", type: string}}}}}}
+        "304": {description: "`If-None-Match` has the current ETag", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}}
+        "404": {description: "there is no value", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "412": {description: "the condition is not met", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}, content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     post:
       operationId: cache.set
-      x-shareable: true
       summary: "Write a value"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [data], properties: {data: {}}}, example: {"data": "any JSON value"}}}}
+      x-shareable: true
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [data], properties: {data: {description: "The value.", x-max-bytes: 1048576}}}, example: {"data": "any JSON value"}}}}
       parameters:
         - name: key
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: ttl
           in: query
           required: false
-          description: "the value ends after so many seconds; never if missing"
-          schema: {type: number, minimum: 0}
+          description: "Seconds until the value expires. Without it, the value stays."
+          schema: {type: number, minimum: 0.100, maximum: 31622400}
         - name: If-Match
           in: header
           required: false
-          description: "only if the value has this version, in quotes"
-          schema: {type: string}
+          description: "Changes the value only if it has this ETag, which is its version in quotes."
+          schema: {type: string, examples: ["\"3\""]}
         - name: If-None-Match
           in: header
           required: false
-          description: "*: only if there is no value"
-          schema: {type: string}
+          description: "Succeeds only if there is no value."
+          schema: {type: string, enum: ["*"], x-excludes: ["If-Match"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "it is written", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {type: object, required: [status, key, new_data, version], properties: {status: {type: string}, key: {type: string}, new_data: {}, version: {type: integer, format: int64}}}, example: {"status": "data updated", "key": "page", "new_data": null, "version": 17}}}}
-        "412": {description: "the condition is not met", headers: {ETag: {schema: {type: string}}}, content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is written", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}, content: {"application/json": {schema: {type: object, required: [key, version, status, new_data, cache_state], properties: {key: {description: "The key of the value.", type: string}, version: {description: "Increases with every write of the value.", type: integer, format: int64}, status: {description: "The outcome.", type: string, enum: ["data updated"]}, new_data: {description: "The value."}, cache_state: {description: "Always `M`, for clients of older systems.", type: string}}}}}}
+        "412": {description: "the condition is not met", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}, content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: cache.delete
-      x-shareable: true
       summary: "Delete a value"
+      x-shareable: true
       parameters:
         - name: key
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: If-Match
           in: header
           required: false
-          description: "only if the value has this version, in quotes"
-          schema: {type: string}
+          description: "Changes the value only if it has this ETag, which is its version in quotes."
+          schema: {type: string, examples: ["\"3\""]}
         - name: If-None-Match
           in: header
           required: false
-          description: "*: only if there is no value"
-          schema: {type: string}
+          description: "Succeeds only if there is no value."
+          schema: {type: string, enum: ["*"], x-excludes: ["If-Match"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "there is no value now", content: {application/json: {schema: {type: object, required: [status, key], properties: {status: {type: string}, key: {type: string}}}, example: {"status": "data deleted", "key": "page"}}}}
-        "404": {description: "there was none", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "412": {description: "the condition is not met", headers: {ETag: {schema: {type: string}}}, content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "there is no value now", content: {"application/json": {schema: {type: object, required: [status, key], properties: {status: {description: "The outcome.", type: string, enum: ["data deleted"]}, key: {description: "The key of the value.", type: string}}}}}}
+        "404": {description: "there was none", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "412": {description: "the condition is not met", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}, content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1364,22 +1537,27 @@ paths:
     post:
       operationId: cache.invalidate
       summary: "For clients of older systems: no copy is ever out of date here, so nothing is dropped"
+      x-ignores-body: true
       parameters:
         - name: key
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "the copy is current", content: {"application/json": {schema: {type: object, required: [status, key], properties: {status: {description: "The outcome.", type: string, enum: ["cache invalidated"]}, key: {description: "The key of the value.", type: string}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1387,35 +1565,39 @@ paths:
   /cache/{key}/increment:
     post:
       operationId: cache.increment
-      x-shareable: true
       summary: "Add to an integer; a missing value counts as 0"
+      x-shareable: true
       parameters:
         - name: key
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: by
           in: query
           required: false
-          description: "the amount, which may be negative; 1 if missing"
-          schema: {type: integer, format: int64}
+          description: "The amount, which may be negative."
+          schema: {type: integer, format: int64, default: 1}
         - name: ttl
           in: query
           required: false
-          description: "if this creates the value, it ends after so many seconds; never if missing"
-          schema: {type: number, minimum: 0}
+          description: "If this request creates the value: seconds until it expires."
+          schema: {type: number, minimum: 0.100, maximum: 31622400}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the new value", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {type: object, required: [key, data, version], properties: {key: {type: string}, data: {}, version: {type: integer, format: int64}, ttl: {type: number}}}, example: {"key": "visits", "data": 3, "version": 17}}}}
-        "409": {description: "the value is not an integer, or the sum would overflow", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the new value", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}, content: {"application/json": {schema: {type: object, required: [key, version, data], properties: {key: {description: "The key of the value.", type: string}, version: {description: "Increases with every write of the value.", type: integer, format: int64}, data: {description: "The sum.", type: integer, format: int64}, ttl: {description: "Seconds until the value expires, if it does.", type: number}}}}}}
+        "409": {description: "the value is not an integer, or the sum would overflow", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1423,23 +1605,27 @@ paths:
   /cache:
     get:
       operationId: cache.list
-      summary: "All keys, without their values"
+      summary: "List the keys, without their values"
       parameters:
         - name: after
           in: query
           required: false
-          description: "begin with this key"
+          description: "The `next` of the previous page."
           schema: {type: string}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [values, next], properties: {values: {description: "The keys, in order.", type: array, items: {type: object, required: [key, version, bytes, expires_in], properties: {key: {description: "The key of the value.", type: string}, version: {description: "Increases with every write of the value.", type: integer, format: int64}, bytes: {description: "The size of the value.", type: integer, format: int64}, expires_in: {description: "Seconds until the value expires, if it does.", type: [number, "null"]}}}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1447,22 +1633,25 @@ paths:
   /batch:
     post:
       operationId: batch
-      x-shareable: true
       summary: "Do several operations or none"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [operations], properties: {operations: {type: array, items: {type: object, required: [method, path], properties: {method: {type: string}, path: {type: string}, body: {type: object}}}}}}, example: {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}}}}
+      x-shareable: true
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [operations], properties: {operations: {description: "The operations, in order. Each may also have its route's parameters as members, such as `if_match`.", type: array, minItems: 1, maxItems: 64, items: {$ref: "#/components/schemas/Operation"}}}}, example: {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}}}}
       parameters:
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "all is done", content: {application/json: {schema: {type: object, required: [status, answers], properties: {status: {type: string}, answers: {type: array, items: {type: object}}}}, example: {"status": "all done", "answers": [{}]}}}}
-        "409": {description: "nothing was done: an operation failed", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "422": {description: "the Idempotency-Key came with another request", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "all is done", content: {"application/json": {schema: {type: object, required: [status, answers], properties: {status: {description: "The outcome.", type: string, enum: ["all done"]}, answers: {description: "The body of each operation's response.", type: array, items: {}}}}}}}
+        "409": {description: "nothing was done: an operation failed", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1471,14 +1660,17 @@ paths:
     post:
       operationId: bulk
       summary: "Do several independent operations"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [operations], properties: {operations: {type: array, items: {type: object, required: [method, path], properties: {method: {type: string}, path: {type: string}, body: {type: object}}}}}}, example: {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [operations], properties: {operations: {description: "The operations, in order. Each may also have its route's parameters as members, such as `if_match`.", type: array, minItems: 1, maxItems: 256, items: {$ref: "#/components/schemas/Operation"}}}}, example: {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}}}}
       responses:
-        "200": {description: "the response to each operation, in order", content: {application/json: {schema: {type: object, required: [responses], properties: {responses: {type: array, items: {type: object}}}}, example: {"responses": [{"status": 200, "body": {}}]}}}}
-        "429": {description: "the rate limit is exceeded; nothing was done", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "501": {description: "not all members support bulks yet; nothing was done", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "each operation is answered", content: {"application/json": {schema: {type: object, required: [responses], properties: {responses: {description: "The responses, in order.", type: array, items: {type: object, required: [status, body], properties: {status: {description: "The status that a separate request would get.", type: integer, format: int64}, headers: {description: "`retry-after`, if the response has it.", type: object, additionalProperties: {type: string}}, body: {description: "The body of the response, or null."}}}}}}}}}
+        "501": {description: "not all members support bulks yet; nothing was done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1492,60 +1684,68 @@ paths:
         - name: Upload-Length
           in: header
           required: true
-          description: "how many bytes the image has"
-          schema: {type: integer, format: int64, minimum: 0}
+          description: "The size of the image in bytes."
+          schema: {type: integer, format: int64, minimum: 0, maximum: 68719476736}
         - name: Upload-Metadata
           in: header
           required: false
-          description: "filename and parley-room, with values in Base64. parley-room is the ID of a room whose readers may download the image, and with which it is deleted"
-          schema: {type: string}
+          description: "`filename` and `parley-room`, with values in Base64. `parley-room` is the ID of a room whose readers may download the image, and with which it is deleted."
+          schema: {type: string, examples: ["filename Y2F0LnBuZw=="], x-list: true}
         - name: Upload-Checksum
           in: header
           required: false
-          description: "of the bytes in the body: sha256 and the checksum in Base64"
-          schema: {type: string}
+          description: "The algorithm, and the checksum of this request's body in Base64."
+          schema: {type: string, examples: ["sha1 2jmj7l5rSw0yVb/vlWAYkK/YBwk="]}
       responses:
-        "201": {description: "the upload is begun", headers: {Location: {schema: {type: string}}, Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Expires: {schema: {type: string}}}}
-        "404": {description: "this cluster has no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the room is closed", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "413": {description: "the image is too large", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "415": {description: "the body has another type", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "201": {description: "the upload is begun", headers: {Location: {description: "The path of the image.", schema: {type: string}}, Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}}}
+        "404": {description: "this cluster has no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "412": {description: "`Tus-Resumable` names another version", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "413": {description: "the image is too large", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "460": {description: "the checksum does not match; nothing is stored", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     get:
       operationId: image.list
-      summary: "All complete images, or all unfinished uploads"
+      summary: "List the complete images, or the unfinished uploads"
       parameters:
         - name: after
           in: query
           required: false
-          description: "begin with this id; only a next of null ends the list"
+          description: "The `next` of the previous page."
           schema: {type: string}
         - name: unfinished
           in: query
           required: false
-          description: "true for unfinished uploads"
-          schema: {type: boolean}
+          description: "Lists the unfinished uploads instead."
+          schema: {type: boolean, default: false}
         - name: owner
           in: query
           required: false
-          description: "only those of this caller, such as web/ann, including its unfinished uploads"
-          schema: {type: string}
+          description: "Lists only the images of this caller, such as `web/ann`, including its unfinished uploads."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "one page, which may be empty although more follow", content: {"application/json": {schema: {type: object, required: [next], properties: {images: {description: "The images.", type: array, items: {type: object, required: [id, name, length, owner, room_id, complete], properties: {id: {description: "The ID of the image.", type: string}, name: {description: "The name of the file.", type: string}, length: {description: "The size of the image in bytes.", type: integer, format: int64, minimum: 0, maximum: 68719476736}, owner: {description: "The caller who uploaded it.", type: [string, "null"]}, room_id: {description: "The room to which it is attached.", type: [string, "null"]}, complete: {description: "All its bytes are stored.", type: boolean}}}}, uploads: {description: "With `unfinished`: the uploads.", type: array, items: {type: object, required: [id, name, length, owner, room_id, offset, nodes], properties: {id: {description: "The ID of the image.", type: string}, name: {description: "The name of the file.", type: string}, length: {description: "The size of the image in bytes.", type: integer, format: int64, minimum: 0, maximum: 68719476736}, owner: {description: "The caller who uploaded it.", type: [string, "null"]}, room_id: {description: "The room to which it is attached.", type: [string, "null"]}, offset: {description: "The number of bytes that are stored.", type: integer, format: int64}, nodes: {description: "The nodes that have them.", type: array, items: {type: string}}}}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1558,15 +1758,31 @@ paths:
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
+        - name: If-None-Match
+          in: header
+          required: false
+          description: "The ETags of the copies that you have. If one is current, the status is 304."
+          schema: {type: string, examples: ["\"3\""], x-list: true}
+        - name: If-Match
+          in: header
+          required: false
+          description: "A list of ETags. Unless one is current, the status is 412."
+          schema: {type: string, examples: ["\"3\""], x-list: true}
       responses:
-        "200": {description: "the upload's progress", headers: {Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Length: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Metadata: {schema: {type: string}}, Upload-Expires: {schema: {type: string}}}}
+        "200": {description: "the upload's progress", headers: {Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}, Upload-Length: {description: "The size of the image in bytes.", schema: {type: integer, format: int64, minimum: 0, maximum: 68719476736}}, Upload-Metadata: {description: "`filename` and `parley-room`, with values in Base64. `parley-room` is the ID of a room whose readers may download the image, and with which it is deleted.", schema: {type: string, examples: ["filename Y2F0LnBuZw=="]}}}}
+        "304": {description: "`If-None-Match` has the current ETag", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}}
         "404": {description: "there is no such upload or image"}
+        "412": {description: "the condition is not met", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}}
         "423": {description: "the state is temporarily unknown; try again"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1578,84 +1794,108 @@ paths:
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
         "204": {description: "it is gone"}
-        "404": {description: "there is none", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "404": {description: "there is none", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     get:
       operationId: image.get
-      summary: "The bytes of an image"
+      summary: "Download an image"
+      x-ignores-body: true
       parameters:
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
+          description: "A name. Write a slash as `%2F`."
           schema: {type: string}
         - name: Range
           in: header
           required: false
-          description: "only these bytes"
-          schema: {type: string}
+          description: "One range of bytes. With any other value, the whole image is sent."
+          schema: {type: string, examples: ["bytes=0-99"], x-list: true}
+        - name: If-Range
+          in: header
+          required: false
+          description: "The ETag of the part that you have. Unless it is current, `Range` is ignored."
+          schema: {type: string, examples: ["\"3\""]}
         - name: If-None-Match
           in: header
           required: false
-          description: "the cached ETag"
-          schema: {type: string}
+          description: "The ETags of the copies that you have. If one is current, the status is 304."
+          schema: {type: string, examples: ["\"3\""], x-list: true}
+        - name: If-Match
+          in: header
+          required: false
+          description: "A list of ETags. Unless one is current, the status is 412."
+          schema: {type: string, examples: ["\"3\""], x-list: true}
       responses:
-        "200": {description: "all", headers: {ETag: {schema: {type: string}}, Content-Disposition: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
-        "206": {description: "a part", headers: {ETag: {schema: {type: string}}, Content-Range: {schema: {type: string}}, Content-Disposition: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
-        "304": {description: "the value still matches If-None-Match"}
-        "404": {description: "there is no complete image", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the image, with the media type of its name's extension", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}, Content-Disposition: {description: "The name of the file.", schema: {type: string}}}, content: {"application/octet-stream": {schema: {type: string, format: binary}}, "*/*": {schema: {type: string, format: binary}}}}
+        "206": {description: "a part", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}, Content-Disposition: {description: "The name of the file.", schema: {type: string}}, Content-Range: {description: "The position of the part.", schema: {type: string}}}, content: {"application/octet-stream": {schema: {type: string, format: binary}}, "*/*": {schema: {type: string, format: binary}}}}
+        "304": {description: "`If-None-Match` has the current ETag", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}}
+        "404": {description: "there is no complete image", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "412": {description: "the condition is not met", headers: {ETag: {description: "Identifies the current version.", schema: {type: string}}}, content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "416": {description: "the image has no such bytes"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     patch:
       operationId: image.append
-      summary: "The next bytes of an upload"
+      summary: "Send the next bytes of an upload"
       requestBody: {required: true, content: {application/offset+octet-stream: {schema: {type: string, format: binary}}}}
       parameters:
         - name: id
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
+          description: "A name. Write a slash as `%2F`."
           schema: {type: string}
         - name: Upload-Offset
           in: header
           required: true
-          description: "the offset of these bytes"
+          description: "The position of these bytes. `image.progress` returns the current one."
           schema: {type: integer, format: int64, minimum: 0}
         - name: Upload-Checksum
           in: header
           required: false
-          description: "sha256 and the checksum in Base64"
-          schema: {type: string}
+          description: "The algorithm, and the checksum of this request's body in Base64."
+          schema: {type: string, examples: ["sha1 2jmj7l5rSw0yVb/vlWAYkK/YBwk="]}
       responses:
-        "204": {description: "the bytes are stored", headers: {Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}, Upload-Expires: {schema: {type: string}}}}
-        "404": {description: "there is no such upload", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the upload is at another offset", headers: {Upload-Offset: {schema: {type: integer, format: int64, minimum: 0}}}, content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "415": {description: "the body has another type, or is compressed", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "460": {description: "the checksum does not match; nothing is stored", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "204": {description: "the bytes are stored", headers: {Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}, Upload-Expires: {description: "When the upload is deleted unless it continues.", schema: {type: string}}}}
+        "404": {description: "there is no such upload", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the upload is at another offset", headers: {Upload-Offset: {description: "The number of bytes that are stored.", schema: {type: integer, format: int64}}}, content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "412": {description: "`Tus-Resumable` names another version", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "460": {description: "the checksum does not match; nothing is stored", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1663,18 +1903,22 @@ paths:
   /members:
     get:
       operationId: member.list
-      summary: "All known nodes and their desired membership"
+      summary: "List the known nodes and their desired membership"
       parameters:
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "all of them", content: {"application/json": {schema: {type: object, required: [members], properties: {members: {description: "The members, and the nodes that ask to join.", type: array, items: {type: object, required: [name, address, wanted], properties: {name: {description: "The name of the node.", type: string}, address: {description: "Where the other nodes reach it.", type: [string, "null"]}, wanted: {description: "`member` or `gone`, if an operator has decided.", type: [string, "null"]}}}}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1683,25 +1927,29 @@ paths:
     put:
       operationId: member.add
       summary: "Add a node that asks to join, perhaps in the place of another"
-      requestBody: {required: false, content: {application/json: {schema: {type: object, properties: {replaces: {type: string}}}, example: {"replaces": "node3"}}}}
+      requestBody: {required: false, content: {application/json: {schema: {type: object, properties: {replaces: {description: "The member that leaves once the new one has caught up.", type: string, examples: ["node3.2"]}}}}}}
       parameters:
         - name: node
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The name of the node."
+          schema: {type: string, examples: ["node3.2"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "202": {description: "it will be done; GET /cluster shows how far it is", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "accepted"}}}}
-        "404": {description: "the node is unknown", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it cannot be done now", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "202": {description: "it will be done; GET /cluster shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
+        "404": {description: "the node is unknown", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1713,20 +1961,24 @@ paths:
         - name: node
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The name of the node."
+          schema: {type: string, examples: ["node3.2"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "202": {description: "it will be done; GET /cluster shows how far it is", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "accepted"}}}}
-        "404": {description: "the node is unknown", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it cannot be done now", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "202": {description: "it will be done; GET /cluster shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
+        "404": {description: "the node is unknown", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1735,24 +1987,29 @@ paths:
     post:
       operationId: member.lead
       summary: "Transfer leadership to a member"
+      x-ignores-body: true
       parameters:
         - name: node
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The name of the node."
+          schema: {type: string, examples: ["node3.2"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "202": {description: "it will be done; GET /cluster shows how far it is", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "accepted"}}}}
-        "404": {description: "the node is unknown", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it cannot be done now", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "202": {description: "it will be done; GET /cluster shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
+        "404": {description: "the node is unknown", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1765,13 +2022,17 @@ paths:
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "`stale` reads this node's own copy, even in a partition. `Age` says how old it may be."
+          schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
-        "200": {description: "all of them", content: {application/json: {schema: {type: object, required: [revoked], properties: {revoked: {type: array, items: {type: object, required: [name], properties: {name: {type: string}, issued_before: {type: string, format: date-time}}}}}}, example: {"revoked": [{"name": "web/ann"}]}}}}
+        "200": {description: "all of them", content: {"application/json": {schema: {type: object, required: [revoked], properties: {revoked: {description: "The revocations.", type: array, items: {type: object, required: [name], properties: {name: {description: "An issuer, or an issuer and a user.", type: string}, issued_before: {description: "Tokens that were issued later are valid.", type: string, format: date-time}}}}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1784,23 +2045,27 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "An issuer, or an issuer and a user. Write the slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: issued_before
           in: query
           required: false
-          description: "now, or seconds since 1970: only tokens whose iat is not later, or missing"
-          schema: {type: string}
+          description: "`now`, or seconds since 1970. Tokens whose `iat` is later stay valid."
+          schema: {type: string, examples: ["now"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "it is recorded", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["done"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1812,19 +2077,23 @@ paths:
         - name: name
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
-        "404": {description: "they were not revoked", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is recorded", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["done"]}}}}}}
+        "404": {description: "they were not revoked", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1833,53 +2102,60 @@ paths:
     post:
       operationId: room.create
       summary: "Create a room"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [room_name], properties: {room_name: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, creator_id: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, description: {description: "up to 4,096 bytes, or null", type: string}, private: {type: boolean}, users: {description: "the users of a private room; up to 1,000 per request", type: array, items: {type: string}}}}, example: {"room_name": "tea", "creator_id": "ann", "description": "", "private": true, "users": ["ann"]}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [room_name], properties: {room_name: {description: "The name of the room, which is unique.", type: string, minLength: 1, maxLength: 255}, creator_id: {description: "The user who creates the room. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255, x-excludes: ["username"]}, description: {description: "What the room is for.", type: string, minLength: 0, maxLength: 4096, default: ""}, private: {description: "Only the room's users and moderators may use it.", type: boolean, default: false}, users: {description: "The users of a private room. More can be added later.", type: array, minItems: 0, maxItems: 1000, examples: [["ben"]], default: [], x-requires: ["private"], items: {type: string, minLength: 1, maxLength: 255}}, roles: {description: "The roles of users who are not editors. A name that is not in `users` is added to them.", type: object, additionalProperties: {type: string, enum: ["reader","poster","editor"]}, maxProperties: 1000, examples: [{"ben": "reader"}], default: {}, x-requires: ["private"]}}}, example: {"room_name": "tea", "creator_id": "ann"}}}}
       parameters:
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "201": {description: "the new room", headers: {Location: {schema: {type: string}}}, content: {application/json: {schema: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {type: string}, room_name: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, description: {description: "up to 4,096 bytes, or null"}, creator_id: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, member_count: {type: integer, format: int64}, admin_node: {type: string}, private: {type: boolean}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, read_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}, closed: {description: "present only while the room is closed", type: boolean}, role: {description: "reader, poster or editor. A room has that of the acting user, unless it is editor", type: string}}}, example: {"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "member_count": 0, "admin_node": "node1", "private": false, "last_sequence_number": 0, "revision": 0}}}}
-        "409": {description: "the name is taken; room_id names the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "429": {description: "ROOM_LIMIT is reached", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "201": {description: "the new room", headers: {Location: {description: "The path of the room.", schema: {type: string}}}, content: {"application/json": {schema: {$ref: "#/components/schemas/Room"}}}}
+        "409": {description: "the name is taken; room_id names the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "429": {description: "ROOM_LIMIT is reached", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     get:
       operationId: room.list
-      summary: "The rooms that the acting user may read"
+      summary: "List the rooms that the acting user may read"
       parameters:
         - name: name
           in: query
           required: false
-          description: "only the room with this name"
-          schema: {type: string}
-        - name: username
-          in: query
-          required: false
-          description: "the acting user; the token's sub if missing"
+          description: "Lists only the room with this name."
           schema: {type: string}
         - name: after
           in: query
           required: false
-          description: "the next of the previous page"
+          description: "The `next` of the previous page."
           schema: {type: string}
         - name: limit
           in: query
           required: false
-          description: "at most this many, up to 1,000"
-          schema: {type: integer, minimum: 1}
+          description: "The maximum size of the page."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 1000}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "a page of rooms", content: {application/json: {schema: {type: object, required: [rooms, next], properties: {rooms: {type: array, items: {type: object}}, next: {description: "pass it as after until it is null"}}}, example: {"rooms": [{}], "next": null}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [rooms, next], properties: {rooms: {description: "One page of rooms.", type: array, items: {$ref: "#/components/schemas/Room"}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1892,20 +2168,24 @@ paths:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: username
           in: query
           required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the room", content: {application/json: {schema: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {type: string}, room_name: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, description: {description: "up to 4,096 bytes, or null"}, creator_id: {description: "1 to 255 bytes, without control characters or surrounding whitespace", type: string}, member_count: {type: integer, format: int64}, admin_node: {type: string}, private: {type: boolean}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, read_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}, closed: {description: "present only while the room is closed", type: boolean}, role: {description: "reader, poster or editor. A room has that of the acting user, unless it is editor", type: string}}}, example: {"room_id": "", "room_name": "tea", "description": null, "creator_id": "ann", "member_count": 0, "admin_node": "node1", "private": false, "last_sequence_number": 0, "revision": 0}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the room", content: {"application/json": {schema: {$ref: "#/components/schemas/Room"}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1917,25 +2197,29 @@ paths:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: username
           in: query
           required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "it is gone", content: {application/json: {schema: {type: object, required: [room_id, status], properties: {room_id: {type: string}, status: {type: string}}}, example: {"room_id": "", "status": "room deleted"}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "it is closed or being deleted, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is gone", content: {"application/json": {schema: {type: object, required: [room_id, status], properties: {room_id: {description: "The ID of the room.", type: string}, status: {description: "The outcome.", type: string, enum: ["room deleted"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "it is closed or being deleted, or another cluster hosts it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1948,25 +2232,29 @@ paths:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: username
           in: query
           required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "it is closed", content: {application/json: {schema: {type: object, required: [room_id, status], properties: {room_id: {type: string}, status: {type: string}}}, example: {"room_id": "", "status": "room closed"}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is closed", content: {"application/json": {schema: {type: object, required: [room_id, status], properties: {room_id: {description: "The ID of the room.", type: string}, status: {description: "The outcome.", type: string, enum: ["room closed"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -1979,25 +2267,29 @@ paths:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: username
           in: query
           required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "it is open", content: {application/json: {schema: {type: object, required: [room_id, status], properties: {room_id: {type: string}, status: {type: string}}}, example: {"room_id": "", "status": "room reopened"}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is open", content: {"application/json": {schema: {type: object, required: [room_id, status], properties: {room_id: {description: "The ID of the room.", type: string}, status: {description: "The outcome.", type: string, enum: ["room reopened"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2005,28 +2297,31 @@ paths:
   /rooms/{room}/messages:
     post:
       operationId: room.publish
-      x-shareable: true
       summary: "Send a message without joining"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [content], properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, content: {description: "1 to 5,000 characters, not all whitespace", type: string}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}, client_message_id: {description: "1 to 255 bytes; a repetition within ten minutes adds no message", type: string}, mark_read: {description: "true moves the sender's read position to this message", type: boolean}}}, example: {"username": "ann", "content": "hello", "data": {}, "client_message_id": "a1", "mark_read": false}}}}
+      x-shareable: true
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [content], properties: {username: {description: "The user on whose behalf you act. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255}, content: {description: "The text, which must not be all white space.", type: string, minLength: 1, maxLength: 5000, x-unit: "characters"}, data: {description: "Any JSON value of up to 24 levels, for the application.", x-max-bytes: 4096}, client_message_id: {description: "A repetition with the same ID within ten minutes adds no message.", type: string, minLength: 1, maxLength: 255}, mark_read: {description: "Moves the sender's read position to this message.", type: boolean, default: false}}}, example: {"username": "ann", "content": "hello"}}}}
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "201": {description: "it is in the history", content: {application/json: {schema: {type: object, required: [room_id, message_id, sequence_number, timestamp], properties: {room_id: {type: string}, message_id: {type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}, timestamp: {type: string}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, client_message_id: {description: "1 to 255 bytes; a repetition within ten minutes adds no message", type: string}}}, example: {"room_id": "", "message_id": "", "sequence_number": 1, "timestamp": ""}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the room is closed, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "422": {description: "the client_message_id belongs to another message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "201": {description: "it is in the history", content: {"application/json": {schema: {type: object, required: [room_id, message_id, sequence_number, timestamp], properties: {room_id: {description: "The ID of the room.", type: string}, message_id: {description: "The ID of the message.", type: string}, sequence_number: {description: "Counts a room's messages from 1, without gaps.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, timestamp: {description: "When the message was sent.", type: string, format: date-time}, client_message_id: {description: "The one that you sent.", type: string}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed, or another cluster hosts it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "422": {description: "the client_message_id belongs to another message", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2038,40 +2333,44 @@ paths:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: before
           in: query
           required: false
-          description: "only messages below this sequence number"
+          description: "Lists only messages below this sequence number."
           schema: {type: integer, format: int64, minimum: 0}
         - name: after
           in: query
           required: false
-          description: "the oldest messages above this sequence number; else the newest"
+          description: "Lists the oldest messages above this sequence number, instead of the newest."
           schema: {type: integer, format: int64, minimum: 0}
         - name: limit
           in: query
           required: false
-          description: "at most this many, up to 200; 50 if missing"
-          schema: {type: integer, minimum: 1}
-        - name: username
-          in: query
-          required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The maximum size of the page."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 200, default: 50}
         - name: epoch
           in: query
           required: false
-          description: "the epoch of the numbers; the current one if missing"
-          schema: {type: integer, format: int64, minimum: 0}
+          description: "The `epoch` that came with the numbers. Without it, they belong to the current one."
+          schema: {type: integer, format: int64, minimum: 0, x-ignored-without: ["before","after"]}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the page", content: {application/json: {schema: {type: object, required: [room_id, messages, has_more, history_from, last_sequence_number, revision], properties: {room_id: {type: string}, messages: {description: "up to about 1 MB", type: array, items: {type: object}}, has_more: {type: boolean}, history_from: {type: integer, format: int64}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "messages": [{}], "has_more": false, "history_from": 1, "last_sequence_number": 1, "revision": 0}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [room_id, messages, has_more, history_from, last_sequence_number, revision], properties: {room_id: {description: "The ID of the room.", type: string}, messages: {description: "The messages, up to about 1 MB.", type: array, items: {$ref: "#/components/schemas/Message"}}, has_more: {description: "Further messages match.", type: boolean}, history_from: {description: "The number of the oldest message that the room still has.", type: integer, format: int64}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, revision: {description: "Counts the room's edits and deletions.", type: integer, format: int64}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2079,114 +2378,126 @@ paths:
   /rooms/{room}/messages/{sequence_number}:
     get:
       operationId: room.message
-      x-shareable: true
       summary: "One message as it is now, also if it is deleted"
+      x-shareable: true
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: sequence_number
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The number of a message in its room."
+          schema: {type: integer, format: int64, minimum: 0}
         - name: username
           in: query
           required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: epoch
           in: query
           required: false
-          description: "the epoch of the numbers; the current one if missing"
+          description: "The `epoch` that came with the numbers. Without it, they belong to the current one."
           schema: {type: integer, format: int64, minimum: 0}
       responses:
-        "200": {description: "the message", content: {application/json: {schema: {type: object, required: [message_id, room_id, username, content, sequence_number, timestamp], properties: {message_id: {type: string}, room_id: {type: string}, username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, content: {description: "1 to 5,000 characters, not all whitespace", type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}, timestamp: {type: string}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, edited_at: {type: string}, deleted: {type: boolean}}}, example: {"message_id": "", "room_id": "", "username": "ann", "content": "hello", "sequence_number": 1, "timestamp": ""}}}}
-        "404": {description: "there is no such room or message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the message", content: {"application/json": {schema: {$ref: "#/components/schemas/Message"}}}}
+        "404": {description: "there is no such room or message", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     patch:
       operationId: room.edit
+      summary: "Change the content of a message, its data, or both"
       x-shareable: true
-      summary: "Edit a message; a missing field stays, and data: null removes the data"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, content: {description: "1 to 5,000 characters, not all whitespace", type: string}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}}}, example: {"username": "ann", "content": "hello", "data": {}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {username: {description: "The user on whose behalf you act. Without it, the token's user acts.", type: string, minLength: 1, maxLength: 255}, content: {description: "The new text.", type: string, minLength: 1, maxLength: 5000, x-unit: "characters"}, data: {description: "The new data. Null removes the data.", x-max-bytes: 4096}}}, example: {"username": "ann", "content": "hello"}}}}
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: sequence_number
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The number of a message in its room."
+          schema: {type: integer, format: int64, minimum: 0}
         - name: epoch
           in: query
           required: false
-          description: "the epoch of the numbers; the current one if missing"
+          description: "The `epoch` that came with the numbers. Without it, they belong to the current one."
           schema: {type: integer, format: int64, minimum: 0}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "it is edited", content: {application/json: {schema: {type: object, required: [room_id, message_id, sequence_number, revision, edited_at, remote_copies], properties: {room_id: {type: string}, message_id: {type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, edited_at: {type: string}, remote_copies: {description: "another cluster may have the old text", type: boolean}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "edited_at": "", "remote_copies": false}}}}
-        "404": {description: "there is no such room or message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the room is closed, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is edited", content: {"application/json": {schema: {type: object, required: [room_id, message_id, sequence_number, revision, remote_copies], properties: {room_id: {description: "The ID of the room.", type: string}, message_id: {description: "The ID of the message.", type: string}, sequence_number: {description: "Counts a room's messages from 1, without gaps.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, revision: {description: "Counts the room's edits and deletions.", type: integer, format: int64}, edited_at: {description: "When the message was last edited.", type: string, format: date-time}, remote_copies: {description: "Another cluster may still have the old text.", type: boolean}}}}}}
+        "404": {description: "there is no such room or message", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed, or another cluster hosts it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: room.deleteMessage
-      x-shareable: true
       summary: "Erase the content and data of a message"
+      x-shareable: true
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: sequence_number
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The number of a message in its room."
+          schema: {type: integer, format: int64, minimum: 0}
         - name: username
           in: query
           required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: epoch
           in: query
           required: false
-          description: "the epoch of the numbers; the current one if missing"
+          description: "The `epoch` that came with the numbers. Without it, they belong to the current one."
           schema: {type: integer, format: int64, minimum: 0}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "it is deleted", content: {application/json: {schema: {type: object, required: [room_id, message_id, sequence_number, revision, remote_copies], properties: {room_id: {type: string}, message_id: {type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, remote_copies: {description: "another cluster may have the old text", type: boolean}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "message_id": "", "sequence_number": 1, "revision": 1, "remote_copies": false}}}}
-        "404": {description: "there is no such room or message", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the room is closed, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is deleted", content: {"application/json": {schema: {type: object, required: [room_id, message_id, sequence_number, revision, remote_copies], properties: {room_id: {description: "The ID of the room.", type: string}, message_id: {description: "The ID of the message.", type: string}, sequence_number: {description: "Counts a room's messages from 1, without gaps.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, revision: {description: "Counts the room's edits and deletions.", type: integer, format: int64}, edited_at: {description: "When the message was last edited.", type: string, format: date-time}, remote_copies: {description: "Another cluster may still have the old text.", type: boolean}}}}}}
+        "404": {description: "there is no such room or message", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed, or another cluster hosts it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2199,35 +2510,39 @@ paths:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: revision
           in: query
           required: false
-          description: "only changes after this one; while has_more, pass the last message's"
-          schema: {type: integer, format: int64, minimum: 0}
+          description: "Lists the changes after this revision. While `has_more` is true, pass that of the last message."
+          schema: {type: integer, format: int64, minimum: 0, default: 0}
         - name: limit
           in: query
           required: false
-          description: "at most this many, up to 100; 50 if missing"
-          schema: {type: integer, minimum: 1}
-        - name: username
-          in: query
-          required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The maximum size of the page."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 100, default: 50}
         - name: epoch
           in: query
           required: false
-          description: "the epoch of the numbers; the current one if missing"
+          description: "The `epoch` that came with the numbers. Without it, they belong to the current one."
           schema: {type: integer, format: int64, minimum: 0}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the page", content: {application/json: {schema: {type: object, required: [room_id, messages, has_more, history_from, last_sequence_number, revision], properties: {room_id: {type: string}, messages: {description: "up to about 1 MB", type: array, items: {type: object}}, has_more: {type: boolean}, history_from: {type: integer, format: int64}, last_sequence_number: {type: integer, format: int64}, revision: {description: "counts the room's edits and deletions", type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "messages": [{}], "has_more": false, "history_from": 1, "last_sequence_number": 1, "revision": 0}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [room_id, messages, has_more, history_from, last_sequence_number, revision], properties: {room_id: {description: "The ID of the room.", type: string}, messages: {description: "The messages, up to about 1 MB.", type: array, items: {$ref: "#/components/schemas/Message"}}, has_more: {description: "Further messages match.", type: boolean}, history_from: {description: "The number of the oldest message that the room still has.", type: integer, format: int64}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, revision: {description: "Counts the room's edits and deletions.", type: integer, format: int64}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2235,32 +2550,36 @@ paths:
   /rooms/{room}/read:
     put:
       operationId: room.markRead
-      x-shareable: true
       summary: "Move a user's read position forward"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [sequence_number], properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, sequence_number: {description: "counts a room's messages from 1, without gaps", type: integer, format: int64}}}, example: {"username": "ann", "sequence_number": 1}}}}
+      x-shareable: true
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [sequence_number], properties: {username: {description: "The user on whose behalf you act. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255}, sequence_number: {description: "The number of a message in its room.", type: integer, format: int64, minimum: 0}}}, example: {"username": "ann", "sequence_number": 1}}}}
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: epoch
           in: query
           required: false
-          description: "the epoch of the numbers; the current one if missing"
+          description: "The `epoch` that came with the numbers. Without it, they belong to the current one."
           schema: {type: integer, format: int64, minimum: 0}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the position", content: {application/json: {schema: {type: object, required: [room_id, username, read_sequence_number, last_sequence_number, unread_count], properties: {room_id: {type: string}, username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, read_sequence_number: {type: integer, format: int64}, last_sequence_number: {type: integer, format: int64}, unread_count: {type: integer, format: int64}, epoch: {description: "present only after a restore, which may reuse sequence numbers", type: integer, format: int64}}}, example: {"room_id": "", "username": "ann", "read_sequence_number": 1, "last_sequence_number": 1, "unread_count": 0}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the position", content: {"application/json": {schema: {type: object, required: [room_id, username, last_sequence_number, read_sequence_number, unread_count], properties: {room_id: {description: "The ID of the room.", type: string}, username: {description: "The name of the user.", type: string}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, read_sequence_number: {description: "The last message that the user has read.", type: integer, format: int64}, unread_count: {description: "The number of messages after that one.", type: integer, format: int64}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2268,35 +2587,39 @@ paths:
   /rooms/{room}/members:
     get:
       operationId: room.members
-      summary: "The users who have joined a room"
+      summary: "List the users who have joined a room"
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
-        - name: username
-          in: query
-          required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: after
           in: query
           required: false
-          description: "the next of the previous page"
+          description: "The `next` of the previous page."
           schema: {type: string}
         - name: limit
           in: query
           required: false
-          description: "at most this many, up to 1,000"
-          schema: {type: integer, minimum: 1}
+          description: "The maximum size of the page."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 1000}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "a page of names", content: {application/json: {schema: {type: object, required: [room_id, members, member_count, next], properties: {room_id: {type: string}, members: {type: array, items: {type: string}}, member_count: {type: integer, format: int64}, next: {description: "pass it as after until it is null"}}}, example: {"room_id": "", "members": ["ann"], "member_count": 1, "next": null}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "another cluster hosts the room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [room_id, members, member_count, next], properties: {room_id: {description: "The ID of the room.", type: string}, members: {description: "Their names.", type: array, items: {type: string}}, member_count: {description: "Their number, on all pages.", type: integer, format: int64}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "another cluster hosts the room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2304,35 +2627,39 @@ paths:
   /rooms/{room}/users:
     get:
       operationId: room.users
-      summary: "The users of a private room"
+      summary: "List the users of a private room"
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
-        - name: username
-          in: query
-          required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: after
           in: query
           required: false
-          description: "the next of the previous page"
+          description: "The `next` of the previous page."
           schema: {type: string}
         - name: limit
           in: query
           required: false
-          description: "at most this many, up to 1,000"
-          schema: {type: integer, minimum: 1}
+          description: "The maximum size of the page."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 1000}
+        - name: username
+          in: query
+          required: false
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "a page of names", content: {application/json: {schema: {type: object, required: [room_id, users, next], properties: {room_id: {type: string}, users: {description: "the users of a private room; up to 1,000 per request", type: array, items: {type: string}}, next: {description: "pass it as after until it is null"}, roles: {description: "for each of these users who is no editor; missing if there is none", type: object}}}, example: {"room_id": "", "users": ["ann"], "next": null}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the room is not private", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "one page", content: {"application/json": {schema: {type: object, required: [room_id, users, next], properties: {room_id: {description: "The ID of the room.", type: string}, users: {description: "Their names.", type: array, items: {type: string}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}, roles: {description: "The role of each of them who is not an editor.", type: object, additionalProperties: {type: string, enum: ["reader","poster","editor"]}}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is not private", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2340,77 +2667,85 @@ paths:
   /rooms/{room}/users/{user}:
     put:
       operationId: room.addUser
-      x-shareable: true
       summary: "Add a user to a private room, or change their role"
+      x-shareable: true
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: user
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The name of the user."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: role
           in: query
           required: false
-          description: "reader, poster (no edits or deletions) or editor; if missing, unchanged, or editor for a new user"
-          schema: {type: string, enum: [reader, poster, editor]}
+          description: "A reader cannot post, a poster cannot edit or delete, and an editor can change their own messages. Without it, a new user is an editor, and another keeps their role."
+          schema: {type: string, enum: ["reader","poster","editor"]}
         - name: username
           in: query
           required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the user is on the list", content: {application/json: {schema: {type: object, required: [room_id, user, status], properties: {room_id: {type: string}, user: {type: string}, status: {type: string}, role: {description: "reader, poster or editor. A room has that of the acting user, unless it is editor", type: string}}}, example: {"room_id": "", "user": "ann", "status": "user added"}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the room is not private", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the user is on the list", content: {"application/json": {schema: {type: object, required: [room_id, status, user], properties: {room_id: {description: "The ID of the room.", type: string}, status: {description: "The outcome.", type: string, enum: ["user added"]}, user: {description: "The name of the user.", type: string}, role: {description: "The role that you sent.", type: string, enum: ["reader","poster","editor"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is not private", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
     delete:
       operationId: room.removeUser
-      x-shareable: true
       summary: "Remove a user from a private room, and end the delivery to that user"
+      x-shareable: true
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: user
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: username
           in: query
           required: false
-          description: "the acting user; the token's sub if missing"
-          schema: {type: string}
+          description: "The user on whose behalf you act. Without it, the token's user acts."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: Idempotency-Key
           in: header
           required: false
-          description: "any text: a repetition is not done again"
-          schema: {type: string}
+          description: "A repetition with the same key gets the first response again."
+          schema: {type: string, x-converts: true, minLength: 1, maxLength: 255}
       responses:
-        "200": {description: "the user is not on the list", content: {application/json: {schema: {type: object, required: [room_id, user, status], properties: {room_id: {type: string}, user: {type: string}, status: {type: string}}}, example: {"room_id": "", "user": "ann", "status": "user removed"}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the room is not private", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "the user is not on the list", content: {"application/json": {schema: {type: object, required: [room_id, status, user], properties: {room_id: {description: "The ID of the room.", type: string}, status: {description: "The outcome.", type: string, enum: ["user removed"]}, user: {description: "The name of the user.", type: string}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is not private", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2419,20 +2754,24 @@ paths:
     post:
       operationId: room.signal
       summary: "Send a transient event to a room"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [name], properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, name: {type: string}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}}}, example: {"username": "ann", "name": "typing", "data": {}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [name], properties: {username: {description: "The user on whose behalf you act. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255}, name: {description: "The kind of event, such as `typing`.", type: string, minLength: 1, maxLength: 64}, data: {description: "Any JSON value of up to 24 levels, for the application.", x-max-bytes: 4096}}}, example: {"username": "ann", "name": "typing"}}}}
       parameters:
         - name: room
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The ID of the room."
+          schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
       responses:
-        "202": {description: "it is delivered at most once", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "signal sent"}}}}
-        "404": {description: "there is no such room", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "the room is closed, or another cluster hosts it", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "202": {description: "it is delivered at most once", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["signal sent"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "the room is closed, or another cluster hosts it", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2441,18 +2780,22 @@ paths:
     post:
       operationId: user.signal
       summary: "Send a transient event to all connections of a user"
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [name], properties: {username: {description: "the acting user; 1 to 255 bytes, without control characters or surrounding whitespace", type: string}, name: {type: string}, data: {description: "any JSON value of up to 24 levels and 4 KiB, not counting whitespace"}}}, example: {"username": "ann", "name": "typing", "data": {}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [name], properties: {username: {description: "The user on whose behalf you act. It is required unless the token names one.", type: string, minLength: 1, maxLength: 255}, name: {description: "The kind of event, such as `typing`.", type: string, minLength: 1, maxLength: 64}, data: {description: "Any JSON value of up to 24 levels, for the application.", x-max-bytes: 4096}}}, example: {"username": "ann", "name": "typing"}}}}
       parameters:
         - name: user
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "The name of the user."
+          schema: {type: string, minLength: 1, maxLength: 255}
       responses:
-        "202": {description: "it is delivered at most once", content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}, example: {"status": "signal sent"}}}}
+        "202": {description: "it is delivered at most once", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["signal sent"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2460,38 +2803,42 @@ paths:
   /users/{user}/inbox:
     get:
       operationId: user.inbox
-      summary: "The rooms that a user may read, by latest message, each with last_message and unread_count"
+      summary: "List the rooms that a user may read, by latest message, each with last_message and unread_count"
       parameters:
         - name: user
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "A name. Write a slash as `%2F`."
+          schema: {type: string, minLength: 1, maxLength: 255}
         - name: prefix
           in: query
           required: false
-          description: "only rooms whose names begin with this"
-          schema: {type: string}
+          description: "Lists only rooms whose names begin with this. It has no wildcards."
+          schema: {type: string, minLength: 0, maxLength: 255, default: ""}
         - name: after
           in: query
           required: false
-          description: "the next of the previous page"
-          schema: {type: string}
+          description: "The `next` of the previous page."
+          schema: {type: string, examples: ["5.7.3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"]}
         - name: limit
           in: query
           required: false
-          description: "at most this many, up to 100; 50 if missing"
-          schema: {type: integer, minimum: 1}
+          description: "The maximum size of the page."
+          schema: {type: integer, format: int64, minimum: 1, maximum: 100, default: 50}
         - name: consistency
           in: query
           required: false
-          description: "stale: allow a read of this node's copy; Age gives its age"
-          schema: {type: string}
+          description: "An inbox is never stale."
+          schema: {type: string, enum: ["linearizable"], default: "linearizable"}
       responses:
-        "200": {description: "a page of rooms; those without messages are last", content: {application/json: {schema: {type: object, required: [rooms, next], properties: {rooms: {type: array, items: {type: object}}, next: {description: "pass it as after until it is null"}}}, example: {"rooms": [{}], "next": null}}}}
+        "200": {description: "one page; rooms without messages are last", content: {"application/json": {schema: {type: object, required: [rooms, next], properties: {rooms: {description: "One page of rooms.", type: array, items: {$ref: "#/components/schemas/Room"}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2500,11 +2847,16 @@ paths:
     get:
       operationId: node.backup
       summary: "The state, for parley restore"
+      x-ignores-body: true
       responses:
-        "200": {description: "all of it", content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+        "200": {description: "all of it", content: {"application/octet-stream": {schema: {type: string, format: binary}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2514,9 +2866,15 @@ paths:
       operationId: node.greeting
       summary: "A greeting; for browsers, the console"
       security: []
+      x-ignores-body: true
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "the greeting", content: {"application/json": {schema: {type: object, required: [message, port, websocket], properties: {message: {description: "A greeting with the node's name.", type: string}, port: {description: "Its HTTP port.", type: integer, format: int64}, websocket: {description: "Its WebSocket port, or 0.", type: integer, format: int64}, peers: {description: "The other nodes, unless the cluster requires tokens.", type: array, items: {type: string}}}}}, "text/html": {schema: {type: string}}}}
         "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2526,9 +2884,15 @@ paths:
       operationId: node.health
       summary: "Whether the node is alive"
       security: []
+      x-ignores-body: true
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "it is alive", content: {"application/json": {schema: {type: object, required: [status, node], properties: {status: {description: "The outcome.", type: string, enum: ["ok"]}, node: {description: "The name of this node.", type: string}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2538,9 +2902,15 @@ paths:
       operationId: node.ready
       summary: "Whether the node is ready to serve"
       security: []
+      x-ignores-body: true
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "it is ready", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["ready"]}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2549,11 +2919,16 @@ paths:
     get:
       operationId: cluster.get
       summary: "The node's view of the cluster"
+      x-ignores-body: true
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "the view", content: {"application/json": {schema: {type: object, required: [node, role, term, leader, members, urls, learners, newcomers, leavers, change_waits, missing_images, connected, commit_index, applied_index, durable_index, snapshot_index, blocks_sent, cluster_version, newest_version, time, has_tzdata, time_zones, cluster_id, state_digest, ready, access], properties: {node: {description: "The name of this node.", type: string}, role: {description: "Its role in Raft, such as `leader` or `follower`.", type: string}, term: {description: "Its current term.", type: integer, format: int64}, leader: {description: "The leader, if it knows one.", type: [string, "null"]}, coordinator: {description: "The node that coordinates uploads.", type: string}, members: {description: "The members that vote.", type: array, items: {type: string}}, urls: {description: "The addresses at which browsers reach the nodes.", type: array, items: {type: string}}, learners: {description: "The members that catch up before they vote.", type: array, items: {type: string}}, newcomers: {description: "The connected nodes that ask to join.", type: array, items: {type: string}}, leavers: {description: "The members that are being removed.", type: array, items: {type: string}}, change_waits: {description: "What a change of membership waits for.", type: [string, "null"]}, missing_images: {description: "The nodes that lack copies of images.", type: array, items: {type: object, required: [node, count], properties: {node: {description: "The name of a node.", type: string}, count: {description: "The number of images that it lacks.", type: integer, format: int64}}}}, connected: {description: "The nodes to which this one has a link.", type: array, items: {type: string}}, commit_index: {description: "The last log entry that it knows to be committed.", type: integer, format: int64}, applied_index: {description: "The last entry that it has applied.", type: integer, format: int64}, durable_index: {description: "The last entry on its disk.", type: integer, format: int64}, snapshot_index: {description: "The last entry in its snapshot, or 0.", type: integer, format: int64}, blocks_sent: {description: "The blocks of history and jobs that it has sent to other nodes.", type: integer, format: int64}, cluster_version: {description: "The version whose features the cluster uses.", type: integer, format: int64}, newest_version: {description: "The newest cluster version that this program supports.", type: integer, format: int64}, time: {description: "Its clock, in milliseconds since 1970.", type: integer, format: int64}, has_tzdata: {description: "It has a time zone database.", type: boolean}, time_zones: {description: "The time zones that schedules use.", type: array, items: {type: object, required: [name, rules], properties: {name: {description: "The name of a zone.", type: string}, rules: {description: "A fingerprint of this node's rules for it.", type: [string, "null"]}}}}, cluster_id: {description: "The ID of the cluster, once it is founded.", type: [string, "null"]}, state_digest: {description: "Equal on all nodes that have the same `applied_index`.", type: string}, ready: {description: "It is ready to serve.", type: boolean}, access: {description: "Its setting `ACCESS`.", type: string}}}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2562,12 +2937,17 @@ paths:
     post:
       operationId: cluster.create
       summary: "Bootstrap a new cluster with only this node"
+      x-ignores-body: true
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
-        "409": {description: "there is a cluster", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "200": {description: "it is created", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["created"]}}}}}}
+        "409": {description: "there is a cluster", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2576,12 +2956,22 @@ paths:
     post:
       operationId: cluster.transfer
       summary: "For older scripts: POST /members/{node}/lead does this at any node"
+      parameters:
+        - name: to
+          in: query
+          required: false
+          description: "The next leader. Without it, that is the member whose log reaches furthest."
+          schema: {type: string, examples: ["node2"]}
       responses:
-        "202": {description: "another member will lead", content: {application/json: {schema: {type: object}}}}
-        "409": {description: "this node does not lead", content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "202": {description: "another member will lead", content: {"application/json": {schema: {type: object, required: [status, to], properties: {status: {description: "The outcome.", type: string, enum: ["handing over"]}, to: {description: "The next leader.", type: string}}}}}}
+        "409": {description: "this node does not lead", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2590,11 +2980,16 @@ paths:
     get:
       operationId: node.metrics
       summary: "Metrics"
+      x-ignores-body: true
       responses:
-        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "one member for each metric; with `Accept: text/plain`, the Prometheus format", content: {"application/json": {schema: {type: object}}, "text/plain": {schema: {type: string}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2604,9 +2999,15 @@ paths:
       operationId: node.openapi
       summary: "This description"
       security: []
+      x-ignores-body: true
       responses:
-        "200": {description: "it", content: {application/yaml: {schema: {type: string}}}}
+        "200": {description: "the description", content: {"application/yaml": {schema: {type: string}}}}
         "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
@@ -2614,59 +3015,50 @@ paths:
   /clients/{file}:
     get:
       operationId: node.file
-      summary: "A file of the console or of the JavaScript library, such as javascript/index.js"
+      summary: "A file of the console or of the JavaScript library"
       security: []
+      x-ignores-body: true
       parameters:
         - name: file
           in: path
           required: true
-          description: "1 to 255 bytes; a slash is written %2F"
-          schema: {type: string}
+          description: "Its folder and name."
+          schema: {type: string, examples: ["javascript/index.js"]}
       responses:
-        "200": {description: "it", content: {text/javascript: {schema: {type: string}}}}
+        "200": {description: "the file", content: {"text/javascript": {schema: {type: string}}, "*/*": {schema: {type: string}}}}
+        "404": {description: "there is no such file", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
 components:
   responses:
-    Invalid:
-      description: "the request is invalid: detail says why"
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    Unauthenticated:
-      description: "the token is missing, invalid, expired or revoked"
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    Forbidden:
-      description: "the token does not allow it; nothing was done"
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    Unavailable:
-      description: "nothing was done; ask again, here or at another node"
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    Unknown:
-      description: "it may or may not have been done"
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    Full:
-      description: "STATE_LIMIT is reached; nothing was done"
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-    Refused:
-      description: "why it was not done"
-      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    Invalid: {description: "the request is invalid: detail says why", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Unauthenticated: {description: "the token is missing, invalid, expired or revoked", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Forbidden: {description: "the token does not allow it; nothing was done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    TooLarge: {description: "the body or one of its fields is too large", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Unsupported: {description: "the body is compressed, or has another type", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    KeyReused: {description: "the Idempotency-Key came with another request", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Limited: {description: "a rate or another limit is exceeded; nothing was done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Unavailable: {description: "nothing was done; ask again, here or at another node", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Unknown: {description: "it may or may not have been done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Full: {description: "the state, the disks or a quota is full; nothing was done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Refused: {description: "why it was not done", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
   securitySchemes:
     bearer: {type: http, scheme: bearer, bearerFormat: JWT, description: Required with ACCESS=closed}
   schemas:
-    Problem:
-      type: object
-      description: RFC 9457; may have additional fields
-      required: [type, title, status, detail]
-      properties:
-        type: {type: string}
-        title: {type: string}
-        status: {type: integer}
-        detail: {type: string}
-        error_code: {type: string}
-        owners: {type: array, description: "the holders of the lock"}
-        cycle: {type: array, description: "the owners in a deadlock"}
-        operation: {type: integer, description: "the index, from 0, of the operation that failed a batch"}
-        answer: {description: "the error of that operation"}
-        room_id: {type: string, description: "the room that has this name, if you may see it"}
+    Delivery: {type: object, required: [message, id, deliveries], properties: {message: {description: "The data of the job, as it was sent."}, id: {description: "The ID of the job.", type: string}, receipt: {description: "Identifies this delivery. Absent with `ack=auto`, and for a dead letter.", type: string}, ack_token: {description: "The receipt for `queue.ackToken`.", type: string}, deliveries: {description: "The attempts used so far.", type: integer, format: int64}, provisional: {description: "Confirm the delivery with `queue.extend` within one second.", type: boolean}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: string, x-converts: true, minLength: 1, maxLength: 255}, key: {description: "Names the job until it is done, dead or canceled. Another send with it adds nothing.", type: string, x-converts: true, minLength: 1, maxLength: 255}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: number, minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: number, minimum: 0, maximum: 604800}, schedule: {description: "The schedule that created the job.", type: string}, scheduled_at: {description: "The time at which that schedule was due.", type: string, format: date-time}}}
+    Job: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {description: "The ID of the job.", type: string}, queue: {description: "The name of the queue.", type: string}, state: {description: "Only a lookup that waits can see `canceled`.", type: string, enum: ["ready","delayed","active","dead","done","canceled"]}, message: {description: "The data of the job, as it was sent."}, deliveries: {description: "The attempts used so far.", type: integer, format: int64}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: [string, "null"], x-converts: true, minLength: 1, maxLength: 255}, key: {description: "Names the job until it is done, dead or canceled. Another send with it adds nothing.", type: string, x-converts: true, minLength: 1, maxLength: 255}, at: {description: "The time until which the job is delayed.", type: string, format: date-time}, schedule: {description: "The schedule that created the job.", type: [string, "null"]}, scheduled_at: {description: "The time at which that schedule was due.", type: [string, "null"], format: date-time}, age: {description: "Seconds since the job was sent.", type: number}, started_ago: {description: "Seconds since its last delivery.", type: [number, "null"]}, finished_ago: {description: "Seconds since it became done or dead.", type: [number, "null"]}, due_in: {description: "Seconds until its delay, its lease or its `keep` ends.", type: [number, "null"]}, error: {description: "The last error that a worker reported.", type: [string, "null"]}, progress: {description: "The last progress that a worker reported."}, result: {description: "The result that the worker reported."}, result_dropped: {description: "The result could not be stored.", type: boolean}, history: {description: "The last 5 failed deliveries.", type: array, items: {type: object, required: [delivery, ago, outcome, error], properties: {delivery: {description: "The number of the delivery, from 1.", type: integer, format: int64}, ago: {description: "Seconds since it failed.", type: number}, outcome: {description: "The worker reported a failure, its lease expired, or `time_limit` was reached.", type: string, enum: ["failed","expired","timed_out"]}, error: {description: "The error that the worker reported.", type: [string, "null"]}, worker: {description: "The worker's host and process.", type: string}, trace: {description: "The stack trace of the error.", type: string}}}}}}
+    Message: {type: object, required: [room_id, message_id, sequence_number, username, content, timestamp], properties: {room_id: {description: "The ID of the room.", type: string}, message_id: {description: "The ID of the message.", type: string}, sequence_number: {description: "Counts a room's messages from 1, without gaps.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, username: {description: "The sender.", type: string}, content: {description: "The text; empty once it is deleted.", type: string}, timestamp: {description: "When the message was sent.", type: string, format: date-time}, data: {description: "The application's data."}, revision: {description: "The room's revision at the message's last change.", type: integer, format: int64}, edited_at: {description: "When the message was last edited.", type: string, format: date-time}, deleted: {description: "Present if the message is deleted.", type: boolean}}}
+    Operation: {type: object, required: [method, path], properties: {method: {description: "The method, such as `POST`.", type: string}, path: {description: "The path, with its query.", type: string}, body: {description: "The body of the request.", type: object}, headers: {description: "The header fields.", type: object, x-max-bytes: 1048576}, idempotency_key: {description: "In a bulk: the operation's `Idempotency-Key`.", type: string}}}
+    Problem: {type: object, required: [type, title, status, detail], properties: {type: {description: "Always `about:blank`.", type: string}, title: {description: "A summary that is the same for every occurrence.", type: string}, status: {description: "The status of the response.", type: integer, format: int64}, detail: {description: "What is wrong with this request, and what to do.", type: string}, error_code: {description: "The error code, as over WebSocket.", type: string}, operation: {description: "The index, from 0, of the operation that failed a batch.", type: integer, format: int64}, answer: {description: "The error of that operation."}, room_id: {description: "The room that already has the name, if you may see it.", type: string}, cycle: {description: "The owners in a deadlock.", type: array, items: {type: string}}, owners: {description: "The first holders of the lock.", type: array, items: {type: string}}, owner_count: {description: "The number of the lock's holders.", type: integer, format: int64}, waiters: {description: "The first owners who wait for the lock, in order.", type: array, items: {type: string}}, waiter_count: {description: "The number of requests that wait for the lock.", type: integer, format: int64}, fence: {description: "The fence of the last of `owners`.", type: [integer, "null"], format: int64}, expires_in: {description: "Seconds until the last of their leases ends.", type: [number, "null"]}}}
+    Queue: {type: object, required: [queue, node, depth, in_flight, delayed, dead_letters, done, waiting_consumers, oldest_age, oldest_ready_age, bytes, schedules, sources, sent_total, completed_total, failed_total, paused, rate, per], properties: {queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}, depth: {description: "The jobs that wait for a worker, or for earlier jobs of their group.", type: integer, format: int64}, in_flight: {description: "The jobs that workers have now.", type: integer, format: int64}, delayed: {description: "The jobs that wait for a delay or a backoff to end.", type: integer, format: int64}, dead_letters: {description: "The jobs that have failed for good.", type: integer, format: int64}, done: {description: "The acknowledged jobs that are still kept.", type: integer, format: int64}, waiting_consumers: {description: "The requests that wait for a job.", type: integer, format: int64}, oldest_age: {description: "Seconds since the oldest job was sent.", type: number}, oldest_ready_age: {description: "Seconds for which the oldest ready job has waited.", type: number}, bytes: {description: "The estimated memory use.", type: integer, format: int64}, schedules: {description: "The number of schedules.", type: integer, format: int64}, sources: {description: "The number of sources.", type: integer, format: int64}, sent_total: {description: "Counts the jobs that were sent.", type: integer, format: int64}, completed_total: {description: "Counts the jobs that were acknowledged.", type: integer, format: int64}, failed_total: {description: "Counts the deliveries that failed.", type: integer, format: int64}, paused: {description: "No jobs are delivered. They can still be sent.", type: boolean}, rate: {description: "The most deliveries in one period, to all workers together. Null means no limit.", type: [integer, "null"], format: int64, minimum: 1, maximum: 1000000}, per: {description: "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.", type: number, minimum: 0.001, maximum: 604800}}}
+    Room: {type: object, required: [room_id, room_name, description, creator_id, member_count, admin_node, private, last_sequence_number, revision], properties: {room_id: {description: "The ID of the room.", type: string}, room_name: {description: "The name of the room.", type: string}, description: {description: "What the room is for.", type: [string, "null"]}, creator_id: {description: "The user who created it.", type: [string, "null"]}, member_count: {description: "The number of users who have joined it and are online.", type: integer, format: int64}, admin_node: {description: "The node at which it was created.", type: string}, private: {description: "Only the room's users and moderators may use it.", type: boolean}, last_sequence_number: {description: "The number of the room's latest message, or 0.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, revision: {description: "Counts the room's edits and deletions.", type: integer, format: int64}, closed: {description: "Present while the room is closed.", type: boolean}, role: {description: "The role of the acting user, unless it is `editor`.", type: string, enum: ["reader","poster","editor"]}, last_message: {description: "In an inbox: the latest message.", anyOf: [{$ref: "#/components/schemas/Message"}, {type: "null"}]}, read_sequence_number: {description: "The last message that the user has read.", type: integer, format: int64}, unread_count: {description: "The number of messages after that one.", type: integer, format: int64}}}
+    Schedule: {type: object, required: [id, queue, data, cron, timezone, every, missed, group, start_at, end_at, overlap, paused, next_run, last_run, last_job, runs, skipped, priority, attempts, keep, time_limit, backoff, creator, suspended], properties: {id: {description: "The ID of the schedule.", type: string}, queue: {description: "The name of the queue.", type: string}, data: {description: "The data of each job.", type: object, x-max-bytes: 65536}, cron: {description: "The due times: minute, hour, day of month, month and day of week.", type: [string, "null"], examples: ["0 3 * * *"]}, timezone: {description: "A name in the nodes' `TZDIR` or `/usr/share/zoneinfo`, or a POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`.", type: [string, "null"], examples: ["Europe/Berlin"]}, every: {description: "Seconds between due times. They are its multiples since 1970, so 3600 means on the hour.", type: [number, "null"], minimum: 1, maximum: 31622400}, missed: {description: "Whether the due times during downtime get one job, or none.", type: string, enum: ["once","skip"]}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: [string, "null"], x-converts: true, minLength: 1, maxLength: 255}, start_at: {description: "The earliest due time.", type: [string, "null"], format: date-time, examples: ["2027-01-31T09:00:00Z"]}, end_at: {description: "The latest due time.", type: [string, "null"], format: date-time, examples: ["2027-01-31T09:00:00Z"]}, overlap: {description: "With `skip`, no job is sent while the previous one is unfinished.", type: string, enum: ["allow","skip"]}, paused: {description: "The schedule sends no jobs. A request without this field leaves it unchanged.", type: boolean}, next_run: {description: "The next due time. Null while it is paused or suspended, and after its end.", type: [string, "null"], format: date-time}, last_run: {description: "The due time of its last job.", type: [string, "null"], format: date-time}, last_job: {description: "The ID of that job.", type: [string, "null"]}, runs: {description: "The due times that got a job.", type: integer, format: int64}, skipped: {description: "The due times that got none, apart from those during a pause or suspension.", type: integer, format: int64}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, keep: {description: "Seconds for which a job and its result stay after the acknowledgment.", type: number, minimum: 0, maximum: 2592000}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: [number, "null"], minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: [number, "null"], minimum: 0, maximum: 604800}, creator: {description: "The caller who last defined it.", type: [string, "null"]}, suspended: {description: "It sends no jobs, because its creator is revoked.", type: boolean}}}
+    Source: {type: object, required: [id, queue, rooms, events, limit, cluster_full, jobs, skipped, gaps, priority, attempts, keep, time_limit, backoff, creator, suspended], properties: {id: {description: "The ID of the source.", type: string}, queue: {description: "The name of the queue.", type: string}, rooms: {description: "The beginning of the rooms' names.", type: string}, events: {description: "The events that get a job.", type: array, minItems: 1, maxItems: 1024, items: {type: string, enum: ["message","edited","deleted","users","room_created","room_deleted"]}}, limit: {description: "No job is added while the queue has this many, counting dead letters.", type: integer, format: int64, minimum: 1, maximum: 100000000}, cluster_full: {description: "Events are skipped, because the cluster's data is close to `STATE_LIMIT`.", type: boolean}, jobs: {description: "The jobs that it has sent.", type: integer, format: int64}, skipped: {description: "The events that got no job.", type: integer, format: int64}, gaps: {description: "The rooms that are owed a gap job. Until there are none, further events are skipped.", type: integer, format: int64}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, keep: {description: "Seconds for which a job and its result stay after the acknowledgment.", type: number, minimum: 0, maximum: 2592000}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: [number, "null"], minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: [number, "null"], minimum: 0, maximum: 604800}, creator: {description: "The caller who last defined it.", type: [string, "null"]}, suspended: {description: "It sends no jobs, because its creator is revoked.", type: boolean}}}

@@ -13,7 +13,7 @@ export const routes = {
   "register.get": {
     method: "GET", path: "/registers/{key}",
     query: ["consistency"],
-    headers: ["If-None-Match"], takesKey: false, isShareable: true,
+    headers: ["If-None-Match", "If-Match"], takesKey: false, isShareable: true,
   },
   "register.set": {
     method: "PUT", path: "/registers/{key}",
@@ -47,7 +47,7 @@ export const routes = {
   },
   "queue.send": {
     method: "POST", path: "/queue/{name}",
-    query: ["delay", "at", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group", "key", "replace"],
+    query: ["delay", "at", "priority", "attempts", "keep", "time_limit", "backoff", "group", "limit", "dedup", "key", "replace"],
     headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
   },
   "queue.take": {
@@ -70,21 +70,6 @@ export const routes = {
     query: ["wait", "visibility", "max", "ack", "provisional"],
     headers: ["Idempotency-Key"], takesKey: true, isShareable: false,
   },
-  "queue.ack": {
-    method: "POST", path: "/queue/{name}/ack",
-    query: [],
-    headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
-  },
-  "queue.nack": {
-    method: "POST", path: "/queue/{name}/nack",
-    query: ["delay", "refund"],
-    headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
-  },
-  "queue.extend": {
-    method: "POST", path: "/queue/{name}/extend",
-    query: ["visibility"],
-    headers: ["Idempotency-Key"], takesKey: true, isShareable: false,
-  },
   "queue.stats": {
     method: "GET", path: "/queue/{name}/stats",
     query: ["consistency"],
@@ -105,15 +90,30 @@ export const routes = {
     query: [],
     headers: ["Idempotency-Key"], takesKey: true, isShareable: false,
   },
-  "queue.ackToken": {
-    method: "POST", path: "/queue/ack/{ack_token}",
-    query: [],
-    headers: ["Idempotency-Key"], takesKey: true, isShareable: false,
-  },
   "queue.list": {
     method: "GET", path: "/queues",
     query: ["after", "consistency"],
     headers: [], takesKey: false, isShareable: false,
+  },
+  "queue.ack": {
+    method: "POST", path: "/queue/{name}/ack",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
+  },
+  "queue.nack": {
+    method: "POST", path: "/queue/{name}/nack",
+    query: ["delay", "refund"],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: true,
+  },
+  "queue.extend": {
+    method: "POST", path: "/queue/{name}/extend",
+    query: ["visibility"],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: false,
+  },
+  "queue.ackToken": {
+    method: "POST", path: "/queue/ack/{ack_token}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: false,
   },
   "queue.jobs": {
     method: "GET", path: "/queue/{name}/messages",
@@ -198,7 +198,7 @@ export const routes = {
   "cache.get": {
     method: "GET", path: "/cache/{key}",
     query: ["consistency"],
-    headers: ["If-None-Match"], takesKey: false, isShareable: true,
+    headers: ["If-None-Match", "If-Match"], takesKey: false, isShareable: true,
   },
   "cache.set": {
     method: "POST", path: "/cache/{key}",
@@ -248,7 +248,7 @@ export const routes = {
   "image.progress": {
     method: "HEAD", path: "/images/{id}",
     query: [],
-    headers: [], takesKey: false, isShareable: false,
+    headers: ["If-None-Match", "If-Match"], takesKey: false, isShareable: false,
   },
   "image.delete": {
     method: "DELETE", path: "/images/{id}",
@@ -258,7 +258,7 @@ export const routes = {
   "image.get": {
     method: "GET", path: "/images/{id}",
     query: [],
-    headers: ["Range", "If-None-Match"], takesKey: false, isShareable: false,
+    headers: ["Range", "If-Range", "If-None-Match", "If-Match"], takesKey: false, isShareable: false,
   },
   "image.append": {
     method: "PATCH", path: "/images/{id}",
@@ -307,7 +307,7 @@ export const routes = {
   },
   "room.list": {
     method: "GET", path: "/rooms",
-    query: ["name", "username", "after", "limit"],
+    query: ["name", "after", "limit", "username"],
     headers: [], takesKey: false, isShareable: false,
   },
   "room.get": {
@@ -337,7 +337,7 @@ export const routes = {
   },
   "room.history": {
     method: "GET", path: "/rooms/{room}/messages",
-    query: ["before", "after", "limit", "username", "epoch"],
+    query: ["before", "after", "limit", "epoch", "username"],
     headers: [], takesKey: false, isShareable: false,
   },
   "room.message": {
@@ -357,7 +357,7 @@ export const routes = {
   },
   "room.changes": {
     method: "GET", path: "/rooms/{room}/changes",
-    query: ["revision", "limit", "username", "epoch"],
+    query: ["revision", "limit", "epoch", "username"],
     headers: [], takesKey: false, isShareable: false,
   },
   "room.markRead": {
@@ -367,12 +367,12 @@ export const routes = {
   },
   "room.members": {
     method: "GET", path: "/rooms/{room}/members",
-    query: ["username", "after", "limit"],
+    query: ["after", "limit", "username"],
     headers: [], takesKey: false, isShareable: false,
   },
   "room.users": {
     method: "GET", path: "/rooms/{room}/users",
-    query: ["username", "after", "limit"],
+    query: ["after", "limit", "username"],
     headers: [], takesKey: false, isShareable: false,
   },
   "room.addUser": {
@@ -432,7 +432,7 @@ export const routes = {
   },
   "cluster.transfer": {
     method: "POST", path: "/cluster/transfer",
-    query: [],
+    query: ["to"],
     headers: [], takesKey: false, isShareable: false,
   },
   "node.metrics": {

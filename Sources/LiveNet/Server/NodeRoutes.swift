@@ -36,7 +36,10 @@ enum NodeRoutes {
         HTTPResponseSpec(200, "the description").with("application/yaml"))
     static let file = HTTPRoute(
         "node.file", .get, "/clients/{file}",
-        "A file of the console or of the JavaScript library, such as javascript/index.js",
+        "A file of the console or of the JavaScript library",
+        path: [
+            Field(required: "file", .string.example("javascript/index.js"), "Its folder and name.")
+        ],
         body: .ignored,
         responses: [
             HTTPResponseSpec(200, "the file").with("text/javascript").with("*/*"),
@@ -64,7 +67,8 @@ enum NodeRoutes {
             HTTPResponseSpec(409, "this node does not lead"),
         ])
     static let successor = Field(
-        "to", .string, "The next leader. Without it, that is the member whose log reaches furthest."
+        "to", .string.example("node2"),
+        "The next leader. Without it, that is the member whose log reaches furthest."
     )
 
     private static let view: Schema.Properties = [

@@ -113,9 +113,6 @@ public struct RoomCommand: Wire {
         return command
     }
 
-    /// `roles` in the form that `creation` takes.
-    package var initialRoles: [(user: String, role: UserRole)] { roles.map { ($0.user, $0.role) } }
-
     /// The first cluster version that supports this command.
     var since: UInt32 {
         switch action {

@@ -111,7 +111,7 @@ struct JobRoutesTests {
             (#""cron": "0 24 * * *""#, "hour"), (#""every": 0.5"#, "every"),
             (#""cron": "@daily", "timezone": "Mars/Base""#, "timezone"),
             (#""every": 5, "timezone": "Europe/Berlin""#, "timezone"),
-            (#""every": 5, "cron": "@daily""#, "schedule"), (#""every": 5, "missed": 1"#, "missed"),
+            (#""every": 5, "cron": "@daily""#, "every"), (#""every": 5, "missed": 1"#, "missed"),
             (#""every": 5, "start_at": "2030-01-01T09:00:00""#, "start_at"),
             (#""every": 5, "start_at": 1900000000"#, "start_at"),
             (#""every": 5, "end_at": "2030-02-30T09:00:00Z""#, "end_at"),

@@ -20,7 +20,7 @@ ROUTES: dict[str, Route] = {
     "register.get": Route(
         "GET", "/registers/{key}",
         ["consistency"],
-        ["If-None-Match"], False, True),
+        ["If-None-Match", "If-Match"], False, True),
     "register.set": Route(
         "PUT", "/registers/{key}",
         [],
@@ -47,7 +47,7 @@ ROUTES: dict[str, Route] = {
         [], False, False),
     "queue.send": Route(
         "POST", "/queue/{name}",
-        ["delay", "at", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group", "key", "replace"],
+        ["delay", "at", "priority", "attempts", "keep", "time_limit", "backoff", "group", "limit", "dedup", "key", "replace"],
         ["Idempotency-Key"], True, True),
     "queue.take": Route(
         "GET", "/queue/{name}",
@@ -65,18 +65,6 @@ ROUTES: dict[str, Route] = {
         "POST", "/queue/{name}/receive",
         ["wait", "visibility", "max", "ack", "provisional"],
         ["Idempotency-Key"], True, False),
-    "queue.ack": Route(
-        "POST", "/queue/{name}/ack",
-        [],
-        ["Idempotency-Key"], True, True),
-    "queue.nack": Route(
-        "POST", "/queue/{name}/nack",
-        ["delay", "refund"],
-        ["Idempotency-Key"], True, True),
-    "queue.extend": Route(
-        "POST", "/queue/{name}/extend",
-        ["visibility"],
-        ["Idempotency-Key"], True, False),
     "queue.stats": Route(
         "GET", "/queue/{name}/stats",
         ["consistency"],
@@ -93,14 +81,26 @@ ROUTES: dict[str, Route] = {
         "POST", "/queue/{name}/dead/requeue",
         [],
         ["Idempotency-Key"], True, False),
-    "queue.ackToken": Route(
-        "POST", "/queue/ack/{ack_token}",
-        [],
-        ["Idempotency-Key"], True, False),
     "queue.list": Route(
         "GET", "/queues",
         ["after", "consistency"],
         [], False, False),
+    "queue.ack": Route(
+        "POST", "/queue/{name}/ack",
+        [],
+        ["Idempotency-Key"], True, True),
+    "queue.nack": Route(
+        "POST", "/queue/{name}/nack",
+        ["delay", "refund"],
+        ["Idempotency-Key"], True, True),
+    "queue.extend": Route(
+        "POST", "/queue/{name}/extend",
+        ["visibility"],
+        ["Idempotency-Key"], True, False),
+    "queue.ackToken": Route(
+        "POST", "/queue/ack/{ack_token}",
+        [],
+        ["Idempotency-Key"], True, False),
     "queue.jobs": Route(
         "GET", "/queue/{name}/messages",
         ["state", "after", "limit", "consistency"],
@@ -168,7 +168,7 @@ ROUTES: dict[str, Route] = {
     "cache.get": Route(
         "GET", "/cache/{key}",
         ["consistency"],
-        ["If-None-Match"], False, True),
+        ["If-None-Match", "If-Match"], False, True),
     "cache.set": Route(
         "POST", "/cache/{key}",
         ["ttl"],
@@ -208,7 +208,7 @@ ROUTES: dict[str, Route] = {
     "image.progress": Route(
         "HEAD", "/images/{id}",
         [],
-        [], False, False),
+        ["If-None-Match", "If-Match"], False, False),
     "image.delete": Route(
         "DELETE", "/images/{id}",
         [],
@@ -216,7 +216,7 @@ ROUTES: dict[str, Route] = {
     "image.get": Route(
         "GET", "/images/{id}",
         [],
-        ["Range", "If-None-Match"], False, False),
+        ["Range", "If-Range", "If-None-Match", "If-Match"], False, False),
     "image.append": Route(
         "PATCH", "/images/{id}",
         [],
@@ -255,7 +255,7 @@ ROUTES: dict[str, Route] = {
         ["Idempotency-Key"], True, False),
     "room.list": Route(
         "GET", "/rooms",
-        ["name", "username", "after", "limit"],
+        ["name", "after", "limit", "username"],
         [], False, False),
     "room.get": Route(
         "GET", "/rooms/{room}",
@@ -279,7 +279,7 @@ ROUTES: dict[str, Route] = {
         ["Idempotency-Key"], True, True),
     "room.history": Route(
         "GET", "/rooms/{room}/messages",
-        ["before", "after", "limit", "username", "epoch"],
+        ["before", "after", "limit", "epoch", "username"],
         [], False, False),
     "room.message": Route(
         "GET", "/rooms/{room}/messages/{sequence_number}",
@@ -295,7 +295,7 @@ ROUTES: dict[str, Route] = {
         ["Idempotency-Key"], True, True),
     "room.changes": Route(
         "GET", "/rooms/{room}/changes",
-        ["revision", "limit", "username", "epoch"],
+        ["revision", "limit", "epoch", "username"],
         [], False, False),
     "room.markRead": Route(
         "PUT", "/rooms/{room}/read",
@@ -303,11 +303,11 @@ ROUTES: dict[str, Route] = {
         ["Idempotency-Key"], True, True),
     "room.members": Route(
         "GET", "/rooms/{room}/members",
-        ["username", "after", "limit"],
+        ["after", "limit", "username"],
         [], False, False),
     "room.users": Route(
         "GET", "/rooms/{room}/users",
-        ["username", "after", "limit"],
+        ["after", "limit", "username"],
         [], False, False),
     "room.addUser": Route(
         "PUT", "/rooms/{room}/users/{user}",
@@ -355,7 +355,7 @@ ROUTES: dict[str, Route] = {
         [], False, False),
     "cluster.transfer": Route(
         "POST", "/cluster/transfer",
-        [],
+        ["to"],
         [], False, False),
     "node.metrics": Route(
         "GET", "/metrics",

@@ -44,7 +44,7 @@ extension ChatEdge {
         case .roles(let names, let roles, let next):
             out.text(#""room_id":"#, room)
             out.text(#","users":"#, names)
-            ChatFields.roles(roles, of: names, &out)
+            ChatFields.roles(zip(names, roles).filter { $1 != .editor }.map(InitialRole.init), &out)
             out.text(#","next":"#, next)
         case .message(let message): ChatFields.message(message, in: room, &out)
         case .inbox(let entries, let next):
@@ -117,6 +117,7 @@ extension ChatEdge {
                 $0.text(#","creator_id":"#, user)
                 $0.text(#","description":"#, description)
                 $0.text(#","private":true,"users":"#, ifAny: users)
+                ChatFields.roles(command.roles, &$0)
             }
             return HTTPRequest(.post, "rooms", body: body)
         case .deleteRoom: return HTTPRequest(.delete, "rooms", key, query: ["username": user])

@@ -50,7 +50,7 @@ public enum ChatEdge: ServiceEdge {
             body: .object(
                 [
                     Fields.roomName, Fields.creator, Fields.description, Fields.isPrivate,
-                    Fields.users,
+                    Fields.users, Fields.roles,
                 ],
                 example: #"{"room_name": "tea", "creator_id": "ann"}"#),
             responses: [

@@ -78,14 +78,12 @@ enum ChatFields {
     }
 
     /// Follows other fields.
-    static func roles(_ roles: [UserRole], of users: [String], _ out: inout [UInt8]) {
-        var isFirst = true
-        for (user, role) in zip(users, roles) where role != .editor {
-            out.text(isFirst ? #","roles":{"# : ",", user)
-            out.text(":", role.name)
-            isFirst = false
+    static func roles(_ roles: [InitialRole], _ out: inout [UInt8]) {
+        for (index, entry) in roles.enumerated() {
+            out.text(index == 0 ? #","roles":{"# : ",", entry.user)
+            out.text(":", entry.role.name)
         }
-        if !isFirst { out.text("}") }
+        if !roles.isEmpty { out.text("}") }
     }
 
     static func inbox(_ entries: [InboxEntry], _ out: inout [UInt8]) {

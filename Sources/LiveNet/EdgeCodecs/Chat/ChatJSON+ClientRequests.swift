@@ -22,12 +22,7 @@ extension ChatJSON {
             append(
                 .createPrivateRoom(
                     name: name, creator: creator, description: description, users: users), to: &out)
-            out.text(#","roles":{"#)
-            for (index, initial) in roles.enumerated() {
-                out.text(index == 0 ? "" : ",", initial.user)
-                out.text(":", initial.role.name)
-            }
-            out.text("}")
+            ChatFields.roles(roles, &out)
         case .joinRoom(let room, let user, let since, let limit):
             begin("join_room", room, user, &out)
             append(DeliveryStart(since: since, limit: limit), to: &out)

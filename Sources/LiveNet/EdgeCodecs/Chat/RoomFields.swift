@@ -42,6 +42,20 @@ enum RoomFields {
         default: [String](),
         "The users of a private room. More can be added later."
     ).requires(isPrivate)
+    static let roles = Field(
+        "roles",
+        FieldType<[InitialRole]>(
+            .map(of: roleType.schema).with("maxProperties", RoomCommand.maximumInitialUsers),
+            "an object that maps up to \(RoomCommand.maximumInitialUsers) names to \(roleType.expectation)"
+        ) { raw throws(HTTPProblem) in
+            try raw.members(limit: RoomCommand.maximumInitialUsers).map {
+                member throws(HTTPProblem) in
+                InitialRole(
+                    user: try name.parse(member.name), role: try roleType.parse(member.value))
+            }
+        }.example(JSONLiteral(#"{"ben": "reader"}"#)), default: JSONLiteral("{}"),
+        "The roles of users who are not editors. A name that is not in `users` is added to them."
+    ).requires(isPrivate)
     static let role = Field(
         "role", roleType,
         "A reader cannot post, a poster cannot edit or delete, and an editor can change their own messages. Without it, a new user is an editor, and another keeps their role."

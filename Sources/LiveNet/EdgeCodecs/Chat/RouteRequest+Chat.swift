@@ -20,11 +20,14 @@ extension RouteRequest {
                 "\"\(name.prefix(64))\" is not understood. A room is public unless it has "
                     + "\"private\": true.")
         }
-        let users = self[RoomFields.users]
-        let action = RoomCommand.Action.create(
+        let (name, users) = (self[RoomFields.roomName], self[RoomFields.users])
+        let command = RoomCommand.creation(
             description: self[RoomFields.description],
-            users: self[RoomFields.isPrivate] ? users : nil)
-        return .room(self[RoomFields.roomName], RoomCommand(action, by: try actingUser()))
+            users: self[RoomFields.isPrivate] ? users : nil,
+            roles: self[RoomFields.roles].map { ($0.user, $0.role) }, by: try actingUser())
+        // Only the number of names in both fields together is still unchecked.
+        if let fault = command.fault(for: name) { throw .invalid("roles", fault) }
+        return .room(name, command)
     }
 
     func messageEdit() throws(HTTPProblem) -> ServiceMessage {

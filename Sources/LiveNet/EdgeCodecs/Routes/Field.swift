@@ -76,7 +76,7 @@ public final class Field<Value: Equatable & Sendable>: AnyField, @unchecked Send
     private(set) var fallback: Value?
 
     /// A required field.
-    init(required name: String, _ type: FieldType<Value>, _ description: String) {
+    public init(required name: String, _ type: FieldType<Value>, _ description: String) {
         self.type = type
         super.init(name, of: type, description)
         isRequired = true

@@ -33,7 +33,7 @@ public struct FieldType<Value: Equatable & Sendable>: Sendable {
     }
 
     /// Adds a valid value to the description.
-    func example(_ value: some JSONValue) -> Self {
+    public func example(_ value: some JSONValue) -> Self {
         var type = self
         type.schema = schema.with("examples", [value])
         return type

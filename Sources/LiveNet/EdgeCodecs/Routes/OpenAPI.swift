@@ -55,7 +55,7 @@ public enum OpenAPI {
         lines += ["responses:"] + route.responses.map { "  \"\($0.status)\": \(response($0))" }
         for (name, error) in errors
         where !route.responses.contains(where: { $0.status == error.status }) {
-            if isPublic, error.status == 401 || error.status == 403 { continue }
+            if isPublic, error.status == 403 { continue }
             lines.append("  \"\(error.status)\": {$ref: \"#/components/responses/\(name)\"}")
         }
         lines.append("  default: {$ref: \"#/components/responses/Refused\"}")
@@ -77,6 +77,7 @@ public enum OpenAPI {
         if let other = field.excluded ?? field.original, other.name != field.name {
             schema = schema.with("x-excludes", [other.name])
         }
+        if field.isList { schema = schema.with("x-list", true) }
         guard !field.activators.isEmpty else { return schema }
         return schema.with("x-ignored-without", field.activators.map(\.name))
     }

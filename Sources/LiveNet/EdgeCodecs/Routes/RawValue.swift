@@ -61,8 +61,10 @@ struct RawValue {
 
     /// The names and values of an object.
     func members(limit: Int) throws(HTTPProblem) -> [(name: RawValue, value: RawValue)] {
+        let json = try json()
+        // PHP writes an empty object as a list.
         guard case .json(_, let reader) = content,
-            let members = RequestParameter.all(in: try json())
+            let members = json.elementsEqual("[]".utf8) ? [] : RequestParameter.all(in: json)
         else { throw invalid("is not an object") }
         guard members.count <= limit else { throw invalid("has too many members") }
         return members.map {

@@ -166,7 +166,9 @@ public final class RouteRequest {
                 throw .invalid(field.name, "\(field.name) can only be used with \(needed).")
             }
             if let other = field.excluded, isSet(other), isSet(field) {
-                throw .invalid(field.name, "Send \(field.name) or \(other.name), not both.")
+                let choice = (value(of: other) as? FieldValue<String>).map { "=" + $0.value } ?? ""
+                throw .invalid(
+                    field.name, "Send \(field.name) or \(other.name)\(choice), not both.")
             }
         }
     }

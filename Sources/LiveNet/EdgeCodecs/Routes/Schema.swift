@@ -118,3 +118,12 @@ public struct Schema: Sendable {
         return String(decoding: json, as: UTF8.self)
     }
 }
+
+/// An example or a default that is already JSON.
+struct JSONLiteral: JSONValue {
+    private let text: String
+
+    init(_ text: String) { self.text = text }
+
+    func appendJSON(to json: inout [UInt8]) { json += text.utf8 }
+}

@@ -186,10 +186,18 @@ extension ConversationFuzzer {
 
     mutating func download() throws(Violation) {
         let length = prng.oneIn(12) ? 3 << 20 : prng.int(in: 0..<20)
-        let range = drawRange(length)
+        var range = drawRange(length)
+        let current = "\"1f\""
+        let others: [String?] = ["\"1f0\"", "W/" + current, "Fri, 01 Jan 2027 00:00:00 GMT"]
+        let (isReplaced, hasOldPart) = (prng.oneIn(10), prng.oneIn(8))
+        let ifMatch = prng.oneOf(isReplaced ? others : [nil, "*", "\"a\"," + current])
+        let ifRange = prng.oneOf(hasOldPart ? others : [nil, current])
+        if hasOldPart { range.bytes = nil }
         let isCached = prng.oneIn(8)
         let known = prng.oneOf(isCached ? ["*", "\"a\", W/\"1f\""] : [nil, "\"1f0\""])
-        let (event, first) = try begin(.download(id: "a", range: range.text, ifNoneMatch: known))
+        let (event, first) = try begin(
+            .download(
+                id: "a", range: range.text, ifNoneMatch: known, ifMatch: ifMatch, ifRange: ifRange))
         try step(event, first + nodeRequest(.service(.images(.state, "a"), request: nil)))
         if prng.oneIn(12) { return try step(.close(.noAccess), disconnection(aborts: true)) }
         let (name, type, disposition) = prng.oneOf(Self.mediaTypes)
@@ -204,6 +212,9 @@ extension ConversationFuzzer {
         let state = ConversationEvent.answer(
             .answered(ServiceMessage(Images.self, "a", answer: .state(view), toQuery: true)))
         guard isComplete else { return try step(state, then: Response(status: 404)) }
+        guard !isReplaced else {
+            return try step(state, then: Response(status: 412, fields: ["ETag: " + current]))
+        }
         guard !isCached else {
             return try step(state, then: Response(status: 304, fields: ["ETag: \"1f\""]))
         }

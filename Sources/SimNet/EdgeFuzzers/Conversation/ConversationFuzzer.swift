@@ -154,6 +154,8 @@ struct ConversationFuzzer {
         var fields = response.fields + commonFields
         if isPrivate { fields.append("Cache-Control: private") }
         if response.closes || isSendingBody { fields.append("Connection: close") }
+        // The edge writes this problem itself, and the scripted codec all others.
+        if response.status == 412 { return .problem(412, fields: fields.sorted()) }
         if response.status != 204, response.status != 304 {
             fields.append("Content-Length: \(response.length ?? response.body.count)")
         }

@@ -15,7 +15,7 @@ struct Route: Sendable {
         "register.get": Route(
             method: "GET", path: "/registers/{key}",
             query: ["consistency"],
-            headers: ["If-None-Match"], takesKey: false, isShareable: true),
+            headers: ["If-None-Match", "If-Match"], takesKey: false, isShareable: true),
         "register.set": Route(
             method: "PUT", path: "/registers/{key}",
             query: [],
@@ -42,7 +42,7 @@ struct Route: Sendable {
             headers: [], takesKey: false, isShareable: false),
         "queue.send": Route(
             method: "POST", path: "/queue/{name}",
-            query: ["delay", "at", "priority", "dedup", "attempts", "limit", "keep", "time_limit", "backoff", "group", "key", "replace"],
+            query: ["delay", "at", "priority", "attempts", "keep", "time_limit", "backoff", "group", "limit", "dedup", "key", "replace"],
             headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "queue.take": Route(
             method: "GET", path: "/queue/{name}",
@@ -60,18 +60,6 @@ struct Route: Sendable {
             method: "POST", path: "/queue/{name}/receive",
             query: ["wait", "visibility", "max", "ack", "provisional"],
             headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
-        "queue.ack": Route(
-            method: "POST", path: "/queue/{name}/ack",
-            query: [],
-            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
-        "queue.nack": Route(
-            method: "POST", path: "/queue/{name}/nack",
-            query: ["delay", "refund"],
-            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
-        "queue.extend": Route(
-            method: "POST", path: "/queue/{name}/extend",
-            query: ["visibility"],
-            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.stats": Route(
             method: "GET", path: "/queue/{name}/stats",
             query: ["consistency"],
@@ -88,14 +76,26 @@ struct Route: Sendable {
             method: "POST", path: "/queue/{name}/dead/requeue",
             query: [],
             headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
-        "queue.ackToken": Route(
-            method: "POST", path: "/queue/ack/{ack_token}",
-            query: [],
-            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.list": Route(
             method: "GET", path: "/queues",
             query: ["after", "consistency"],
             headers: [], takesKey: false, isShareable: false),
+        "queue.ack": Route(
+            method: "POST", path: "/queue/{name}/ack",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
+        "queue.nack": Route(
+            method: "POST", path: "/queue/{name}/nack",
+            query: ["delay", "refund"],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
+        "queue.extend": Route(
+            method: "POST", path: "/queue/{name}/extend",
+            query: ["visibility"],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
+        "queue.ackToken": Route(
+            method: "POST", path: "/queue/ack/{ack_token}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "queue.jobs": Route(
             method: "GET", path: "/queue/{name}/messages",
             query: ["state", "after", "limit", "consistency"],
@@ -163,7 +163,7 @@ struct Route: Sendable {
         "cache.get": Route(
             method: "GET", path: "/cache/{key}",
             query: ["consistency"],
-            headers: ["If-None-Match"], takesKey: false, isShareable: true),
+            headers: ["If-None-Match", "If-Match"], takesKey: false, isShareable: true),
         "cache.set": Route(
             method: "POST", path: "/cache/{key}",
             query: ["ttl"],
@@ -203,7 +203,7 @@ struct Route: Sendable {
         "image.progress": Route(
             method: "HEAD", path: "/images/{id}",
             query: [],
-            headers: [], takesKey: false, isShareable: false),
+            headers: ["If-None-Match", "If-Match"], takesKey: false, isShareable: false),
         "image.delete": Route(
             method: "DELETE", path: "/images/{id}",
             query: [],
@@ -211,7 +211,7 @@ struct Route: Sendable {
         "image.get": Route(
             method: "GET", path: "/images/{id}",
             query: [],
-            headers: ["Range", "If-None-Match"], takesKey: false, isShareable: false),
+            headers: ["Range", "If-Range", "If-None-Match", "If-Match"], takesKey: false, isShareable: false),
         "image.append": Route(
             method: "PATCH", path: "/images/{id}",
             query: [],
@@ -250,7 +250,7 @@ struct Route: Sendable {
             headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "room.list": Route(
             method: "GET", path: "/rooms",
-            query: ["name", "username", "after", "limit"],
+            query: ["name", "after", "limit", "username"],
             headers: [], takesKey: false, isShareable: false),
         "room.get": Route(
             method: "GET", path: "/rooms/{room}",
@@ -274,7 +274,7 @@ struct Route: Sendable {
             headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.history": Route(
             method: "GET", path: "/rooms/{room}/messages",
-            query: ["before", "after", "limit", "username", "epoch"],
+            query: ["before", "after", "limit", "epoch", "username"],
             headers: [], takesKey: false, isShareable: false),
         "room.message": Route(
             method: "GET", path: "/rooms/{room}/messages/{sequence_number}",
@@ -290,7 +290,7 @@ struct Route: Sendable {
             headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.changes": Route(
             method: "GET", path: "/rooms/{room}/changes",
-            query: ["revision", "limit", "username", "epoch"],
+            query: ["revision", "limit", "epoch", "username"],
             headers: [], takesKey: false, isShareable: false),
         "room.markRead": Route(
             method: "PUT", path: "/rooms/{room}/read",
@@ -298,11 +298,11 @@ struct Route: Sendable {
             headers: ["Idempotency-Key"], takesKey: true, isShareable: true),
         "room.members": Route(
             method: "GET", path: "/rooms/{room}/members",
-            query: ["username", "after", "limit"],
+            query: ["after", "limit", "username"],
             headers: [], takesKey: false, isShareable: false),
         "room.users": Route(
             method: "GET", path: "/rooms/{room}/users",
-            query: ["username", "after", "limit"],
+            query: ["after", "limit", "username"],
             headers: [], takesKey: false, isShareable: false),
         "room.addUser": Route(
             method: "PUT", path: "/rooms/{room}/users/{user}",
@@ -350,7 +350,7 @@ struct Route: Sendable {
             headers: [], takesKey: false, isShareable: false),
         "cluster.transfer": Route(
             method: "POST", path: "/cluster/transfer",
-            query: [],
+            query: ["to"],
             headers: [], takesKey: false, isShareable: false),
         "node.metrics": Route(
             method: "GET", path: "/metrics",
