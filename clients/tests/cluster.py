@@ -16,6 +16,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Self, TypeVar
 
+import openapi
 from websockets.sync.client import ClientConnection, connect
 
 from ports import free_ports
@@ -78,6 +79,7 @@ class Cluster:
         self.settings = {"CLUSTER_KEY": secrets.token_hex(32), "RATE_LIMIT": "0", **settings}
         ports = free_ports(12)
         self._ports = {node: ports[4 * node - 4 : 4 * node] for node in NODES}
+        openapi.node_ports.update(map(self.port, NODES))
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
         self.urls = [self.url(node) for node in NODES]
         self.nodes = ",".join(self.urls)
@@ -97,8 +99,11 @@ class Cluster:
         for node in list(self._processes):
             self.kill(node)
 
+    def port(self, node: int) -> int:
+        return self._ports[node][0]
+
     def url(self, node: int) -> str:
-        return f"http://127.0.0.1:{self._ports[node][0]}"
+        return f"http://127.0.0.1:{self.port(node)}"
 
     @property
     def environment(self) -> dict[str, str]:
@@ -189,9 +194,11 @@ class Cluster:
         self, method: str, path: str, body: object = None, node: int = 0, timeout: float = 30
     ) -> tuple[int, Any]:
         """Sends a request without a client library; returns the status and the JSON or bytes."""
+        node = node or min(self._processes)
+        sent = b"" if body is None else json.dumps(body).encode()
         request = urllib.request.Request(
-            self.url(node or min(self._processes)) + path,
-            None if body is None else json.dumps(body).encode(),
+            self.url(node) + path,
+            sent or None,
             {"Authorization": f"Bearer {self.access}"} if self.access else {},
             method=method,
         )
@@ -200,9 +207,10 @@ class Cluster:
         except urllib.error.HTTPError as error:
             response = error
         with response:
-            content = response.read()
-            is_json = content and "json" in response.headers.get("Content-Type", "")
-            return response.status, json.loads(content) if is_json else content
+            status, content = response.status, response.read()
+        kind = response.headers.get("Content-Type", "")
+        openapi.record(self.port(node), openapi.Exchange(method, path, sent, status, kind, content))
+        return status, json.loads(content) if content and "json" in kind else content
 
     def history(self, name: str) -> list[str]:
         """The messages of a room, read without a library."""

@@ -9,16 +9,21 @@ import os
 import secrets
 import signal
 import sys
+import weakref
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import openapi
 import pytest
 
 from cluster import ROOT, Cluster
 from driving import DRIVERS, Driver, Start
 from gateway import Gateway
 from installing import Installations
+from parley._connection import Connection
+from parley._http import Exchange
+from parley._requests import Answer
 
 #: These files start first, so that none of them is left to run alone at the end.
 SLOW_FILES = [
@@ -38,6 +43,31 @@ SLOW_FILES = [
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     ranks = {f"test_{name}.py": rank for rank, name in enumerate(SLOW_FILES)}
     items.sort(key=lambda item: ranks.get(item.path.name, len(ranks)))
+
+
+@pytest.fixture(autouse=True)
+def validate_responses() -> Iterator[None]:
+    """Fails a test in which a node's response differs from clients/openapi.yaml."""
+    send, finish = Connection.send, Exchange._finish
+    messages = weakref.WeakKeyDictionary[Connection, bytes]()
+
+    def keep_and_send(self: Connection, message: bytes, is_head: bool) -> None:
+        messages[self] = message
+        send(self, message, is_head)
+
+    def finish_and_record(self: Exchange) -> Answer:
+        body = messages.pop(self._connection, b"").partition(b"\r\n\r\n")[2]
+        sent, answer = (self.request.method, self.request.path, body), finish(self)
+        exchange = openapi.Exchange(*sent, answer.status, answer.media_type, answer.body)
+        openapi.record(self.node.address.port, exchange)
+        return answer
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Connection, "send", keep_and_send)
+        patch.setattr(Exchange, "_finish", finish_and_record)
+        yield
+    if violations := openapi.take_violations():
+        pytest.fail("\n".join(["Responses differ from openapi.yaml:", *violations]), pytrace=False)
 
 
 @pytest.fixture(scope="session")

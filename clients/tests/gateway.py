@@ -5,11 +5,16 @@ import io
 import json
 import socket
 import threading
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from http.client import parse_headers
 from typing import Self
 from urllib.parse import parse_qsl, urlsplit
+
+import openapi
+
+from parley._responses import parse_response
 
 
 @dataclass(frozen=True)
@@ -108,17 +113,24 @@ class Gateway:
                 threading.Thread(target=self._serve, args=[client], daemon=True).start()
 
     def _serve(self, client: socket.socket) -> None:
+        forwarded = deque[Request]()
         with client, client.makefile("rb") as reader, socket.socket() as node:
             with contextlib.suppress(OSError):
                 node.connect(self._node)
-                threading.Thread(target=self._relay, args=[node, client], daemon=True).start()
-                while self._forward(reader, client, node):
+                threading.Thread(
+                    target=self._relay, args=[node, client, forwarded], daemon=True
+                ).start()
+                while self._forward(reader, client, node, forwarded):
                     pass
             _shut_down(client, node)
         self._sockets.discard(client)
 
     def _forward(
-        self, reader: io.BufferedReader, client: socket.socket, node: socket.socket
+        self,
+        reader: io.BufferedReader,
+        client: socket.socket,
+        node: socket.socket,
+        forwarded: deque[Request],
     ) -> bool:
         """Handles one request. False if the connection is finished."""
         if not (line := reader.readline().decode()):
@@ -139,19 +151,38 @@ class Gateway:
         fields = headers | {"host": "127.0.0.1"}
         lines = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
         head = f"{method} {target.removeprefix(self._prefix)} HTTP/1.1\r\n{lines}\r\n"
+        if "upgrade" not in headers:
+            forwarded.append(request)
         node.sendall(head.encode() + body)
         while "upgrade" in headers and (data := reader.read1()):
             if not self.is_frozen:
                 node.sendall(data)
         return True
 
-    def _relay(self, node: socket.socket, client: socket.socket) -> None:
+    def _relay(self, node: socket.socket, client: socket.socket, forwarded: deque[Request]) -> None:
+        buffer = bytearray()
+        recorder = self._record(buffer, forwarded)
         with contextlib.suppress(OSError):
             while data := node.recv(65_536):
+                if forwarded and self._node[1] in openapi.node_ports:
+                    buffer += data
+                    next(recorder)
                 if not self.is_frozen:
                     client.sendall(self.rewrite(data))
         if not self.is_frozen:
             _shut_down(client)
+
+    def _record(self, buffer: bytearray, forwarded: deque[Request]) -> Iterator[None]:
+        """Records the responses as the node sent them. Yields when it needs more data."""
+        while True:
+            while forwarded:
+                method = forwarded[0].method
+                status, headers, body, _ = yield from parse_response(buffer, method == "HEAD")
+                request, kind = forwarded.popleft(), headers.get("content-type", "")
+                path = request.path.removeprefix(self._prefix)
+                exchange = openapi.Exchange(method, path, request.body, status, kind, body)
+                openapi.record(self._node[1], exchange)
+            yield
 
 
 def _shut_down(*sockets: socket.socket) -> None:
