@@ -14,6 +14,11 @@ extension Node {
         switch error {
         case .forbidden: return access.flatMap { missingPermission(for: request, of: $0) }
         case .invalidRequest, .invalidContent:
+            if case .service(let message, _) = request,
+                (message.batch?.commands.first ?? message).service == Members.number
+            {
+                return "The node to remove or replace is unknown; GET /members lists all nodes"
+            }
             return RoomUse(request)?.fault(tokenUser: access?.user)
         case .unauthorized, .invalidState, .messageNotFound:
             return RoomUse(request).flatMap { cause(of: error, in: $0, tokenUser: access?.user) }
