@@ -28,7 +28,7 @@ extension Live {
             #expect(try sendRequest("DELETE", nodes[1], "/cache/item:999", "", stale).status == 412)
             #expect(
                 try sendRequest("POST", nodes[1], "/cache/item:999", "{}").json["detail"] as? String
-                    == "data is missing. It must be a JSON value of at most 1048576 bytes.")
+                    == "data is missing. It must be a JSON value.")
             #expect(try sendRequest("DELETE", nodes[2], "/cache/item:999").status == 200)
             #expect(try sendRequest("GET", nodes[0], "/cache/item:999").status == 404)
             _ = try sendRequest(

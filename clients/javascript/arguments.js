@@ -144,7 +144,7 @@ const FLAGS = [
 /** These may be functions. `data` and `result` are checked when they are encoded. */
 const ANY_VALUE = ["token", "log", "onChange", "progress", "data", "result"];
 /** With nothing stored yet, `parseInt` gives NaN for these, and a room starts at the beginning. */
-const POSITIONS = ["since", "epoch", "revision"];
+const POSITIONS = ["since", "epoch", "revision", "history"];
 
 /** @type {WeakMap<Log, Set<string>>} */
 const warned = new WeakMap();
@@ -222,7 +222,10 @@ export function readOptions(method, options, known, hint = "") {
   let parent = options;
   while ((parent = Object.getPrototypeOf(parent)) && parent !== Object.prototype) {
     for (const name of Object.getOwnPropertyNames(parent)) {
-      if (spelling(name, known)) Reflect.set(copy, name, Reflect.get(options, name));
+      if (!spelling(name, known)) continue;
+      const value = Reflect.get(options, name);
+      // A method of the class is an option only if that option takes a function.
+      if (typeof value !== "function" || ANY_VALUE.includes(name)) Reflect.set(copy, name, value);
     }
   }
   return copy;
@@ -270,7 +273,8 @@ function isRestriction(method, name, value, options) {
   // The upload is an attachment anyway.
   if (!isSet(value) || (method === "upload" && options.room)) return false;
   const isMap = ["Headers", "Map"].includes(tagOf(value));
-  const inner = isMap ? Object(value).keys() : isRecord(value) ? Object.keys(Object(value)) : [];
+  const entries = isMap ? [...Object(value)] : isRecord(value) ? Object.entries(Object(value)) : [];
+  const inner = entries.filter((entry) => entry[1] !== false).map((entry) => entry[0]);
   const given = [name, ...inner].map((each) => normalize(String(each)));
   return RESTRICTIONS.some(([names, methods]) => {
     return methods.test(method) && given.some((each) => names.test(each));

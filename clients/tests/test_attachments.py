@@ -167,3 +167,15 @@ def test_a_download_has_its_name_and_a_safe_type(
     assert email.utils.collapse_rfc2231_value(name) == file_name
     assert fields["X-Content-Type-Options"] == "nosniff"
     assert "Content-Disposition" in fields["Access-Control-Expose-Headers"]
+
+
+def test_reads_follow_their_conditions(cluster: Cluster, name: str) -> None:
+    image = begin(cluster, "")[1]
+    send(cluster, "", "POST", f"/cache/{name}", b'{"data": 1}')
+    for method, path in ("GET", f"/cache/{name}"), ("HEAD", image), ("GET", image):
+        tag = send(cluster, "", method, path)[1]["ETag"]
+        assert send(cluster, "", method, path, If_Match=f'"x", {tag}')[0] == 200
+        assert send(cluster, "", method, path, If_Match=f"W/{tag}", If_None_Match=tag)[0] == 412
+        assert send(cluster, "", method, path, If_None_Match=f'"x", W/{tag}')[0] == 304
+    for known, body in (tag, b"llo"), (f"W/{tag}", b"hello"), ('"x"', b"hello"):
+        assert send(cluster, "", "GET", image, Range="bytes=2-", If_Range=known)[2] == body

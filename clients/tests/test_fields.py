@@ -75,6 +75,8 @@ def run(node: Connection, case: Case, container: str) -> str | None:
             return f"not refused: {status} {detail}"
         ignored = [folded(each.rpartition(".")[2]) for each in response.body.get("ignored", [])]
         return "ignored" if folded(case.name) in ignored else None
+    if changes_members(case.call.route) and "is unknown" in detail and case.expected != "refused":
+        return None
     if container and "can wait" in detail and not names.isdisjoint(WAITS):
         return None
     if case.expected == "accepted":

@@ -198,7 +198,7 @@ def test_mistakes_get_clear_errors(cluster: Cluster, parley: Parley) -> None:
         parley.cache.get("")
     with pytest.raises(ParleyError, match="413 from"):
         parley.cache.set("py-large", "x" * 3_000_000)
-    with pytest.raises(ParleyError, match="visibility must be"):
+    with pytest.raises(ParleyError, match="visibility is out of range"):
         parley.work("py-wrong", print, lease=0)
 
 

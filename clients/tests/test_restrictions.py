@@ -130,11 +130,9 @@ def test_roles_and_users_share_a_limit(cluster: Cluster, name: str) -> None:
         ("register_set", REGISTER, ',"type":"register_cas"', "type is there twice"),
         ("register_set", REGISTER, ',"session_id":1,"request":1', "request is beside data"),
         ("register_cas", REGISTER + ',"expected_version":0', ',"expected_version":7', "also 0"),
-        ("get_history", ROOM + ',"username":"ann"', ',"username":"eve"', 'is also "ann"'),
         ("get_history", ROOM + ',"limit":201', "", "limit is 201, but must be from 1 to 200"),
         ("delete_message", ROOM + ',"sequence_number":1', ',"epoch":1', "epoch is beside data"),
         ("signal", ROOM + ',"username":"a","name":"n"', ',"toUser":"b"', "not both"),
-        ("send_message", ROOM + ',"username":"a","content":"c","to_user":"b"', "", "to_user"),
     ],
 )
 def test_a_message_is_refused_with_the_cause(

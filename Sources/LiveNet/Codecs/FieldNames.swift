@@ -175,7 +175,8 @@ package enum FieldNames {
         var words: [String] = []
         var word: [UInt8] = []
         var wasLowercase = false
-        for byte in Array(name.utf8) {
+        // A long name loses its other bytes, which are slow to hash (`asName`).
+        for byte in Array(name.utf8) where byte < 0x80 || name.utf8.count <= 32 {
             let isUppercase = (0x41...0x5A).contains(byte)
             let isSeparator = byte == 0x5F || byte == 0x2D || byte == 0x20
             if isSeparator || isUppercase && wasLowercase {
@@ -187,5 +188,13 @@ package enum FieldNames {
         }
         if !word.isEmpty { words.append(String(decoding: word, as: UTF8.self)) }
         return words
+    }
+}
+
+extension String {
+    /// A client's string, cut just beyond the longest valid name before it is compared or hashed.
+    /// Both normalize it, which takes quadratic time for a run of combining marks: seconds for 16 KB.
+    package var asName: String {
+        utf8.count <= 256 ? self : String(decoding: utf8.prefix(256), as: UTF8.self)
     }
 }

@@ -17,13 +17,16 @@ package struct JSONObject {
     package func has(_ name: String) -> Bool { range(of: name) != nil }
 
     /// Each member that has this name, as an object of its own. Case, spaces and the separators
-    /// `_-.:` do not matter.
+    /// `_-.:` do not matter, but a leading underscore marks a name as the sender's own.
     package func spellings(of name: String) -> [(name: String, object: JSONObject)] {
         func letters(_ name: String) -> some Sequence<UInt8> {
             name.utf8.lazy.map { (0x41...0x5A).contains($0) ? $0 | 0x20 : $0 }
                 .filter { $0 != 0x5F && $0 != 0x2D && $0 != 0x2E && $0 != 0x3A && $0 != 0x20 }
         }
-        return members.filter { letters($0.name).elementsEqual(letters(name)) }.map { member in
+        let found = members.filter {
+            !$0.name.hasPrefix("_") && letters($0.name).elementsEqual(letters(name))
+        }
+        return found.map { member in
             var object = self
             object.members = [member]
             return (member.name, object)

@@ -18,8 +18,8 @@ package struct JSONScanner {
     /// The ranges of the numbers that are too large for the parser, in order.
     private(set) var hugeNumbers: [Range<Int>] = []
 
-    /// The reader rejects documents that are nested deeper.
-    private static let maxDepth = 64
+    /// The reader rejects documents that are nested deeper, also apart from the bulk around them.
+    private static let maxDepth = 66
 
     package init(_ text: [UInt8], at offset: Int = 0) {
         self.text = text
@@ -73,7 +73,7 @@ package struct JSONScanner {
         members.reserveCapacity(4)
         while try nextItem(isFirst: offset == start, before: UInt8(ascii: "}")) {
             let name = try skipName()
-            members.append(Member(name: Self.string(text[name]), value: try nextValue(depth: 1)))
+            members.append(Member(name: self.name(at: name), value: try nextValue(depth: 1)))
         }
         return members
     }
@@ -136,6 +136,7 @@ package struct JSONScanner {
         byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09
     }
 
+    @inline(__always)
     private mutating func skipSpace() {
         while offset < text.count, Self.isSpace(text[offset]) { offset += 1 }
     }
@@ -187,7 +188,14 @@ package struct JSONScanner {
 
     private mutating func skipString() throws(SyntaxError) {
         let start = offset
-        offset += 1
+        // Most strings have no escapes, and end where this loop stops.
+        offset = text.withUnsafeBufferPointer { bytes in
+            var end = start + 1
+            while end < bytes.count, bytes[end] >= 0x20, bytes[end] != 0x22, bytes[end] != 0x5C {
+                end &+= 1
+            }
+            return end
+        }
         while offset < text.count, text[offset] != UInt8(ascii: "\"") {
             guard text[offset] >= 0x20 else {
                 throw SyntaxError(
@@ -233,7 +241,10 @@ package struct JSONScanner {
     }
 
     private static func isDelimiter(_ byte: UInt8) -> Bool {
-        isSpace(byte) || ",:{}[]\"".utf8.contains(byte)
+        switch Unicode.Scalar(byte) {
+        case ",", ":", "{", "}", "[", "]", "\"": true
+        default: isSpace(byte)
+        }
     }
 
     /// Why this is not a number (RFC 8259, 6); nil if it is one.
@@ -292,6 +303,13 @@ package struct JSONScanner {
 
     // MARK: Names
 
+    private func name(at quoted: Range<Int>) -> String {
+        let plain = text.withUnsafeBufferPointer {
+            String(plainJSON: UnsafeBufferPointer(rebasing: $0[quoted]))
+        }
+        return (plain ?? Self.string(text[quoted])).asName
+    }
+
     /// Unescapes a JSON string, given with its quotes.
     package static func string(_ quoted: ArraySlice<UInt8>) -> String {
         guard quoted.contains(UInt8(ascii: "\\")) else {
@@ -300,5 +318,15 @@ package struct JSONScanner {
         let reader = JSONReader()
         do throws(JSONError) { try reader.parse(Array(quoted)) } catch { return "" }
         return reader.rootString ?? ""
+    }
+}
+
+extension String {
+    /// The content of a JSON string in ASCII without escapes; nil for any other JSON value.
+    package init?(plainJSON bytes: UnsafeBufferPointer<UInt8>) {
+        guard bytes.count >= 2, bytes[0] == 0x22 else { return nil }
+        for byte in bytes where byte >= 0x80 || byte == 0x5C { return nil }
+        self.init(
+            decoding: UnsafeBufferPointer(rebasing: bytes[1..<bytes.count - 1]), as: UTF8.self)
     }
 }

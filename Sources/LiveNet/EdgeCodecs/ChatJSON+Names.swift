@@ -84,7 +84,7 @@ extension ChatJSON {
             let isPlain = data == .missing || data == .object && unknown == 0
             if isPlain, reader.memberCount() == (data == .missing ? 1 : 2) { return Names() }
         }
-        defer { type = reader.string("type") ?? type }
+        defer { type = reader.string("type")?.asName ?? type }
         return normalize(text, reader)
     }
 
@@ -95,13 +95,13 @@ extension ChatJSON {
             switch FieldNames.spelling(of: part.name, among: ["type", "data"]) {
             case "type" where type == nil: type = part
             case "data" where data == nil: data = part
-            case "type" where part.value != type?.value && schemas[part.text] != nil,
+            case "type" where part.value != type?.value && schemas[part.text.asName] != nil,
                 "data" where part.value != data?.value && part.mayHoldFields:
                 names.refuse(part.name, "is there twice with different values; send it once")
             default: others.append(part)
             }
         }
-        guard let type, let schema = schemas[type.text] else { return Names() }
+        guard let type, let schema = schemas[type.text.asName] else { return Names() }
         let inner = data.flatMap { RequestParameter.all(in: $0.value) }
         if let data, inner == nil, data.mayHoldFields {
             names.refuse(data.name, "is \(excerpt(data.value)), but must be an object")
@@ -149,7 +149,7 @@ private struct NameResolver {
     /// The restrictions of similar requests that a type cannot honor.
     private static let unsupported = [
         "register_set": ["expected_version", "if_version", "if_match", "if_none_match"],
-        "send_message": ["to_user"], "create_room": ["read_only"],
+        "create_room": ["read_only"],
     ]
 
     /// `envelope` are the fields beside `data`, which may be the client's own.
@@ -164,24 +164,28 @@ private struct NameResolver {
             }
         }
         let lacksUser = Self.typesWithDefaultUser.contains(type) && value(of: "username") == nil
+        let positions = ["since", "before", "after", "revision", "sequence_number"]
+        let hasPosition = (fields + envelope).contains { positions.contains($0.name) }
         let numbering = envelope.filter {
             UInt64($0.text) != nil
                 && [.known("session_id"), .known("request")].contains(meaning(of: $0))
         }
         for part in envelope {
             switch meaning(of: part) {
-            case .known(let name) where value(of: name) == part.value: ignore(part)
+            case .known(let name) where value(of: name) == part.value || part.text.isEmpty:
+                ignore(part)
             case .known(let name):
                 switch name {
                 // An envelope's `version` is its own.
                 case "to_user", "since", "before", "after", "limit", "client_message_id",
-                    "username" where !lacksUser,
+                    "username" where !lacksUser && value(of: name) == nil,
                     "expected_version" where part.name.lowercased() != "version":
                     honor(part, as: name)
                 // These may grant something too, or mean something else in an envelope.
                 case "private",
                     "users" where part.mayHoldFields, "roles" where part.mayHoldFields,
-                    "name" where value(of: name) == nil, "epoch" where value(of: name) == nil,
+                    "name" where value(of: name) == nil,
+                    "epoch" where value(of: name) == nil && hasPosition,
                     "request" where value(of: name) == nil && numbering.count > 1:
                     names.refuse(part.name, "is beside data, but must be in it")
                 default: ignore(part)
@@ -216,7 +220,7 @@ private struct NameResolver {
         let restriction = Self.unsupported[type].flatMap {
             FieldNames.spelling(of: part.name, among: $0)
         }
-        guard restriction == nil || ["", "false"].contains(part.text) else {
+        guard restriction == nil || ["", "false"].contains(part.text.asName) else {
             return refuseUnknown(part)
         }
         ignored.append(part.name)
@@ -233,6 +237,6 @@ private struct NameResolver {
 extension RequestParameter {
     /// False for numbers, Booleans and empty values, such as the `[]` that PHP writes for `{}`.
     fileprivate var mayHoldFields: Bool {
-        #"{[""#.utf8.contains(value[0]) && !["", "{}", "[]", "null"].contains(text)
+        #"{[""#.utf8.contains(value[0]) && !["", "{}", "[]", "null"].contains(text.asName)
     }
 }

@@ -49,7 +49,7 @@ extension ChatJSON {
             }
             guard reader.root == .object else { throw .notJSON }
             // A missing type is reported as None, as clients of the documented protocol expect.
-            var type = reader.string("type") ?? "None"
+            var type = reader.string("type")?.asName ?? "None"
             let names = readNames(text, of: &type, reader)
             do throws(Refusal) {
                 let request = try read(type, Fields(reader: reader, refused: names.refused))
@@ -64,7 +64,7 @@ extension ChatJSON {
     /// frames. A node without a leader receives no new messages, so `has_leader` tells a client
     /// that only listens to fail over.
     public static func pong(to reader: JSONReader, hasLeader: Bool) -> [UInt8]? {
-        guard reader.string("type") == "ping" else { return nil }
+        guard reader.string("type")?.asName == "ping" else { return nil }
         return Array(#"{"type":"pong","data":{"has_leader":\#(hasLeader)}}"#.utf8)
     }
 

@@ -188,9 +188,7 @@ public enum HTTPRouter {
     private static func action(
         of request: HTTPRequest, _ host: any HTTPHost
     ) throws(HTTPProblem) -> HTTPAction {
-        guard let target = try? HTTPTarget(request.target) else {
-            throw HTTPProblem(.badRequest, "Bad request target", "The path cannot be decoded.")
-        }
+        let target = try HTTPTarget(sent: request.target)
         if request.mayBeRebound, isForOperators(request.method, target.segments.first) {
             throw HTTPProblem(
                 HTTPStatus(403), "Forbidden",
@@ -244,5 +242,27 @@ public enum HTTPRouter {
             for (name, value) in ImageEdge.capabilities { response.fields.append(name, value) }
         }
         return response
+    }
+}
+
+extension HTTPTarget {
+    /// The longest segment that a route accepts is an ack token.
+    static let maxSegmentBytes = 1_024
+
+    /// Decodes a client's target. Its segments are short enough to be compared (`String.asName`).
+    init(sent target: String) throws(HTTPProblem) {
+        guard let decoded = try? HTTPTarget(target) else {
+            throw HTTPProblem(
+                .badRequest, "Bad request target",
+                "The path or the query cannot be decoded. Write a percent sign as %25, and encode text as UTF-8."
+            )
+        }
+        guard
+            target.utf8.count <= Self.maxSegmentBytes
+                || decoded.segments.allSatisfy({ $0.utf8.count <= Self.maxSegmentBytes })
+        else {
+            throw .invalid("name", "A name in the path is too long. It must have 1 to 255 bytes.")
+        }
+        self = decoded
     }
 }

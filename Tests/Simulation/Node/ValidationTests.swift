@@ -131,6 +131,64 @@ struct ValidationTests {
         #expect(try route(.get, "/queue/a?wait=5&index=3").unknownParameters == ["index"])
     }
 
+    @Test(
+        "a refusal names the field, the fault of its value, and what is allowed",
+        arguments: [
+            ("delay=5m", #"delay has a unit: "5m". It must be a number of seconds from 0 to"#),
+            ("delay=1,5", "delay has a comma"), ("limit=", "limit is empty"),
+            (
+                "attempts=1001",
+                #"is out of range: "1001". It must be a whole number from 1 to 1000."#
+            ),
+            ("at=2027-01-31T09:00:00+01:00", "written %2B in a URL"),
+            ("at=1800000000", "at is a number"),
+        ])
+    func causes(query: String, cause: String) {
+        #expect(problem(.post, "/queue/a?" + query, "{}").contains(cause))
+    }
+
+    @Test("a source takes no pattern, and a batch names the operation that it cannot have")
+    func patternsAndBatches() {
+        #expect(problem(.put, "/queue/a/sources/s", #"{"rooms":"t/*"}"#).contains("no wildcards"))
+        let operations = [
+            #"{"method":"POST","path":"/rooms","body":{"room_name":"a"}}"#: "POST /rooms cannot be",
+            #"{"method":"POST","path":"/lock/a","query":{"ttl":"x"}}"#: "ttl is not a number",
+            #"{"method":"DELETE","path":"/cache/a","headers":[["If-Match",3]]}"#: "headers must be",
+        ]
+        for (operation, cause) in operations {
+            let body = #"{"operations":[{"method":"POST","path":"/lock/b"},\#(operation)]}"#
+            #expect(problem(.post, "/batch", body).hasPrefix("Operation 1: " + cause))
+        }
+    }
+
+    @Test("an upload keeps its room in any spelling and line, and the extension of a long name")
+    func uploadMetadata() throws {
+        let rooms = [UniqueID(high: 1, low: 1), UniqueID(high: 2, low: 2)]
+        let values = rooms.map { Base64.encode(Array("\($0)".utf8)) }
+        let name = Base64.encode(Array((String(repeating: "a", count: 210) + ".pdf").utf8))
+        func fields(_ line: String) -> HTTPFields {
+            ["Upload-Length": "5", "Upload-Metadata": "filename \(name)", "upload_metadata": line]
+        }
+        for key in ["parley-room", "parleyRoom", "PARLEY_ROOM", "parley.room"] {
+            let request = try route(.post, "/images", fields: fields("\(key) \(values[0])"))
+            let image = try #require(request.message.command(to: Images.self)?.newImage)
+            #expect(image.room == rooms[0] && image.name.hasSuffix("a.pdf"))
+        }
+        for line in [
+            "parleyRoom", "parley-room=\(values[0])",
+            "parley-room \(values[0]),parleyRoom \(values[1])",
+        ] {
+            #expect(problem(.post, "/images", fields: fields(line)).hasPrefix("Upload-Metadata"))
+        }
+    }
+
+    @Test("a long name is cut before it is compared, which would take quadratic time")
+    func combiningMarks() throws {
+        let name = "aa" + String(repeating: "\u{301}\u{316}", count: 500)
+        let request = try route(.post, "/cache/a", #"{"data":1,"\#(name)":1}"#)
+        #expect(request.unknownParameters.map(\.utf8.count) == [256])
+    }
+
     @Test("a media type is case-insensitive and may have parameters (RFC 9110, 8.3.1)")
     func mediaTypes() throws {
         #expect(ImageEdge.hasBytes(["content-type": "APPLICATION/Offset+Octet-Stream ;a=\"b,c\""]))

@@ -24,7 +24,7 @@ def seconds(duration: T | timedelta) -> T | float:
 
 def flag(name: str, value: object) -> bool:
     """Refuses what would count as true by mistake, such as "false" from a variable."""
-    is_text = isinstance(value, str) and value.lower() not in ("", "true", "1", "yes", "on")
+    is_text = isinstance(value, str) and value.lower() not in ("", "true", "1", "yes", "on", name)
     if is_text or callable(value) or inspect.isawaitable(value):
         raise TypeError(f"{name} must be True or False, not {value!r}.")
     return bool(value)

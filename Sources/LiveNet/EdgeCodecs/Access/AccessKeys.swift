@@ -66,10 +66,10 @@ public final class AccessKeys {
         }
         guard let signature = Base64URL.decode(parts[2]) else { throw .malformed }
         try parse(parts[0])
-        let (algorithm, keyID) = (reader.string("alg"), reader.string("kid"))
+        let (algorithm, keyID) = (reader.string("alg")?.asName, reader.string("kid"))
         guard reader.kind("crit") == .missing else { throw .critical }
         let claims = JSONObject(try parse(parts[1]))
-        guard let name = try text("iss") else { throw .missing("iss") }
+        guard let name = try text("iss")?.asName else { throw .missing("iss") }
 
         let signed = token[..<parts[1].endIndex]
         if let issuer = issuers[name] {
@@ -147,7 +147,9 @@ public final class AccessKeys {
         where claim.compactJSON(name) != "null" {
             let value = claim.string(name) ?? claim.compactJSON(name) ?? ""
             // Another spelling may be meant for a service with other conventions.
-            let converted = ["0": false, "1": true][value] ?? Bool(value.lowercased())
+            let word = value.lowercased()
+            let converted =
+                ["": false, "0": false, "no": false, "1": true, "yes": true][word] ?? Bool(word)
             guard let flag = name == "read_only" ? Bool(value) : converted else {
                 throw .invalid(name, mustBe: "true or false")
             }

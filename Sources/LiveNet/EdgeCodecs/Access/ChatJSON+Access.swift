@@ -8,7 +8,7 @@
 extension ChatJSON {
     /// The token in the most recently parsed message; nil if that is not `authenticate`.
     public static func token(in reader: JSONReader) -> String? {
-        guard reader.string("type") == "authenticate" else { return nil }
+        guard reader.string("type")?.asName == "authenticate" else { return nil }
         return reader.string("data", "token") ?? reader.string("token") ?? ""
     }
 

@@ -42,7 +42,7 @@ public enum RevocationEdge: ServiceEdge {
         "issued_before",
         FieldType<WallTime?>(.string, "now, or a time in the past in seconds since 1970") {
             raw throws(HTTPProblem) in
-            let text = try raw.text()
+            let text = try raw.text().asName
             guard text != "now" else { return nil }
             guard let seconds = Double(text), seconds >= 0 else {
                 throw raw.invalid("is not a number of seconds")

@@ -28,7 +28,8 @@ struct OperationList: Equatable, Sendable {
         [
             "method": NestedRequest.method.schema, "path": NestedRequest.path.schema,
             "body": .object([:])("The body of the request.").optional,
-            "headers": NestedRequest.headers.schema.optional,
+            "headers": .object([:])("Its header fields.").optional,
+            "query": .object([:])("Parameters, besides those in the path.").optional,
             "idempotency_key": NestedRequest.key.schema.optional,
         ], named: "Operation")
 }
@@ -43,12 +44,12 @@ struct NestedRequest {
     fileprivate static let method = Field(
         required: "method", .string, "The method, such as `POST`.")
     fileprivate static let path = Field(required: "path", .string, "The path, with its query.")
-    fileprivate static let headers = Field(
-        "headers", .json(maxBytes: 1 << 20, isObject: true), "The header fields.")
     fileprivate static let key = Field(
         "idempotency_key", .string, "In a bulk: the operation's `Idempotency-Key`.")
     /// Includes a common condition, because classifying an unknown name is slow.
-    private static let names = ["method", "path", "body", "idempotency_key", "headers", "if_match"]
+    private static let names = [
+        "method", "path", "body", "idempotency_key", "headers", "if_match", "query",
+    ]
 
     init(_ sent: [JSONScanner.Member], in text: [UInt8], _ reader: JSONReader) throws(HTTPProblem) {
         var (method, path, key, body): (String?, String?, String?, [UInt8]?)
@@ -66,14 +67,13 @@ struct NestedRequest {
             case "path": isRepeated = exchange(&path, with: try string(Self.path)) != nil
             case "body": isRepeated = exchange(&body, with: Array(value)) != nil
             case "idempotency_key": isRepeated = exchange(&key, with: try string(Self.key)) != nil
-            case "headers":
+            case "headers", "query":
                 var scanner = JSONScanner(text, at: member.value.lowerBound)
                 guard
                     let fields = (try? scanner.members())
                         ?? (RouteRequest.isBlank(Array(value)) ? [] : nil)
                 else {
-                    throw RawValue(field: Self.headers, content: .json(value, reader)).invalid(
-                        "is not an object")
+                    throw .invalid("operation", "\(member.name) must be an object.")
                 }
                 for field in fields { try add(field, among: ["idempotency_key"]) }
             default: members.append(RequestParameter(name: member.name, value: Array(value)))
@@ -81,10 +81,15 @@ struct NestedRequest {
             if isRepeated { throw .invalid("operation", "\"\(member.name)\" is there twice.") }
         }
         for member in sent { try add(member, among: Self.names) }
-        guard let name = method,
-            let method = HTTPMethod(rawValue: name) ?? HTTPMethod(rawValue: name.uppercased()),
-            let path, !path.isEmpty, let target = try? HTTPTarget(path)
-        else { throw .invalid("operation", "It needs a \"method\" such as POST and a \"path\".") }
+        guard let name = method?.asName, let path, !path.isEmpty else {
+            throw .invalid("operation", "It needs a \"method\" such as POST and a \"path\".")
+        }
+        guard let method = HTTPMethod(rawValue: name) ?? HTTPMethod(rawValue: name.uppercased())
+        else {
+            throw .invalid(
+                "operation", "method is \(name), but must be GET, POST, PUT, PATCH or DELETE.")
+        }
+        let target = try HTTPTarget(sent: path)
         guard target.segments.first != BulkEdge.name else {
             throw .invalid("operation", "A bulk cannot be part of another request.")
         }

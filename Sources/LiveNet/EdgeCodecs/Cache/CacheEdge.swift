@@ -76,7 +76,7 @@ public enum CacheEdge: ServiceEdge {
     ]
 
     private static let data = Field(
-        required: "data", .json(maxBytes: Cache.maxValueBytes).null(means: Array("null".utf8)),
+        required: "data", .json.null(means: Array("null".utf8)),
         "The value.")
     private static let lifetimes = FieldType.seconds(Cache.minLifetime...Cache.maxLifetime)
     private static let lifetime = Field(

@@ -14,7 +14,7 @@ public enum ChatEdge: ServiceEdge {
 
     /// True for the paths of these routes.
     static func serves(_ request: HTTPRequest) -> Bool {
-        let first = (try? HTTPTarget(request.target))?.segments.first
+        let first = (try? HTTPTarget(request.target))?.segments.first?.asName
         return first == "rooms" || first == "users"
     }
 
@@ -63,9 +63,11 @@ public enum ChatEdge: ServiceEdge {
         ) { request throws(HTTPProblem) in try request.roomCreation() },
         HTTPRoute(
             "room.list", .get, "/rooms", "List the rooms that the acting user may read",
-            query: [Fields.wantedName] + paging, responses: [.ok("one page", RoomSchemas.rooms)]
+            query: [Fields.wantedName, Fields.roomCursor, Fields.listLimit] + reading,
+            responses: [.ok("one page", RoomSchemas.rooms)]
         ) { request throws(HTTPProblem) in
-            let subject = ChatQuery.Subject.rooms(name: request[Fields.wantedName], request.paging)
+            let paging = Paging(after: request[Fields.roomCursor], limit: request[Fields.listLimit])
+            let subject = ChatQuery.Subject.rooms(name: request[Fields.wantedName], paging)
             return .room("", query: ChatQuery(subject, by: try request.actingUser()))
         },
         HTTPRoute(
@@ -238,7 +240,8 @@ public enum ChatEdge: ServiceEdge {
         ) { request throws(HTTPProblem) in try request.roomCommand(.removeUser(request.item)) },
         HTTPRoute(
             "room.signal", .post, "/rooms/{room}/signals", "Send a transient event to a room",
-            path: inRoom, headers: [CommonFields.undocumentedKey], body: signal,
+            path: inRoom, query: [Fields.noReceiver], headers: [CommonFields.undocumentedKey],
+            body: signal,
             responses: [signalSent, noRoom, closed]
         ) { request throws(HTTPProblem) in try request.signal(to: .room(request[Fields.room])) },
         HTTPRoute(

@@ -26,7 +26,7 @@ enum RoomFields {
     static let creator = Field(
         "creator_id", name,
         "The user who creates the room. It is required unless the token names one."
-    ).alias(of: actingUser).requiredWithoutToken()
+    ).requiredWithoutToken()
     static let description = Field(
         "description",
         .string.bytes(0...TextRules.maximumDescription).map { text, raw throws(HTTPProblem) in
@@ -80,6 +80,8 @@ enum RoomFields {
     static let signalName = Field(
         required: "name", .string.bytes(1...Signal.maximumNameBytes).name,
         "The kind of event, such as `typing`.")
+    static let noReceiver = Field(
+        "to_user", .refused("POST /users/{user}/signals reaches one user."), "")
     static let sequence = Field(
         required: "sequence_number", .unsigned, "The number of a message in its room.")
     static let epoch = Field(
@@ -123,6 +125,10 @@ enum RoomFields {
         HistoryRange.maximumLimit, default: HistoryRange.defaultLimit)
     static let shortLimit = CommonFields.limit(
         ChatQuery.maximumScatteredItems, default: HistoryRange.defaultLimit)
+    static let roomCursor = CommonFields.after(
+        FieldType<String>.parsed("the next of a page of rooms", example: "\(RoomCursor())") {
+            RoomCursor($0) == nil ? nil : $0
+        })
     static let wantedName = Field("name", .string, "Lists only the room with this name.")
     static let before = Field(
         "before", .unsigned, "Lists only messages below this sequence number.")

@@ -24,7 +24,8 @@ extension RouteRequest {
         let command = RoomCommand.creation(
             description: self[RoomFields.description],
             users: self[RoomFields.isPrivate] ? users : nil,
-            roles: self[RoomFields.roles].map { ($0.user, $0.role) }, by: try actingUser())
+            roles: self[RoomFields.roles].map { ($0.user, $0.role) }, by: self[RoomFields.creator])
+        try checkNoUserIsIgnored(unless: command.requester.user)
         // Only the number of names in both fields together is still unchecked.
         if let fault = command.fault(for: name) { throw .invalid("roles", fault) }
         return .room(name, command)

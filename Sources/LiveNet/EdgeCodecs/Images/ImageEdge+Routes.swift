@@ -3,7 +3,7 @@ extension ImageEdge {
         HTTPRoute(
             "image.begin", .post, "/images",
             "Begin a tus 1.0 upload; the first bytes may come with it",
-            headers: [length, metadata, checksum, noKey],
+            headers: [length, metadata, checksum, noKey, noRoom],
             body: .bytes(bytesType, isRequired: false),
             responses: [
                 HTTPResponseSpec(
@@ -83,7 +83,7 @@ extension ImageEdge {
             throw HTTPProblem(
                 HTTPStatus(412), "Another version", "tus \(version) is the only supported version.")
         }
-        guard let target = try? HTTPTarget(http.target), target.segments.first == "images",
+        guard let target = try? HTTPTarget(sent: http.target), target.segments.first == "images",
             let route = streamingRoutes.first(where: { $0.method == http.method })
         else { return nil }
         // A trailing slash is ignored.
@@ -142,12 +142,13 @@ extension ImageEdge {
         .refused(
             "If the response was lost, start another upload: one that makes no progress expires after a day."
         ), "")
+    private static let noRoom = Field("Parley-Room", .refused("It belongs in Upload-Metadata."), "")
     private static let offset = Field(
         required: "Upload-Offset", .unsigned,
         "The position of these bytes. `image.progress` returns the current one.")
     private static let range = Field(
         "Range", .string.example("bytes=0-99"),
-        "One range of bytes. With any other value, the whole image is sent."
+        "One range of bytes. If there are several, the whole image is sent."
     ).list()
     private static let ifRange = Field(
         "If-Range", .string.example(#""3""#),

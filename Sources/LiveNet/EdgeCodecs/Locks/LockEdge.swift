@@ -27,18 +27,11 @@ public enum LockEdge: ServiceEdge {
             return .lock(request.key, .acquire(options))
         },
         HTTPRoute(
-            "lock.renew", .put, "/lock/{name}", "Renew a lock, given its token",
-            query: [token, lease], headers: [tokenHeader],
+            "lock.renew", .put, "/lock/{name}", "Renew a lock",
+            query: [heldToken, lease], headers: [heldTokenHeader],
             responses: [.ok("the lock is renewed", ["status": .status("lock renewed")] + grant)]
                 + noLongerHeld
-        ) { request throws(HTTPProblem) in
-            guard let fence = request[token] else {
-                throw HTTPProblem(
-                    .badRequest, "No token",
-                    "Add ?token= with the token that came when the lock was acquired.")
-            }
-            return .lock(request.key, .renew(fence: fence, lease: request[lease]))
-        },
+        ) { .lock($0.key, .renew(fence: $0[heldToken], lease: $0[lease])) },
         HTTPRoute(
             "lock.release", .delete, "/lock/{name}", "Release a lock", query: [token],
             headers: [tokenHeader],
@@ -83,6 +76,10 @@ public enum LockEdge: ServiceEdge {
         "token", tokenType, "The token that came when the lock was acquired.")
     private static let tokenHeader = Field("Lock-Token", tokenType, "Another place for `token`.")
         .alias(of: token)
+    private static let heldToken = Field(required: token.name, tokenType, token.schema.description)
+    private static let heldTokenHeader = Field(
+        required: tokenHeader.name, tokenType, tokenHeader.schema.description
+    ).alias(of: heldToken)
     private static let index = Field(
         "index", .unsigned, "Waits until the lock's `index` differs from this one."
     )

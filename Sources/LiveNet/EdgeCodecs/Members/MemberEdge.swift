@@ -51,7 +51,9 @@ public enum MemberEdge: ServiceEdge {
         HTTPResponseSpec(
             202, "it will be done; GET /cluster shows how far it is",
             .object(["status": .status("accepted")])),
-        HTTPResponseSpec(404, "the node is unknown"),
+        HTTPResponseSpec(
+            400, "the request is invalid, or the node to remove or replace is unknown"),
+        HTTPResponseSpec(404, "the node to add or to make leader is unknown"),
         HTTPResponseSpec(409, "it cannot be done now"),
     ]
 

@@ -129,10 +129,15 @@ extension QueueEdge {
             isEscaped = isInString && !isEscaped && byte == UInt8(ascii: "\\")
         }
         guard let members = RequestParameter.all(in: outline),
-            members.map(\.name).sorted() == ["receipt", "result"],
-            let receipt = members.first(where: { $0.name == "receipt" })
+            members.contains(where: { $0.name == "result" })
         else { return nil }
-        return #"{"result_dropped":true,"receipt":"#.utf8 + receipt.value + "}".utf8
+        return JSONWriter.object { writer in
+            writer.field("result_dropped", true)
+            for member in members where !["result", "result_dropped"].contains(member.name) {
+                writer.key(member.name)
+                writer.raw(member.value)
+            }
+        }
     }
 
     /// Cuts the middle out of valid UTF-8 that is too long for a trace. Languages differ in which end

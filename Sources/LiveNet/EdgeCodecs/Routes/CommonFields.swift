@@ -39,7 +39,7 @@ enum CommonFields {
         "If-Match",
         FieldType<UInt64>(.string, #"one version in quotes, such as "3""#) {
             raw throws(HTTPProblem) in
-            let text = try raw.text()
+            let text = try raw.text().asName
             let digits = text.filter { $0 != "\"" }
             guard let version = UInt64(digits) else { throw raw.invalid("is not a version") }
             guard raw.isParameter || text == "\"\(digits)\"" && version > 0 else {

@@ -15,7 +15,12 @@ public class AnyField: @unchecked Sendable {
     /// The default as JSON.
     fileprivate(set) var defaultText: String?
     /// The field for which this one is another name.
-    fileprivate(set) var original: AnyField?
+    fileprivate(set) var original: AnyField? {
+        didSet { originalID = original.map(ObjectIdentifier.init) }
+    }
+    private var originalID: ObjectIdentifier?
+    /// Equal for a field and its aliases. Comparing it needs no reference counting.
+    final var id: ObjectIdentifier { originalID ?? ObjectIdentifier(self) }
     private(set) var prerequisite: AnyField?
     private(set) var excluded: AnyField?
     private(set) var activators: [AnyField] = []
@@ -103,9 +108,9 @@ public final class Field<Value: Equatable & Sendable>: AnyField, @unchecked Send
         (isRequired, defaultText) = (false, String(decoding: json, as: UTF8.self))
     }
 
-    /// Both fields have one value, and must agree if both are sent.
+    /// Both fields have one value, and must agree if both are sent. Either satisfies a requirement.
     func alias(of other: Field<Value>) -> Self {
-        original = other
+        (original, isRequired) = (other, false)
         return self
     }
 

@@ -57,7 +57,8 @@ public struct FieldType<Value: Equatable & Sendable>: Sendable {
         let list = [names.dropLast().joined(separator: ", "), names[names.count - 1]]
         let expectation = list.filter { !$0.isEmpty }.joined(separator: " or ")
         return Self(.choice(names), expectation) { raw throws(HTTPProblem) in
-            guard let index = names.firstIndex(of: try raw.text().withoutSurroundingSpace) else {
+            guard let index = names.firstIndex(of: try raw.text().withoutSurroundingSpace.asName)
+            else {
                 throw raw.invalid("has an unknown value")
             }
             return values[index]
@@ -129,7 +130,7 @@ extension FieldType<String> {
 
 extension FieldType<Bool> {
     static let boolean = Self(.boolean, "true or false") { raw throws(HTTPProblem) in
-        switch try raw.text().lowercased() {
+        switch try raw.text().asName.lowercased() {
         case "true", "1": return true
         case "false", "0": return false
         default: throw raw.invalid("is not a Boolean")
@@ -183,7 +184,7 @@ extension FieldType<WallTime> {
         .time,
         "a date and time (RFC 3339), such as 2027-01-31T09:00:00Z or 2027-01-31T10:00:00+01:00"
     ) { raw throws(HTTPProblem) in
-        let text = String(try raw.text().withoutSurroundingSpace.prefix(41)).uppercased()
+        let text = try raw.text().withoutSurroundingSpace.asName.uppercased()
         let zone = text.dropFirst(19)
         guard let time = CivilTime.parse(text) else {
             let repaired = text.prefix(19) + String(zone.map { $0 == " " ? "+" : $0 })
@@ -205,7 +206,10 @@ extension FieldType<WallTime> {
 }
 
 extension FieldType<[UInt8]> {
-    /// A JSON value that is stored. Its size does not count white space.
+    /// A JSON value that is stored.
+    static let json = Self(.any, "a JSON value") { raw throws(HTTPProblem) in try raw.json() }
+
+    /// The same with a limit, which does not count white space.
     static func json(maxBytes: Int, isObject: Bool = false) -> Self {
         Self(
             (isObject ? Schema.object([:]) : .any).with("x-max-bytes", maxBytes),
@@ -221,9 +225,10 @@ extension FieldType<[UInt8]> {
 
 /// Why a number, as people type it, cannot be read.
 private func fault(ofNumber text: String) -> String {
+    let text = text.asName
     if text.isEmpty { return "is empty" }
     if text != text.withoutSurroundingSpace { return "has white space at an end" }
-    guard text.first?.isNumber == true else { return "is not a number" }
+    guard text.drop(while: { $0 == "-" }).first?.isNumber == true else { return "is not a number" }
     if Double(text) != nil { return "is not written as a whole number" }
     if text.last?.isLetter == true { return "has a unit" }
     return text.contains(",") ? "has a comma" : "is not a number"

@@ -94,7 +94,8 @@ public final class HTTPRoute: Sendable {
         self.segments = segments
         nameIndex = indexes.first
         itemIndex = indexes.dropFirst().first
-        maxNameBytes = template.hasSuffix("{ack_token}") ? 1_024 : TextRules.maximumName
+        maxNameBytes =
+            template.hasSuffix("{ack_token}") ? HTTPTarget.maxSegmentBytes : TextRules.maximumName
     }
 
     /// True if the segments of a path match the route.

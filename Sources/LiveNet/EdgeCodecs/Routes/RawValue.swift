@@ -22,16 +22,15 @@ struct RawValue {
         switch content {
         case .text(let text): return text
         case .json(let bytes, let reader):
+            if let text = bytes.withUnsafeBufferPointer({ String(plainJSON: $0) }) { return text }
             let isString = bytes.first == UInt8(ascii: "\"")
             if isString, bytes.contains(UInt8(ascii: "\\")) {
                 try parse(Array(bytes), with: reader)
                 return reader.rootString ?? ""
             }
-            let plain = isString ? bytes.dropFirst().dropLast() : Self.compact(bytes)[...]
-            guard
-                let text = plain.withUnsafeBufferPointer({ String(validating: $0, as: UTF8.self) })
-            else { throw invalid("is not UTF-8") }
-            return text
+            let plain = isString ? Array(bytes.dropFirst().dropLast()) : Self.compact(bytes)
+            guard UTF8Validator.isValid(plain) else { throw invalid("is not UTF-8") }
+            return String(decoding: plain, as: UTF8.self)
         }
     }
 
@@ -103,7 +102,10 @@ struct RawValue {
         do throws(JSONError) {
             try reader.parse(bytes)
         } catch {
-            let reason = JSONSyntax.unicodeProblem(in: bytes) ?? "\(error)"
+            let reason =
+                JSONSyntax.unicodeProblem(in: bytes)
+                ?? (error == .tooDeep
+                    ? "it is nested too deeply; 30 levels are allowed" : "\(error)")
             throw .invalid("JSON", "\(field.name) is refused: \(reason).")
         }
     }

@@ -94,8 +94,10 @@ extension RouteRequest {
 
     /// True for what clients send instead of no body.
     static func isBlank(_ body: [UInt8]) -> Bool {
-        let visible = Array(body.lazy.filter { $0 > 0x20 }.prefix(5))
-        return ["", "{}", "[]", "null", "\"\""].contains { visible.elementsEqual($0.utf8) }
+        let visible = Array(body.lazy.filter { $0 > 0x20 }.prefix(10))
+        return ["", "{}", "[]", "null", "undefined", "false", "\"\""].contains {
+            visible.elementsEqual($0.utf8)
+        }
     }
 
     private func members(of body: [UInt8]) -> [Member]? {
@@ -114,7 +116,7 @@ extension RouteRequest {
                 $0.name.utf8.contains { $0 < 0x20 || "{\"':".utf8.contains($0) }
             })
         else { return nil }
-        return fields.map { ($0.name, .text($0.value)) }
+        return fields.map { ($0.name.asName, .text($0.value)) }
     }
 
     /// Explains to the client why the body is not a JSON object.

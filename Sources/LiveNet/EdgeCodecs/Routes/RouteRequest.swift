@@ -34,7 +34,7 @@ public final class RouteRequest {
     var dataLength: UInt64 = 0
     /// The names that have no effect, apart from those of unused fields.
     var ignoredNames: [String] = []
-    private var values: [AnyFieldValue] = []
+    private var values: [(id: ObjectIdentifier, value: AnyFieldValue)] = []
     /// The invalid fields that matter only together with another one.
     private var deferred: [(field: AnyField, problem: HTTPProblem)] = []
 
@@ -60,15 +60,14 @@ public final class RouteRequest {
 
     /// Reads a request that the node answers itself.
     public convenience init(_ request: HTTPRequest, to route: HTTPRoute) throws(HTTPProblem) {
-        guard let target = try? HTTPTarget(request.target) else {
-            throw HTTPProblem(.invalidRequest)
-        }
+        let target = try HTTPTarget(sent: request.target)
         try self.init(request, target, to: route, in: Context(JSONReader()))
     }
 
     // MARK: Values
 
     /// The value of a field of the route, or its default.
+    @inline(__always)
     public subscript<Value>(field: Field<Value>) -> Value {
         if let found = value(of: field) {
             found.wasUsed = true
@@ -87,15 +86,18 @@ public final class RouteRequest {
     /// because libraries and proxies add them to every request.
     var unusedNames: [String] {
         var names = ignoredNames
-        for value in values where !value.wasUsed && value.field.name == value.field.memberName {
+        for (_, value) in values where !value.wasUsed && value.field.name == value.field.memberName
+        {
             names.append(value.field.name)
         }
         return names.isEmpty ? [] : FieldNames.truncated(names)
     }
 
+    @inline(__always)
     private func value(of field: AnyField) -> AnyFieldValue? {
-        let original = field.original ?? field
-        return values.first { $0.field === original || $0.field.original === original }
+        let id = field.id
+        for index in values.indices where values[index].id == id { return values[index].value }
+        return nil
     }
 
     // MARK: Reading
@@ -109,7 +111,8 @@ public final class RouteRequest {
             guard field.activators.isEmpty else { return deferred.append((field, error)) }
             throw error
         }
-        guard let first = self.value(of: field) else { return values.append(value) }
+        values.reserveCapacity(4)
+        guard let first = self.value(of: field) else { return values.append((field.id, value)) }
         guard !first.equals(value) else { return }
         let subject =
             first.field === field
@@ -119,31 +122,35 @@ public final class RouteRequest {
     }
 
     private func read(_ parameter: HTTPParameter) throws(HTTPProblem) {
-        if let field = route.query.first(where: { $0.name == parameter.name }) {
+        let sent = parameter.name.asName
+        // Clients add names that start with `_` only to bypass caches.
+        guard sent.utf8.first != UInt8(ascii: "_") else { return }
+        if let field = route.query.first(where: { $0.name == sent }) {
             return try add(RawValue(field: field, content: .text(parameter.value)))
         }
         let known = route.query.map(\.name)
-        // Clients add names that start with `_` to bypass caches, and any name to a URL of a file.
-        let mayBeUnknown = parameter.name.utf8.first == UInt8(ascii: "_") || route.handler == nil
+        // The URLs of files and health checks may have any other parameter.
+        let mayBeUnknown = route.handler == nil
         try context.counts.addName()
         let meaning =
             mayBeUnknown
-            ? FieldNames.spelling(of: parameter.name, among: known).map(FieldNames.Meaning.known)
-            : FieldNames.meaning(of: parameter.name, among: known)
+            ? FieldNames.spelling(of: sent, among: known).map(FieldNames.Meaning.known)
+            : FieldNames.meaning(of: sent, among: known)
         if case .known(let name)? = meaning, let index = known.firstIndex(of: name) {
             return try add(RawValue(field: route.query[index], content: .text(parameter.value)))
         }
         guard !mayBeUnknown else { return }
-        let isInBody = route.body.fields.contains { $0.name == parameter.name }
+        let isInBody = route.body.fields.contains { $0.name == sent }
         throw .invalid(
             "parameter",
-            "\(route.title) knows no '\(parameter.name.prefix(ChatJSON.maximumEcho))' in the query. "
+            "\(route.title) knows no '\(sent.prefix(ChatJSON.maximumEcho))' in the query. "
                 + (isInBody ? "Send it in the body." : Self.hint(accepted: route.query)))
     }
 
     private func read(_ headers: HTTPFields) throws(HTTPProblem) {
         for (spelling, field) in route.headerSpellings {
             let lines = headers.values(spelled: spelling)
+            if lines.isEmpty { continue }
             for line in lines.count > 1 && field.isList ? [lines.joined(separator: ",")] : lines {
                 try add(RawValue(field: field, content: .text(line)))
             }
@@ -160,7 +167,7 @@ public final class RouteRequest {
             guard field.activators.allSatisfy({ value(of: $0) == nil }) else { throw problem }
             ignoredNames.append(field.name)
         }
-        for field in values.lazy.map(\.field) {
+        for field in values.lazy.map({ $0.value.field }) {
             if let other = field.prerequisite, isSet(field), !isSet(other) {
                 let needed = other is Field<Bool> ? "\"\(other.name)\": true" : other.name
                 throw .invalid(field.name, "\(field.name) can only be used with \(needed).")
