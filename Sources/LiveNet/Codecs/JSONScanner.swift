@@ -188,14 +188,7 @@ package struct JSONScanner {
 
     private mutating func skipString() throws(SyntaxError) {
         let start = offset
-        // Most strings have no escapes, and end where this loop stops.
-        offset = text.withUnsafeBufferPointer { bytes in
-            var end = start + 1
-            while end < bytes.count, bytes[end] >= 0x20, bytes[end] != 0x22, bytes[end] != 0x5C {
-                end &+= 1
-            }
-            return end
-        }
+        offset = endOfPlainBytes(from: start + 1)
         while offset < text.count, text[offset] != UInt8(ascii: "\"") {
             guard text[offset] >= 0x20 else {
                 throw SyntaxError(
@@ -209,12 +202,35 @@ package struct JSONScanner {
                         text: "a backslash in a string must be doubled: \(excerpt(at: start))")
                 }
             }
-            offset += 1
+            offset = endOfPlainBytes(from: offset + 1)
         }
         guard offset < text.count else {
             throw SyntaxError(text: "a string does not end: \(excerpt(at: start))")
         }
         offset += 1
+    }
+
+    /// Skips to the next quote, backslash or control character, eight bytes at a time. It may stop
+    /// earlier near the end of the text.
+    @inline(__always)
+    private func endOfPlainBytes(from start: Int) -> Int {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        // The subtraction borrows at the first byte below the limit, and sets its high bit.
+        func below(_ limit: UInt64, _ word: UInt64) -> UInt64 {
+            (word &- ones * limit) & ~word & (ones * 0x80)
+        }
+        return text.withUnsafeBytes { bytes in
+            var end = start
+            while end + 8 <= bytes.count {
+                let word = bytes.loadUnaligned(fromByteOffset: end, as: UInt64.self).littleEndian
+                let found =
+                    below(0x20, word) | below(1, word ^ (ones * 0x22))
+                    | below(1, word ^ (ones * 0x5C))
+                guard found == 0 else { return end + found.trailingZeroBitCount / 8 }
+                end += 8
+            }
+            return end
+        }
     }
 
     /// Skips a number, true, false or null.

@@ -189,6 +189,20 @@ struct ValidationTests {
         #expect(request.unknownParameters.map(\.utf8.count) == [256])
     }
 
+    @Test("the scanner finds a quote, an escape or a control character at any offset of a string")
+    func stringEnds() {
+        for count in 0..<20 {
+            let (before, after) = (
+                String(repeating: "#", count: count), String(repeating: "é!", count: count % 7)
+            )
+            for special in ["", "\"", "\\\"", "\\\\", "\\x", "\u{1F}", " ", "\u{7F}"] {
+                var scanner = JSONScanner(Array("\"\(before)\(special)\(after)\"".utf8))
+                let isAccepted = (try? scanner.document()) != nil
+                #expect(isAccepted == JSONSyntax.isValue(scanner.text))
+            }
+        }
+    }
+
     @Test("a media type is case-insensitive and may have parameters (RFC 9110, 8.3.1)")
     func mediaTypes() throws {
         #expect(ImageEdge.hasBytes(["content-type": "APPLICATION/Offset+Octet-Stream ;a=\"b,c\""]))

@@ -57,7 +57,11 @@ struct NestedRequest {
         func add(_ member: JSONScanner.Member, among names: [String]) throws(HTTPProblem) {
             let value = text[member.value]
             func string(_ field: AnyField) throws(HTTPProblem) -> String {
-                try FieldType.string.parse(RawValue(field: field, content: .json(value, reader)))
+                if let plain = value.withUnsafeBufferPointer({ String(plainJSON: $0) }) {
+                    return plain
+                }
+                return try FieldType.string.parse(
+                    RawValue(field: field, content: .json(value, reader)))
             }
             // Null counts as absent.
             guard value.first != UInt8(ascii: "n") else { return }
