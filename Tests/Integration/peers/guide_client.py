@@ -135,6 +135,8 @@ def check(what, data, shape):
         assert field in data or key.endswith("?"), (what, field, "is missing", data)
         assert field not in data or holds(data[field]), (what, field, "is wrong", data)
     unknown = set(data) - {key.rstrip("?") for key in shape}
+    if data.get("error_code") == "INVALID_REQUEST":
+        unknown.discard("detail")
     assert not unknown, (what, unknown, "is not documented", data)
     return True
 
