@@ -5,12 +5,7 @@ extension ChatJSON {
         switch request {
         case .listRooms, .discoverRooms: preconditionFailure("\(request) has no data")
         case .call, .postSignal: preconditionFailure("\(request) travels over XML-RPC or HTTP")
-        case .findRooms(let query):
-            out.text(#"{"type":"#, query.isGlobal ? "discover_rooms" : "list_rooms" as String)
-            out.text(#","data":{"name":"#, query.name)
-            out.text(#","after":"#, ifAny: query.after)
-            out.text(#","limit":"#, ifAny: query.limit)
-            out.text(#","username":"#, ifAny: query.user)
+        case .findRooms(let query): append(query, to: &out)
         case .createRoom(let name, let creator, let description):
             out.text(#"{"type":"create_room","data":{"room_name":"#, name)
             out.text(#","creator_id":"#, creator)
@@ -19,9 +14,8 @@ extension ChatJSON {
             append(.createRoom(name: name, creator: creator, description: description), to: &out)
             out.text(#","private":true,"users":"#, users)
         case .createRoomWithRoles(let name, let creator, let description, let users, let roles):
-            append(
-                .createPrivateRoom(
-                    name: name, creator: creator, description: description, users: users), to: &out)
+            append(.createRoom(name: name, creator: creator, description: description), to: &out)
+            out.text(#","private":true,"users":"#, users)
             ChatFields.roles(roles, &out)
         case .joinRoom(let room, let user, let since, let limit):
             begin("join_room", room, user, &out)
@@ -83,6 +77,14 @@ extension ChatJSON {
         out.text(#"{"type":"#, type)
         out.text(#","data":{"room_id":"#, room)
         out.text(#","username":"#, ifAny: user)
+    }
+
+    private static func append(_ query: RoomQuery, to out: inout [UInt8]) {
+        out.text(#"{"type":"#, query.isGlobal ? "discover_rooms" : "list_rooms" as String)
+        out.text(#","data":{"name":"#, query.name)
+        out.text(#","after":"#, ifAny: query.after)
+        out.text(#","limit":"#, ifAny: query.limit)
+        out.text(#","username":"#, ifAny: query.user)
     }
 
     private static func append(_ start: DeliveryStart, to out: inout [UInt8]) {
