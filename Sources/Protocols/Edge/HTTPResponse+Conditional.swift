@@ -6,10 +6,9 @@ extension HTTPResponse {
         -> HTTPResponse?
     {
         func has(_ list: String, anyOf tags: String...) -> Bool {
-            list == "*"
-                || list.split { $0 == "," || $0.isWhitespace }.contains {
-                    tags.contains(String($0))
-                }
+            list.utf8.split { $0 == UInt8(ascii: ",") || $0 <= 0x20 }.contains { sent in
+                (tags + ["*"]).contains { $0.utf8.elementsEqual(sent) }
+            }
         }
         if let ifMatch, !has(ifMatch, anyOf: tag) {
             return .problem(

@@ -122,6 +122,7 @@ struct ValidationTests {
         let operation = #"{"method":"POST","path":"/queue/a","body":{},"dedup":""}"#
         #expect(problem(.post, "/batch", #"{"operations":[\#(operation)]}"#).contains("dedup"))
         #expect(problem(.get, "/images?unfinished=yes").contains("true or false"))
+        #expect(problem(.post, "/lock/a?owner=%C3%A9&owner=e%CC%81").contains("differ"))
         #expect(problem(.post, "/lock/a?wait=1&timeout=2").contains("timeout"))
         #expect(problem(.delete, "/lock/a?token=1", fields: ["Lock-Token": "2"]).contains("differ"))
         #expect(problem(.get, "/lock/a?index=1&consistency=stale").contains("stale"))

@@ -11,6 +11,7 @@ struct UploadMetadata: Equatable, Sendable {
         .string,
         "pairs of a name, a space and a value in Base64, separated by commas, in at most \(maxBytes) bytes"
     ) { raw throws(HTTPProblem) in
+        guard try raw.text().utf8.count <= maxBytes else { throw raw.invalid("is too long") }
         var rooms: Set<UniqueID?> = []
         let text = try raw.text().split(separator: ",", omittingEmptySubsequences: false).map {
             pair in

@@ -91,7 +91,7 @@ extension QueueEdge {
         }, "The due times: minute, hour, day of month, month and day of week.")
     private static let timeZone = Field(
         "timezone",
-        .string.example("Europe/Berlin").map { name, _ in name.withoutSurroundingSpace },
+        .string.example("Europe/Berlin").map { name, _ in name.withoutSurroundingSpace.asName },
         default: TimeZoneRules.utc.name,
         "A name in the nodes' `TZDIR` or `/usr/share/zoneinfo`, or a POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`."
     ).requires(cron)

@@ -140,5 +140,12 @@ final class FieldValue<Value: Equatable & Sendable>: AnyFieldValue {
         super.init(field: field)
     }
 
-    override func equals(_ other: AnyFieldValue) -> Bool { (other as? Self)?.value == value }
+    override func equals(_ other: AnyFieldValue) -> Bool {
+        guard let other = other as? Self else { return false }
+        // The services tell strings apart by their bytes, and normalizing a long one is slow.
+        guard let text = value as? String, let otherText = other.value as? String else {
+            return value == other.value
+        }
+        return text.utf8.elementsEqual(otherText.utf8)
+    }
 }
