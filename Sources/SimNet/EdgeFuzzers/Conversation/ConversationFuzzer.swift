@@ -11,6 +11,9 @@ struct ConversationFuzzer {
         /// The length of a body that continues in parts.
         var length: Int?
         var closes = false
+
+        /// The edge words this problem itself. The scripted codec gives all others no body.
+        var isProblem: Bool { status == 412 }
     }
 
     var prng: Prng
@@ -154,8 +157,7 @@ struct ConversationFuzzer {
         var fields = response.fields + commonFields
         if isPrivate { fields.append("Cache-Control: private") }
         if response.closes || isSendingBody { fields.append("Connection: close") }
-        // The edge writes this problem itself, and the scripted codec all others.
-        if response.status == 412 { return .problem(412, fields: fields.sorted()) }
+        if response.isProblem { return .problem(response.status, fields: fields.sorted()) }
         if response.status != 204, response.status != 304 {
             fields.append("Content-Length: \(response.length ?? response.body.count)")
         }
@@ -174,7 +176,8 @@ struct ConversationFuzzer {
         if unread > limits.maximumUnreadBytes {
             try step(event, first)
             try require(conversation.status.wantsFlushReport, "\(history) asks for no report")
-            try checkFlow(pending: response.body.count...response.body.count)
+            let size = response.body.count
+            try checkFlow(pending: response.isProblem ? 50...200 : size...size)
             while !isOver, prng.oneIn(2) { try readSlowly(above: limits.maximumUnreadBytes) }
             guard !isOver else { return }
             (event, first) = (report(prng.oneOf([0, 1, limits.maximumUnreadBytes])), [])
@@ -248,6 +251,9 @@ struct ConversationFuzzer {
             .service(ServiceRequest(query, service: Locks.number, nodeRequest: request)))
         try step(event, first + nodeRequest(request))
         var closes = false
+
+        /// The edge words this problem itself. The scripted codec gives all others no body.
+        var isProblem: Bool { status == 412 }
         if prng.oneIn(4) {
             // A client that may have gone must not be granted anything.
             guard !needsClient else { return try step(.edge(.endOfStream), disconnection()) }
