@@ -85,7 +85,7 @@ extension NodeCore {
         }
         if case .compact = request {
             // A repair must not bring back erased text that is being freed.
-            blocks.exchange.repairs.removeAll()
+            blocks.damage.repairs.removeAll()
             (disk.deletingUntil, disk.isSnapshotOptional) = (now + .seconds(1), false)
         }
         guard case .writeSnapshot = request,

@@ -9,6 +9,7 @@ struct NodeBlocks: Equatable, Sendable {
 
     var loads = BlockLoads()
     var exchange = BlockExchange()
+    var damage = BlockDamage()
     /// Oldest first.
     var writes: [Write] = []
     fileprivate var sweep = BlockSweep()
