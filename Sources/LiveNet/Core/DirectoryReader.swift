@@ -6,19 +6,15 @@ package struct DirectoryReader: FileSource {
 
     package init(path: String) { self.path = path }
 
-    package func length(of name: String) -> Int? { status(of: name).map { Int($0.st_size) } }
+    package func length(of name: String) -> Int? { size(of: name)?.length }
+    package func allocatedBytes(of name: String) -> Int? { size(of: name)?.allocated }
 
-    /// The space that a file takes, which is less than its length if it has holes.
-    package func allocatedBytes(of name: String) -> Int? {
-        status(of: name).map { min(Int($0.st_size), Int($0.st_blocks) * 512) }
-    }
-
-    private func status(of name: String) -> stat? {
+    package func size(of name: String) -> (length: Int, allocated: Int)? {
         var status = stat()
         guard stat("\(path)/\(name)", &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             return nil
         }
-        return status
+        return (Int(status.st_size), Int(status.st_blocks) * 512)
     }
 
     package func read(_ name: String, _ range: Range<Int>) -> [UInt8]? {

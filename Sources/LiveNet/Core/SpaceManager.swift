@@ -3,14 +3,5 @@ package protocol SpaceManager: Sendable {
     /// Measures the disk. Returns how many bytes may be written before the next call.
     func measure(_ executor: FileExecutor, _ reason: MeasurementReason) -> Int
     /// Frees preallocated space for a write of this size; false if none is left.
-    func release(_ bytes: Int) -> Bool
-}
-
-/// Why the disk is measured.
-package enum MeasurementReason: Sendable {
-    case periodic
-    /// Many bytes were written, or files were deleted.
-    case changed
-    /// A write waits for space.
-    case blocked
+    func release(_ bytes: Int, _ executor: FileExecutor) -> Bool
 }

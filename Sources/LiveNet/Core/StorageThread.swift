@@ -169,7 +169,7 @@ package final class StorageThread: @unchecked Sendable {
 
     /// Returns when a write should be retried; false if the thread is being stopped instead.
     private func waitForSpace(_ bytes: Int) -> Bool {
-        if space?.release(bytes) == true { return true }
+        if space?.release(bytes, executor) == true { return true }
         guard !monitor.locked({ isStopping }) else { return false }
         measure(.blocked)
         monitor.locked {

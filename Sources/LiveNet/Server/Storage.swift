@@ -40,12 +40,12 @@ public final class Storage {
     private var pendingWrites: [(write: LogWrite, token: PersistToken)] = []
     private var inFlight: (end: LogPosition, token: PersistToken)?
     /// One completion for each unfinished background job of the storage thread, oldest first.
-    private var completions: [() -> Void] = []
+    private var completions: [StorageJob.Completion] = []
     /// One completion for each unfinished read, oldest first.
     private var readCompletions: [(StoredRead.Content) -> Void] = []
     /// The same for reads of blocks; nil for those of a `StorageRequest`.
     private var blockCompletions: [(([DataBlock], [BlockName]) -> Void)?] = []
-    private var backups = BackupPins()
+    private var backups: [PinnedFiles.Reference] = []
     private var failure: StorageFailure?
     private var isClosed = false
 
@@ -81,9 +81,14 @@ public final class Storage {
         incarnation: Incarnation? = nil, observer: (@Sendable (FileOperation) -> Void)? = nil
     ) throws(StorageError) -> OpenedStorage {
         let executor = try FileExecutor(path: path)
-        executor.observer = observer
         let disk = managesSpace ? DiskMonitor(path: path) : nil
-        if let disk { executor.makeSpace = { disk.release($0, keeping: 0) } }
+        executor.observer = {
+            disk?.record($0)
+            observer?($0)
+        }
+        executor.makeSpace = { [unowned executor] in
+            disk?.release($0, executor, isStarting: true) == true
+        }
         // The last run may have ended with a failed sync, so what is read here is synced before
         // use.
         let names = try executor.names()
@@ -97,20 +102,12 @@ public final class Storage {
         func recover(_ lostTail: LostTailPolicy) throws(StorageError) -> RecoveryResult? {
             try Self.recover(executor, node, segmentLimit, lostTail, evictsPayloads: evictsPayloads)
         }
-        var recovered = try recover(lostTail)
+        var recovered = try DataDirectory.recover(lostTail: lostTail, recover)
         let isNew = recovered == nil
         if isNew {
             let incarnation = incarnation ?? Incarnation(randomNumber())
             try perform(DataDirectory.format(incarnation: incarnation, node: node), executor)
             recovered = try recover(lostTail)
-        }
-        if lostTail == .repairFromPeers, recovered?.durable.mayLackTail == true,
-            recovered.map(isSoleVoter) == true
-        {
-            // The settings list other members but the log has none, so no peer can resend the lost
-            // tail. Free the first result before the second is read.
-            recovered = nil
-            recovered = try recover(.refuse)
         }
         guard let recovered else {
             preconditionFailure("a formatted directory must be recoverable")
@@ -173,15 +170,6 @@ public final class Storage {
         }
     }
 
-    /// True if the directory's own node is the only voter.
-    private static func isSoleVoter(_ found: RecoveryResult) -> Bool {
-        let id = found.identity.node
-        let configuration = NodeConfiguration(
-            id: id, members: [id], incarnation: found.identity.incarnation, boot: found.boot,
-            seed: 0)
-        return NodeCore.voters(in: found.durable, Services.empty, configuration) == [id]
-    }
-
     /// Identifies the machine's current boot by the kernel's random boot ID; nil if that cannot be
     /// read.
     static func machineBoot() -> MachineBoot? {
@@ -215,7 +203,7 @@ public final class Storage {
         let waker = loop.addWaker { [weak self] in self?.onReport() }
         loop.onIterationEnd { [weak self] in
             self?.beginBatch()
-            self?.deleteUnpinnedFiles()
+            self?.releaseFinishedBackups()
         }
         thread.start(waker: waker)
         blockReader.start(in: executor.path, waker: waker)
@@ -234,22 +222,12 @@ public final class Storage {
     public func saveSnapshot(_ snapshot: Snapshot, _ token: PersistToken) {
         precondition(!isClosed)
         guard failure == nil else { return }
-        let index = snapshot.point.index
-        if snapshot.stored == nil { enqueue(writer.willSave(snapshot)) }
-        completions.append { [unowned self] in
-            writer.saved(index)
-            onSnapshotSaved?(token)
-        }
-        guard snapshot.stored != nil else { return thread.perform(writer.save(snapshot)) }
-        thread.perform(writer.finish(snapshot).makeIterator())
+        perform(writer.plan(saving: snapshot, token))
     }
 
     /// Deletes the log files that a durable snapshot covers.
     public func compact(through index: LogIndex, keeping snapshots: [LogIndex] = []) {
-        precondition(!isClosed)
-        guard failure == nil else { return }
-        enqueue(backups.postponing(writer.compact(through: index, keeping: snapshots)))
-        enqueue(writer.freeBlocks(pinned: backups.oldestSnapshot))
+        perform(.compact(through: index, keeping: snapshots))
     }
 
     /// Performs a request of a node that keeps old entries and snapshots only on disk. `onResult`
@@ -257,27 +235,24 @@ public final class Storage {
     public func perform(_ request: StorageRequest) {
         precondition(!isClosed)
         guard failure == nil else { return }
-        switch request {
-        case .readEntries(let entries):
-            guard let read = writer.files.read(entries) else {
-                preconditionFailure("entries that are not applied have been deleted")
-            }
-            readCompletions.append { [unowned self] in onResult?(.entries($0.entries)) }
-            thread.perform(read)
-        case .writeSnapshot(let part):
-            enqueue(writer.write(part), result: .snapshotWritten(part.source, bytes: part.size))
-        case .replaceFirstChunk(let chunk): writer.replaceFirstChunk(with: chunk)
-        case .discardSnapshot(let source): enqueue(writer.discard(source))
-        case .closeSegment:
-            let highest = writer.closeSegment()
-            onResult?(.segmentClosed(highest: highest))
-        case .compact(let index, let snapshots): compact(through: index, keeping: snapshots)
-        case .blocks(let request):
-            switch writer.perform(request) {
-            case .write(let operations, let result): enqueue(operations, result: .blocks(result))
-            case .read(let read):
+        perform(writer.plan(request))
+    }
+
+    private func perform(_ work: [StorageWork]) {
+        for item in work where !isClosed {
+            switch item {
+            case .job(let job):
+                completions.append(job.completion)
+                thread.perform(job)
+            case .readEntries(let read):
+                guard let read else { preconditionFailure("unapplied entries have been deleted") }
+                readCompletions.append { [unowned self] in onResult?(.entries($0.entries)) }
+                thread.perform(read)
+            case .readBlocks(let read):
                 blockCompletions.append(nil)
                 blockReader.perform(read)
+            case .deliver(let result): onResult?(result)
+            case .snapshotSaved(let token): onSnapshotSaved?(token)
             }
         }
     }
@@ -307,29 +282,28 @@ public final class Storage {
         return true
     }
 
-    var admitsBackup: Bool { backups.admitsBackup }
+    var admitsBackup: Bool { writer.admitsBackup }
+
+    /// Keeps what a backup of the node's applied state needs, until `release`.
+    func pin(_ node: borrowing Node) -> BackupPin {
+        writer.pin(snapshot: node.raft.snapshot?.point.index, through: node.state.applied.index)
+    }
+
+    func release(_ pin: BackupPin) { if failure == nil { perform(writer.release(pin)) } }
 
     /// A backup of what the node has applied. The files that it needs stay for as long as it exists.
     func backup(of node: inout Node, log: Log) -> Backup {
-        let files = backups.pin(
-            writer.files.fileNames, snapshot: node.raft.snapshot?.point.index,
-            in: DirectoryReader(path: executor.path))
+        let files = PinnedFiles(DirectoryReader(path: executor.path))
+        backups.append(PinnedFiles.Reference(pin: pin(node), files: files))
         return node.backup(writer.files, in: files) {
             log.error("a backup is cut short: \($0); check the disk")
         }
     }
 
-    private func deleteUnpinnedFiles() {
-        guard backups.hasPostponed, failure == nil, !isClosed else { return }
-        let deletions = backups.postponing([])
-        guard !deletions.isEmpty else { return }
-        enqueue(deletions + writer.freeBlocks(pinned: backups.oldestSnapshot))
-    }
-
-    private func enqueue(_ operations: [FileOperation], result: StorageResult? = nil) {
-        guard !operations.isEmpty || result != nil else { return }
-        completions.append { [unowned self] in if let result { onResult?(result) } }
-        thread.perform(operations.makeIterator())
+    private func releaseFinishedBackups() {
+        while let index = backups.firstIndex(where: { $0.files == nil }) {
+            release(backups.remove(at: index).pin)
+        }
     }
 
     /// Makes all requested writes durable, seals the log and releases the lock. Blocks until the
@@ -412,16 +386,15 @@ public final class Storage {
         bytesWritten = report.bytesWritten
         if let usage = diskMonitor?.takeUsage() { onUsage?(usage) }
         // Jobs that completed before a failure still count.
-        for _ in 0..<report.backgroundJobs { completions.removeFirst()() }
+        for _ in 0..<report.backgroundJobs { perform(writer.finished(completions.removeFirst())) }
         for content in report.reads where !isClosed { readCompletions.removeFirst()(content) }
         for content in blockReader.takeResults() where !isClosed {
-            let result = writer.result(of: content)
             if let completion = blockCompletions.removeFirst(),
-                case .read(let found, let damaged, _) = result
+                case .read(let found, let damaged, _) = writer.result(of: content)
             {
                 completion(found, damaged)
             } else {
-                onResult?(.blocks(result))
+                perform(writer.finished(content))
             }
         }
         if report.logJobs > 0 {
@@ -435,4 +408,19 @@ public final class Storage {
             onFailure?(failure)
         }
     }
+}
+
+/// The files of one backup. They are pinned until the last reference is gone, on any thread.
+private final class PinnedFiles: FileSource {
+    struct Reference {
+        let pin: BackupPin
+        weak var files: PinnedFiles?
+    }
+
+    private let reader: DirectoryReader
+
+    init(_ reader: DirectoryReader) { self.reader = reader }
+
+    func length(of name: String) -> Int? { reader.length(of: name) }
+    func read(_ name: String, _ range: Range<Int>) -> [UInt8]? { reader.read(name, range) }
 }

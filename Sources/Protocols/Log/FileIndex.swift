@@ -4,6 +4,12 @@ public protocol FileSource: Sendable {
     func length(of name: String) -> Int?
     /// Exactly these bytes of a file; nil if they cannot be read.
     func read(_ name: String, _ range: Range<Int>) -> [UInt8]?
+    /// The space that a file takes, which is less than its length if it has holes; nil if unknown.
+    func allocatedBytes(of name: String) -> Int?
+}
+
+extension FileSource {
+    public func allocatedBytes(of name: String) -> Int? { nil }
 }
 
 /// Where the entries and the chunks of snapshots are in the files of a data directory.
@@ -53,6 +59,13 @@ public struct FileIndex: Equatable, Sendable {
             names += (first.segment...last.segment).map(DataFile.logName)
         }
         return names
+    }
+
+    /// The segments that have these entries, and those between them.
+    func segmentNames(after start: LogIndex, through end: LogIndex) -> [String] {
+        guard start < end, case let count = extentCount(through: end), count > 0 else { return [] }
+        let first = extents[max(extentCount(through: start.next) - 1, 0)]
+        return (first.segment...extents[count - 1].segment).map(DataFile.logName)
     }
 
     // MARK: Changes

@@ -43,6 +43,7 @@ public struct LogWriter: Equatable, Sendable {
     public internal(set) var files: FileIndex
     /// The last block of the last scan; nil before the first block.
     var lastScanned: BlockName?
+    var pins = BackupPins()
 
     /// A segment's number and the highest index ever written to it.
     struct Segment: Equatable, Sendable {
