@@ -60,6 +60,27 @@ struct GuestTests {
         #expect(net.state(0).members(of: tea) == ["dan"])
     }
 
+    @Test("a member event from before a cluster was away does not undo its new list of members")
+    func delayedMemberEvent() throws {
+        var (net, tea, ann, _) = ready()
+        net.lostCalls = [(0, 1), (1, 0)]
+        _ = net.send(0, ann, .joinRoom(room: tea, user: "dan", since: nil), for: 500)
+        let event = try #require(
+            net.calls.last { if case .memberEventBroadcast = $0.call { true } else { false } })
+        net.run(70_000)
+        _ = net.send(0, ann, .leaveRoom(room: tea, user: "dan"))
+        // Bob rejoins, but no newer call of the host arrives before the delayed one.
+        net.lostCalls = [(0, 1)]
+        net.run(70_000)
+        #expect(net.state(0).members(of: tea) == ["ann", "bob"])
+        net.nets[1].call(1, ConnectionID(slot: 1 << 20, generation: 10_000), event.call, event.3)
+        net.run(500)
+        #expect(net.state(1).members(of: tea) == ["ann", "bob", "dan"])
+        net.heal()
+        net.run(70_000)
+        #expect(net.state(1).members(of: tea) == ["ann", "bob"])
+    }
+
     @Test("a client whose join reveals a deletion is notified, and stays connected")
     func roomGone() {
         var (net, tea, ann, bob) = ready()

@@ -19,13 +19,7 @@ import Testing
             missing.removeAll { total.statistics.marks[Int($0.rawValue)] > 0 }
         }
         for failure in total.failures {
-            // The host sends no member events to a cluster while it has no guests in the room. So a
-            // join that was queued before, and arrives after a newer list of members, has no leave.
-            withKnownIssue("a mirror keeps a member who has left") {
-                Issue.record("parley-sim replay \(failure.seed) --mix clusters: \(failure.verdict)")
-            } when: {
-                failure.seed == 14 && "\(failure.verdict)".contains("in amber: members")
-            }
+            Issue.record("parley-sim replay \(failure.seed) --mix clusters: \(failure.verdict)")
         }
         #expect(missing == [])
         for name in ClusterCheckers.names {

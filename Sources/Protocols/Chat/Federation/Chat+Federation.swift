@@ -152,16 +152,21 @@ extension Chat {
 
     /// Removes the users of a cluster that is away. Its outbox keeps the items that it must still
     /// receive when it returns.
+    ///
+    /// It also keeps the oldest member events. One of them may be in flight and arrive after the
+    /// cluster has joined again, so `discardStaleEvents` must still know its user.
     private mutating func evictUsers(
         from name: ClusterName, at: WallTime, _ entry: inout AppliedEntry
     ) {
         guard clusters.table.contains(name) else { return }
         var removed: [OutboxItem] = []
+        var keptEvents = entry.version >= 19 ? entry.limits.outboxItems / 2 : 0
         clusters.table.update(name) { cluster in
             cluster.isAway = true
             removed = cluster.outbox.removeAll { _, item in
                 switch item {
-                case .join, .message, .memberEvent: true
+                case .join, .message: true
+                case .memberEvent: exchange(&keptEvents, with: keptEvents - 1) <= 0
                 case .leave, .commitDeletion, .rollbackDeletion: false
                 }
             }

@@ -105,10 +105,16 @@ extension RoomModel {
         removeSeats(.nodeUnreachable, at) { $1.connection.session == visit }
     }
 
-    /// An unreachable cluster loses its guests. Only leaves and decisions stay in its outbox.
+    /// An unreachable cluster loses its guests. Leaves, decisions and the oldest member events stay
+    /// in its outbox.
     private mutating func markAway(_ name: ClusterName, _ at: WallTime) {
         federation[name].isAway = true
+        let events = federation[name].outbox.filter {
+            if case .memberEvent = $0.item { true } else { false }
+        }
         let removed = federation[name].remove { $0.join != nil || $0.eventRoom != nil }
+        if version >= 19 { federation[name].outbox += events.prefix(limits.outboxItems / 2) }
+        federation[name].outbox.sort { $0.number < $1.number }
         for case .join(let room, let user, let requester) in removed {
             answerJoin(of: requester, room, user, .failure(.hostUnavailable))
             undoJoin(of: user, room, at: name)
