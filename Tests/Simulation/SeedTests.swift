@@ -44,6 +44,15 @@ func run(
         for checker in statistics.checkers {
             #expect(checker.count > 0, "\(checker.name) never compared anything")
         }
+        #expect(statistics.nodeEvents.filter { $0.count == 0 }.map(\.name) == ["called"])
+        for row in statistics.mechanisms {
+            let isCombination = row.name == "packs, real codecs and tokens"
+            #expect(row.on * 100 >= row.applies * (isCombination ? 10 : 85), "\(row)")
+            #expect(row.acted >= (row.name == "packs" ? row.applies / 3 : 100), "\(row)")
+        }
+        for mark in [Mark.payloadsEvicted, .workDelayed, .diskLimitHit] {
+            #expect(statistics.marks[Int(mark.rawValue)] > 100, "\(mark) is rarely hit")
+        }
         // The world counts these marks itself, because they occur before there is a node.
         for mark in [Mark.tornTailCut, .recoveryRefused] {
             #expect(statistics.marks[Int(mark.rawValue)] > 0, "\(mark) was never hit")

@@ -148,8 +148,6 @@ public final class LiveNode: PeerLinkOwner {
         configuration.hasImages = ImageStore.hasImages(in: settings.imageDirectory)
         configuration.raft = settings.raft
         configuration.limits = settings.limits
-        configuration.raft.acknowledgesCommits = false
-        configuration.limits.commandsPerEntry = 64
         configuration.access = settings.access
         configuration.federation.name = settings.federation.name
         configuration.federation.peers = settings.federation.peers.map(\.name)

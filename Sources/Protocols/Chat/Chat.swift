@@ -161,7 +161,7 @@ public struct Chat: Service {
 }
 
 extension AppliedEntry {
-    fileprivate var maxEndedMemberships: Int { version >= Work.since ? Work.slice : .max }
+    fileprivate var maxEndedMemberships: Int { version >= Work.since ? limits.itemsPerSlice : .max }
 
     /// Emits an event to the chat agent of every node.
     mutating func emit(_ roomEvent: RoomEvent) { effects.append(.chat(roomEvent)) }

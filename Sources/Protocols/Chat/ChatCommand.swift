@@ -9,8 +9,8 @@ public enum ChatCommand: Wire {
     case join(room: UniqueID, user: String, connection: ConnectionID, at: WallTime)
     /// Ends one membership.
     case leave(room: UniqueID, user: String, connection: ConnectionID, at: WallTime)
-    /// Ends all memberships of a connection. If the answer is `left`, it has ended only a
-    /// `Work.slice`, and must be repeated.
+    /// Ends all memberships of a connection. If the answer is `left`, it has ended only
+    /// `StateLimits.itemsPerSlice` of them, and must be repeated.
     case disconnect(connection: ConnectionID, reason: LeaveReason, at: WallTime)
     /// Appends a message to a room's history.
     case send(MessageSubmission)

@@ -5,7 +5,10 @@ extension NodeCore {
         guard clients.close(connection) else { return false }
         callers.close(connection, of: access)
         _ = watches.remove(connection)
-        for ticket in requests.closeWaiting(of: connection, at: now) { stopWaiting(ticket) }
+        let limit = configuration.state.itemsPerSlice
+        for ticket in requests.closeWaiting(of: connection, at: now, limit: limit) {
+            stopWaiting(ticket)
+        }
         return true
     }
 

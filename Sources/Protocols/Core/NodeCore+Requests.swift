@@ -149,7 +149,7 @@ extension NodeCore {
     /// If true, further answers wait for the next tick. The driver needs a chance to report slow
     /// readers and to deliver messages from other members.
     public var isReplyBudgetSpent: Bool {
-        answeredBytes > 4 << 20 || workSinceTick.requests > Self.workPerTick
+        answeredBytes > 4 << 20 || workSinceTick.requests > workPerTick
     }
 
     /// Answers a query from the local state; nil if no service can decode it.

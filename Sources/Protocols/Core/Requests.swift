@@ -225,8 +225,10 @@ package struct Requests: Equatable, Sendable {
         return command
     }
 
-    mutating func closeWaiting(of connection: ConnectionID, at now: Instant) -> ArraySlice<Ticket> {
-        waiting.close(connection, at: now)
+    mutating func closeWaiting(of connection: ConnectionID, at now: Instant, limit: Int)
+        -> ArraySlice<Ticket>
+    {
+        waiting.close(connection, at: now, limit: limit)
     }
 
     /// The command must be the oldest one that has timed out.
@@ -358,10 +360,12 @@ package struct WaitingCommands: Equatable, Sendable {
     }
 
     /// Returns a slice of a closed connection's tickets. The others become overdue.
-    mutating func close(_ connection: ConnectionID, at now: Instant) -> ArraySlice<Ticket> {
+    mutating func close(_ connection: ConnectionID, at now: Instant, limit: Int) -> ArraySlice<
+        Ticket
+    > {
         let tickets = tickets(of: connection)
-        for ticket in tickets.dropFirst(Work.slice) { deadlines.schedule(ticket, at: now) }
-        return tickets.prefix(Work.slice)
+        for ticket in tickets.dropFirst(limit) { deadlines.schedule(ticket, at: now) }
+        return tickets.prefix(limit)
     }
 
     func tickets(of connection: ConnectionID) -> [Ticket] {

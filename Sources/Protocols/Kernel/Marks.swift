@@ -43,6 +43,9 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case reserveRefused
     // Blocks
     case blockEvicted, blockLoaded, blockFetched, blockRepaired, payloadsSealed, answerAwaitedBlocks
+    case payloadsEvicted
+    // Budgets
+    case workDelayed, diskLimitHit
 }
 
 /// A set of marks that iterates in declaration order.

@@ -44,8 +44,6 @@ public struct Locks: Service {
     public static let maxWait = Interval.seconds(3_600)
     /// The maximum number of claims that one deadlock search visits.
     private static let deadlockSearchLimit = 10_000
-    /// Once an entry has answered this many waiting commands, a shared lock gets no further holders.
-    private static let grantsPerEntry = 500
 
     public init() {}
 
@@ -178,7 +176,7 @@ public struct Locks: Service {
         backlog[name] = nil
         while let (number, waiter) = table.read(name, { $0.grantable }) ?? nil {
             // A lock with waiters always has a holder.
-            if entry.settled.count >= Self.grantsPerEntry, entry.version >= Work.since,
+            if entry.settled.count >= entry.limits.grantsPerEntry, entry.version >= Work.since,
                 table[name]?.holders.isEmpty == false
             {
                 backlog[name] = Nothing()
@@ -218,7 +216,7 @@ public struct Locks: Service {
 
     /// Expires leases and times out waits that are due.
     public mutating func expire(_ entry: inout AppliedEntry) {
-        while entry.settled.count < Self.grantsPerEntry, let lock = backlog.first?.key {
+        while entry.settled.count < entry.limits.grantsPerEntry, let lock = backlog.first?.key {
             _ = grantToWaiters(lock, &entry)
             entry.changed.append(ServiceKey(Locks.number, lock))
         }
@@ -469,4 +467,8 @@ public struct Locks: Service {
         addToIndexes(claim, LockClaimID(name: name, number: number), isHolder: kind == 2)
         if kind == 3, hasGrantableWaiter(name.text) { backlog[name] = Nothing() }
     }
+}
+
+extension StateLimits {
+    fileprivate var grantsPerEntry: Int { (itemsPerSlice + 3) / 4 }
 }

@@ -126,7 +126,10 @@ extension Node {
             return .overloaded
         }
         if let error = core.growthRefusal(info), !isAnswered(info.idempotencyKey) { return error }
-        if let error = core.diskRefusal(info), !isAnswered(info.idempotencyKey) { return error }
+        if let error = core.diskRefusal(info), !isAnswered(info.idempotencyKey) {
+            core.mark(.diskLimitHit)
+            return error
+        }
         return agents.refusal(of: request, info, from: connection, &core)
     }
 

@@ -88,7 +88,7 @@ extension Node {
             core.mark(.requestTimedOut)
             abandonRead(first.key)
         }
-        for _ in 0..<Work.slice {
+        for _ in 0..<core.configuration.state.itemsPerSlice {
             guard let ticket = core.requests.waiting.overdue(core.now) else { break }
             core.mark(.requestTimedOut)
             if let pending = core.requests.waiting[ticket] { core.fail(pending, .outcomeUnknown) }

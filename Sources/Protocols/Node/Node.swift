@@ -155,7 +155,7 @@ public struct Node: Machine {
         var budget = core.configuration.limits.applyBatch
         while core.state.applied.index < core.raft.commitIndex {
             guard budget > 0, !core.isReplyBudgetSpent,
-                core.workSinceTick.entries <= NodeCore.workPerTick
+                core.workSinceTick.entries <= core.workPerTick
             else {
                 return core.maintenance.scheduleResume(core.now)
             }

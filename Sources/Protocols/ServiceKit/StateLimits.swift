@@ -35,6 +35,9 @@ public struct StateLimits: Equatable, Sendable {
     public var queueWorkPerEntry = 1_000
     /// The `Work` after which an entry starts no further batch or operation of a bulk. At least 1.
     public var workPerEntry = 10_000
+    /// About how many waits, memberships or sessions one entry ends. It grants a quarter as many
+    /// locks. At least 1.
+    package var itemsPerSlice = 2_000
     /// How long a queue remembers a deduplication key.
     public var deduplicationWindow = Interval.seconds(300)
     /// How long an empty queue keeps its totals.

@@ -5,8 +5,6 @@
 public enum Work {
     /// The first cluster version in which an entry stops at `StateLimits.workPerEntry`.
     public static let since: UInt32 = 14
-    /// From that version on, an entry ends about this many waits, memberships or sessions at most.
-    package static let slice = 2_000
 
     /// Decoding a command or query, finding its key, and encoding the answer.
     public static let operation = 2

@@ -27,8 +27,22 @@ public struct Statistics: Equatable, Sendable {
     public var responses: [Count] = []
     /// The errors that nodes reported to clients.
     public var errors: [Count] = []
+    /// The events that nodes received, by kind.
+    package var nodeEvents: [Count] = []
+    package var mechanisms: [Mechanism] = []
 
     package init() {}
+
+    /// Something that is always on in production, with the number of runs to which it applies, in
+    /// which it was on, and in which it did something.
+    package struct Mechanism: Equatable, Sendable {
+        package let name: String
+        package var applies, on, acted: Int
+
+        package init(name: String, applies: Int, on: Int, acted: Int) {
+            (self.name, self.applies, self.on, self.acted) = (name, applies, on, acted)
+        }
+    }
 
     /// The name of a checker or a kind of message, and its count.
     public struct Count: Equatable, Sendable {
@@ -60,6 +74,7 @@ public struct Statistics: Equatable, Sendable {
             ("requests", requests.filter { $0.count == 0 }.map(\.name)),
             ("responses", responses.filter { $0.count == 0 }.map(\.name)),
             ("errors", errors.filter { $0.count == 0 }.map(\.name)),
+            ("inputs", nodeEvents.filter { $0.count == 0 }.map(\.name)),
         ]
     }
 
@@ -72,6 +87,13 @@ public struct Statistics: Equatable, Sendable {
         requests.add(other.requests)
         responses.add(other.responses)
         errors.add(other.errors)
+        nodeEvents.add(other.nodeEvents)
+        guard !mechanisms.isEmpty else { return mechanisms = other.mechanisms }
+        for (index, row) in other.mechanisms.enumerated() {
+            mechanisms[index].applies += row.applies
+            mechanisms[index].on += row.on
+            mechanisms[index].acted += row.acted
+        }
     }
 }
 

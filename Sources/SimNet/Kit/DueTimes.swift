@@ -202,6 +202,17 @@ package struct SimTimeZone: Sendable {
     /// The zone as a client sends it.
     package var rules: TimeZoneRules { TimeZoneRules(posix: name) ?? .utc }
 
+    /// The same rules as a TZif file, with one type of local time and no transitions (RFC 8536).
+    package var file: [UInt8] {
+        var block = ByteWriter(capacity: 64)
+        block.bytes = Array("TZif2".utf8) + [UInt8](repeating: 0, count: 31)
+        for number in [1, 1, standard * 60] {
+            block.write(fixed32: UInt32(truncatingIfNeeded: number).byteSwapped)
+        }
+        block.bytes += [0, 0, 0]
+        return block.bytes + block.bytes + Array("\n\(daylight == nil ? "UTC0" : name)\n".utf8)
+    }
+
     /// What the clocks show at this time. Both count milliseconds since 1970.
     fileprivate func localTime(at time: Int64) -> Int64 {
         let winter = time + standard * 60_000

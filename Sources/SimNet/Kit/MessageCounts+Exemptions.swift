@@ -2,7 +2,7 @@
 extension MessageCounts {
     /// Why no run produces this kind of message; nil if some run must.
     ///
-    /// `group` is `requests`, `responses` or `errors`.
+    /// `group` is `inputs`, `requests`, `responses` or `errors`.
     package static func exemption(of name: String, in group: String, isFederated: Bool) -> String? {
         exemptions.first {
             $0.group == group && $0.names.contains(name)
@@ -13,6 +13,7 @@ extension MessageCounts {
     private static let oneCluster = "needs several clusters"
 
     package static let exemptions: [(group: String, names: [String], reason: String)] = [
+        ("inputs", ["called"], oneCluster),
         ("requests", ["chat.call"], oneCluster),
         ("responses", ["chat.answer"], oneCluster),
         ("errors", ["deletionFailed", "invalidState"], oneCluster),

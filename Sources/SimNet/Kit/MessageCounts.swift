@@ -1,13 +1,16 @@
-/// Counts the requests that nodes receive from clients, and their responses and errors, by kind.
+/// Counts the events of nodes, the requests of clients, and their responses and errors, by kind.
 ///
 /// No list of kinds can go stale. Those of requests and service answers are found by probing their
 /// decoders, and the others come from exhaustive switches.
 package struct MessageCounts: Sendable {
     private var counts = [UInt64](repeating: 0, count: MessageKinds.shared.names.count)
     private var errors = [UInt64](repeating: 0, count: RequestError.allCases.count)
+    private var events = [UInt64](repeating: 0, count: EventKind.allCases.count)
     private let kinds = MessageKinds.shared
 
     package init() {}
+
+    package mutating func count(_ event: NodeEvent) { events[EventKind(event).rawValue] += 1 }
 
     package mutating func count(_ request: ClientRequest) {
         switch request {
@@ -50,11 +53,13 @@ package struct MessageCounts: Sendable {
         let all = zip(kinds.names, counts).map { Statistics.Count(name: $0, count: $1) }
         statistics.requests = all.indices.filter { kinds.isRequest[$0] }.map { all[$0] }
         statistics.responses = all.indices.filter { !kinds.isRequest[$0] }.map { all[$0] }
+        statistics.nodeEvents = zip(Self.eventNames, events).map(Statistics.Count.init)
         statistics.errors = zip(Self.errorNames, errors).map {
             Statistics.Count(name: $0, count: $1)
         }
     }
 
+    private static let eventNames = EventKind.allCases.map { "\($0)" }
     private static let errorNames = RequestError.allCases.map { "\($0)" }
 
     private mutating func count(_ error: RequestError) { errors[Int(error.rawValue)] += 1 }

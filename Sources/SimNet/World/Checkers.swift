@@ -118,6 +118,7 @@ public struct Checkers: Sendable {
 
     @inline(__always)
     mutating func willStep(_ id: NodeID, _ event: NodeEvent, at worldTime: Instant) {
+        messages.count(event)
         isolation.willStep(id, event)
         switch event {
         case .request, .disconnected:

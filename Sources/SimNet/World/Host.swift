@@ -17,6 +17,7 @@ package struct Host: Sendable {
     var leftovers: [(name: String, count: Int)]?
     /// The wall-clock time that the node received last.
     var lastWall = WallTime(milliseconds: .min)
+    var pauses = PauseDetector()
     /// True while the effects of a step are being performed. Events that they cause wait in
     /// `deferredEvents`.
     var isStepping = false

@@ -12,7 +12,7 @@ extension Options {
     private mutating func minimizeOneLimit(_ prng: inout Prng) {
         let tiny = prng.int(in: 1..<4)
         switch prng.int(in: 0..<14) {
-        case 0: raft.readLease = .zero
+        case 0: raft.readLease = .microseconds(Int64(tiny))
         case 1: raft.readLease = .milliseconds(Int64(prng.int(in: 1..<90)))
         case 2: raft.inflightBytes = tiny
         case 3: raft.appendBytes = tiny

@@ -1,25 +1,43 @@
 extension Options {
-    /// In two runs of three, nodes keep old entries and snapshots only on disk, as `parley-node` does.
-    /// In half of those, they keep cold blocks there too.
+    /// Shrinks the sizes of production's storage, so that a short run reaches them. One run in ten
+    /// stands for a program that drives `Node` without packs.
     mutating func drawStorage(from prng: inout Prng) {
-        guard prng.chance(2, in: 3) else { return }
+        let isMinimal = prng.chance(1, in: 10)
         limits.logTailBytes = prng.chance(1, in: 4) ? 1 : 1 << prng.int(in: 8..<16)
         // A node that reloads disturbs its clients, like one that crashes.
         if mix != .calm, prng.chance(1, in: 4) { limits.restoreBytes = 1 << prng.int(in: 12..<17) }
         if prng.chance(1, in: 2) {
             limits.erasureDelay = .milliseconds(Int64(prng.int(in: 500..<20_000))) * load.stretch
         }
-        // The step models do not know that a step may have to wait for a block.
-        guard mix != .calm, !usesStepModels, prng.chance(2, in: 3) else { return }
+        guard !isMinimal else { return drawMinimalDriver(from: &prng) }
         limits.blockCacheBytes = prng.chance(1, in: 4) ? 1 : 1 << prng.int(in: 8..<14)
         limits.blockIdleTime = .milliseconds(prng.chance(1, in: 4) ? 0 : 1 << prng.int(in: 4..<13))
         state.historyBlockBytes = min(state.historyBlockBytes, 1 << prng.int(in: 7..<14))
-        if prng.chance(1, in: 2) { state.jobBlockBytes = 1 << prng.int(in: 1..<8) }
+        state.jobBlockBytes = 1 << prng.int(in: 1..<8)
+        if mix != .calm, mix != .clusters { drawWork(from: &prng) }
+    }
+
+    /// Makes slices short and work expensive.
+    private mutating func drawWork(from prng: inout Prng) {
+        if prng.chance(1, in: 6) { state.itemsPerSlice = prng.int(in: 1..<4) }
+        guard prng.chance(load.tokens ? 4 : 1, in: 8) else { return }
+        limits.workUnit = .microseconds(1 << prng.int(in: 8..<12))
+        limits.callerWork = prng.pick([10, 20, 100])
+    }
+
+    /// Leaves off what such a program need not support, or may not have turned on.
+    private mutating func drawMinimalDriver(from prng: inout Prng) {
+        (limits.blockCacheBytes, limits.callerWork, reportsPauses) = (0, 0, false)
+        if prng.chance(1, in: 2) {
+            (limits.logTailBytes, limits.restoreBytes, limits.erasureDelay) = (0, 0, .zero)
+        }
+        if prng.chance(1, in: 3) { limits.commandsPerEntry = 1 }
+        if prng.chance(1, in: 4) { raft.readLease = .zero }
+        raft.acknowledgesCommits = prng.chance(1, in: 2)
     }
 
     static let unreachedJobBlockBytes = 1 << 30
 
-    /// The reference model knows nothing of sealed jobs, so such a run is judged by the checkers of
-    /// what clients observe.
     var sealsJobs: Bool { state.jobBlockBytes < Self.unreachedJobBlockBytes }
+    var usesPacks: Bool { limits.blockCacheBytes > 0 }
 }

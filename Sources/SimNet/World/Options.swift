@@ -119,7 +119,10 @@ public struct Options: Equatable, Sendable {
     public var leaves = false
     public var load = Load()
     public var ablation = Ablation()
-    /// The step models and the chat views judge the run too. They never change it.
+    /// The driver tells a node when it has not run for a while.
+    var reportsPauses = false
+    /// The step models and the chat views judge the run too, unless it has packs. They never change
+    /// it.
     package var usesStepModels = true
 
     /// The shortest time that a message takes from one node to another.
@@ -193,7 +196,6 @@ public struct Options: Equatable, Sendable {
         var prng = Stream.options.prng(seed)
         var options = draw(mix: mix, from: &prng)
         options.duration = duration * options.load.stretch
-        options.usesStepModels = drawsStepModels(seed: seed)
         if mix == .hour { return options }
         var presence = Stream.presence.prng(seed)
         options.drawPresence(from: &presence)
@@ -211,7 +213,7 @@ public struct Options: Equatable, Sendable {
         options.leaves = presence.chance(1, in: 6)
         options.load.vanishes = mix != .calm && presence.chance(1, in: 4)
         var access = Stream.access.prng(seed)
-        options.load.tokens = mix != .clusters && access.chance(1, in: 6)
+        options.load.tokens = mix != .clusters && access.chance(options.bytes ? 6 : 1, in: 8)
         options.drawGreedyCaller(from: &access)
         options.drawCallerLimits(from: &minimalLimits)
         var storage = Stream.storage.prng(seed)
@@ -224,12 +226,13 @@ public struct Options: Equatable, Sendable {
 
     public static func draw(mix: Mix, from prng: inout Prng) -> Options {
         var options = Options(mix: mix)
+        (options.raft, options.limits, options.reportsPauses) = (.production, .production, true)
         if mix == .hour {
             options.drawHour(from: &prng)
             return options
         }
         options.nodes = prng.chance(1, in: 10) ? 1 : prng.chance(1, in: 8) ? 5 : 3
-        options.bytes = mix == .bytes || prng.chance(1, in: 8)
+        options.bytes = mix == .bytes || prng.chance(1, in: 6)
         options.drawTimeouts(from: &prng)
         options.drawLimits(from: &prng)
         if mix != .calm {
@@ -382,12 +385,11 @@ public struct Options: Equatable, Sendable {
         if prng.chance(1, in: 2) { limits.checkpointEntries = UInt64(1 << prng.int(in: 2..<9)) }
         if prng.chance(1, in: 3) { limits.joinHistory = prng.int(in: 0..<20) }
         if prng.chance(1, in: 2) { segmentBytes = 1 << prng.int(in: 10..<17) }
-        limits.commandsPerEntry = prng.chance(1, in: 3) ? prng.int(in: 1..<4) : 64
+        if prng.chance(1, in: 3) { limits.commandsPerEntry = prng.int(in: 2..<4) }
         // Commands share an entry only if they arrive before the same tick. A tick that is due
         // at once is at most 20 microseconds late.
         load.hasBursts = prng.chance(1, in: 3)
         if load.hasBursts { jitter = .microseconds(4) }
-        raft.acknowledgesCommits = prng.chance(1, in: 4)
     }
 
     /// Draws the inactivity timeout of room members, which is sometimes shorter than the pauses of
@@ -493,7 +495,7 @@ extension Options: CustomStringConvertible {
         if bytes { parts.append("bytes") }
         if upgrades { parts.append("upgrades") }
         if imageDiskFactor > 1 { parts.append("imageDisk=\(imageDiskFactor)x") }
-        if usesStepModels { parts.append("stepModels") }
+        if usesStepModels, !usesPacks { parts.append("stepModels") }
         if sealsJobs { parts.append("jobBlock=\(state.jobBlockBytes)") }
         if limits.blockCacheBytes > 0 { parts.append("blockCache=\(limits.blockCacheBytes)") }
         if leaves { parts.append("leaves") }
@@ -507,7 +509,8 @@ extension Options: CustomStringConvertible {
         if load.hasGreedyCaller { parts.append("greedy") }
         if load.sharesMessageIDs { parts.append("sharesMessageIDs") }
         if load.changesMembers { parts.append("changesMembers") }
-        let calm = Options()
+        var calm = Options()
+        if reportsPauses { (calm.raft, calm.limits) = (.production, .production) }
         func add(_ names: String...) {
             for name in names {
                 guard let field = OptionField.named(name), !field.isEqual(self, calm) else {
@@ -530,6 +533,7 @@ extension Options: CustomStringConvertible {
         if limits.inactivityTimeout.milliseconds != 0 {
             parts.append("inactivityMilliseconds=\(limits.inactivityTimeout.milliseconds)")
         }
+        add("work-per-entry", "slice", "work-unit", "caller-work")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag")
         for fault in Fault.allCases where self[fault] > .zero {
             parts.append("\(fault)=\(self[fault].milliseconds)ms")

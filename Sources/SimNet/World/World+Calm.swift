@@ -125,7 +125,7 @@ extension Options {
         }
         if load.hasGreedyCaller { bounds.allowedErrors += [.stateFull, .overloaded] }
         if limits.imageQuota > 0 { bounds.allowedErrors.append(.stateFull) }
-        if limits.rateLimit | limits.callerRate | limits.callerConnections > 0 {
+        if limits.throttlesClients {
             bounds.allowedErrors.append(.rateLimited)
         }
         if load.tokens { bounds.allowedErrors += [.unauthenticated, .forbidden] }

@@ -20,6 +20,7 @@ extension World: Driver {
         hosts[host].storage.writer = recovered.writer
         hosts[host].storage.writer?.batchLimit = options.logBatchBytes
         hosts[host].lastWall = WallTime(milliseconds: .min)
+        hosts[host].pauses = PauseDetector()
         hosts[host].nextWriteFault = nil
         if options.upgrades,
             phase == .settling || environment.hosts[host].tickStream.chance(1, in: 3)
@@ -252,6 +253,7 @@ extension World: Driver {
             handleClient(event, host, other)
         case .wallClock where event.epoch == environment.hosts[host].processEpoch:
             sendWallClock(host)
+            if options.reportsPauses { sendRareEvents(host) }
         case .wallClock: break
         case .drain where event.epoch == environment.hosts[host].processEpoch:
             statistics.count(.drain)
@@ -285,6 +287,19 @@ extension World: Driver {
         if !imageChecks.clients.isEmpty { inspectImages() }
         if host == 0 { checkCoordinator() }
         arrive(.wallClock, host)
+    }
+
+    /// Sometimes sends the files of the time zones in use, or an operator's order to found a cluster,
+    /// which a member of one must ignore.
+    private mutating func sendRareEvents(_ host: Int) {
+        guard stepFailures.prng.chance(1, in: 8), nodes[host].isReady else { return }
+        if stepFailures.prng.chance(1, in: 8) { return step(host, .found) }
+        let used = nodes[host].state.services.state(of: Queues.self)?.schedules.zoneCounts
+        for zone in SimTimeZone.all where used?.contains(TextKey(zone.name)) == true {
+            // A file that is being replaced may be cut short.
+            let cut = stepFailures.prng.chance(1, in: 8) ? stepFailures.prng.int(in: 1..<99) : 0
+            step(host, .timeZone(zone.name, tzif: zone.file.dropLast(cut)))
+        }
     }
 
     /// Sends the node the wall-clock time, if it has changed.

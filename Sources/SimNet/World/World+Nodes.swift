@@ -13,6 +13,10 @@ extension World {
         guard !hosts[host].isStepping else { return hosts[host].deferredEvents.append(event) }
         hosts[host].isStepping = true
         let reading = environment.beginStep(host)
+        var event = event
+        if let pause = hosts[host].pauses.takePause(at: reading) {
+            hosts[host].deferredEvents.append(exchange(&event, with: .paused(pause)))
+        }
         digest.combine(UInt64(bitPattern: now) << 4 | UInt64(host))
         digest.combine(event)
         if pairs != nil { recordPairs(before: event, host) }
@@ -57,6 +61,10 @@ extension World {
             crashMidStep(host)
         } else {
             environment.scheduleTick(host)
+            if options.reportsPauses {
+                let deadline = environment.hosts[host].deadline
+                hosts[host].pauses.endIteration(at: reading, deadline: deadline)
+            }
             let processEpoch = environment.hosts[host].processEpoch
             for event in deferred where environment.hosts[host].processEpoch == processEpoch {
                 step(host, event)

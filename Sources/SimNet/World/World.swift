@@ -245,6 +245,7 @@ public struct World: Sendable {
     package var result: RunResult {
         var statistics = statistics
         checkers.messages.report(to: &statistics)
+        statistics.countMechanisms(of: options)
         statistics.undecidedHistories = UInt64(checkers.undecided)
         statistics.checkers = checkers.exercised.map {
             Statistics.Count(name: $0.name, count: UInt64($0.count))

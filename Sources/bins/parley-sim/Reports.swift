@@ -93,6 +93,7 @@ private func counts(_ statistics: Statistics) -> [(kind: String, counts: [(Strin
         ("requests", statistics.requests.map { ($0.name, $0.count) }),
         ("responses", statistics.responses.map { ($0.name, $0.count) }),
         ("errors", statistics.errors.map { ($0.name, $0.count) }),
+        ("inputs", statistics.nodeEvents.map { ($0.name, $0.count) }),
     ]
 }
 
@@ -115,19 +116,26 @@ func jsonLine(_ batch: BatchResult, wall: Double, settings: RunSettings) -> Stri
     return fields.line
 }
 
+private func column(_ text: String) -> String {
+    String(repeating: " ", count: max(2, 14 - text.count)) + text
+}
+
 /// The output of `--stats`.
 func printStatistics(_ batch: BatchResult, wall: Double) {
     print("events: \(batch.statistics.events), \(rate(batch.statistics.events, wall)) per second")
     print("digest: \(hex(batch.digest.value))")
     print("undecided histories: \(batch.statistics.undecidedHistories)")
+    print("mechanisms:\n" + column("on") + column("acted in") + column("of seeds"))
+    for row in batch.statistics.mechanisms {
+        let cells = ["\(row.on * 100 / max(row.applies, 1))%", "\(row.acted)", "\(row.applies)"]
+        print(cells.map(column).joined() + "  \(row.name)")
+    }
     for (kind, counts) in counts(batch.statistics) {
         print("\(kind):")
         for (name, count) in counts {
-            let digits = "\(count)"
-            let padding = String(repeating: " ", count: max(2, 14 - digits.count))
             let reason =
                 count == 0 ? MessageCounts.exemption(of: name, in: kind, isFederated: false) : nil
-            print("\(padding)\(digits)  \(name)" + (reason.map { " (\($0))" } ?? ""))
+            print(column("\(count)") + "  \(name)" + (reason.map { " (\($0))" } ?? ""))
         }
     }
 }

@@ -33,7 +33,9 @@ struct RunSettings {
     }
 
     func clusters(_ seed: UInt64) -> Clusters {
-        Clusters(seed: seed, duration: duration, ablation: ablation, usesStepModels: usesStepModels)
+        Clusters(
+            seed: seed, duration: duration, ablation: ablation,
+            usesStepModels: usesStepModels ?? true)
     }
 
     /// Reports, `shrink` and `branch` do not support several clusters.

@@ -34,12 +34,13 @@ enum Usage {
           --jobs N          parallel jobs (default: one per core)
           --keep-going      continue after a failure
           --report DIR      write an HTML report for each failing seed
-          --stats           print how often each fault, checker and rare path (mark) was hit
+          --stats           print how often each mechanism, fault, checker and rare path (mark)
+                            was hit
           --pairs           list the circumstances that each kind of request never met
           --json            print only one JSON object, with all counts
           --wall TIME       start no new seeds after this much wall-clock time
           --require-all N   after N seeds or more, fail if a fault, checker, mark or kind of
-                            request, response or error was never hit
+                            event, request, response or error was never hit
         \(common)
         """
 
@@ -96,8 +97,8 @@ enum Usage {
           --without FAULT,...           disable these kinds of faults, or these groups:
                             \(Fault.groups.map(\.name).joined(separator: ", "))
           --without-checker NAME,...    ignore violations that these checkers find
-          --step-models on|off          compare each step with models of the code (default: in
-                            one seed of four); the run is the same either way
+          --step-models on|off          compare each step with models of the code, in seeds
+                            without packs (default on); the run is the same either way
         """
 
     static let shrink = """

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Releasing thousands of waits and memberships")
 struct ReleaseSliceTests {
-    private static let crowd = Work.slice + 30
+    private static let crowd = StateLimits().itemsPerSlice + 30
     private static let versions: [UInt32] = [13, 14]
 
     /// Node 1 holds a lock, and node 2 has a crowd of clients.
@@ -112,7 +112,7 @@ struct ReleaseSliceTests {
                 _ = try host.ask(.service(.queue("q", .receive(options)), request: nil), on: client)
             }
         }
-        #expect(host.node.state.rooms.membershipCount > Work.slice)
+        #expect(host.node.state.rooms.membershipCount > StateLimits().itemsPerSlice)
         try host.step(.disconnected(client))
         #expect(host.node.core.requests.waiting.count == 50)
         while try host.advance() {}

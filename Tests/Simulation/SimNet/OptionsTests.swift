@@ -11,11 +11,6 @@ struct OptionsTests {
         Options.draw(mix: .swarm, seed: $0, duration: .seconds(60))
     }
 
-    /// The limits that are not drawn, each with the reason.
-    private static let fixedLimits = [
-        "NodeLimits.callerWork": "simulated clients do too little work; WorkTests covers it"
-    ]
-
     /// The value of every limit on a node of a run.
     private func limits(_ options: Options) -> [String: String] {
         var configuration = NodeConfiguration(
@@ -34,11 +29,11 @@ struct OptionsTests {
     @Test("every limit and timeout of a node takes several values")
     func limitsVary() {
         var fixed = limits(Self.drawn[0])
-        for options in Self.drawn where fixed.count > Self.fixedLimits.count {
+        for options in Self.drawn where !fixed.isEmpty {
             let values = limits(options)
             fixed = fixed.filter { values[$0.key] == $0.value }
         }
-        #expect(fixed.keys.sorted() == Self.fixedLimits.keys.sorted())
+        #expect(fixed.keys.sorted() == [])
     }
 
     @Test("scenarios can state everything that is drawn")

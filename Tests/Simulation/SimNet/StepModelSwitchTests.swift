@@ -1,6 +1,7 @@
 import Protocols
-import SimNet
 import Testing
+
+@testable import SimNet
 
 @Suite("Runs with and without the step models")
 struct StepModelSwitchTests {
@@ -14,33 +15,28 @@ struct StepModelSwitchTests {
         #expect(judgedSteps(off) == 0)
     }
 
-    @Test("the models do not change the run of a cluster", arguments: [UInt64(3), 4])
-    func oneCluster(seed: UInt64) {
+    @Test("the models do not change the run of a cluster")
+    func oneCluster() throws {
+        func draw(_ seed: UInt64) -> Options {
+            .draw(mix: .swarm, seed: seed, duration: .seconds(15))
+        }
+        let seed = try #require((0..<200).first { draw($0).limits.logTailBytes == 0 })
         expectSameRun { isOn in
-            var options = Options.draw(mix: .swarm, seed: seed, duration: .seconds(15))
+            var options = draw(seed)
             options.usesStepModels = isOn
-            // The models never run on nodes that evict blocks.
-            options.limits.blockCacheBytes = 0
-            options.state.jobBlockBytes = Options().state.jobBlockBytes
             var world = World(seed: seed, options: options)
             return world.run()
         }
     }
 
     @Test("the models do not change the run of federated clusters")
-    func severalClusters() {
+    func severalClusters() throws {
+        let seed = try #require(
+            (0..<200).first { Clusters(seed: $0).worlds[0].options.limits.logTailBytes == 0 })
         expectSameRun { isOn in
             var clusters = Clusters(
-                seed: 2, duration: .seconds(15), ablation: Ablation(), usesStepModels: isOn)
+                seed: seed, duration: .seconds(15), ablation: Ablation(), usesStepModels: isOn)
             return clusters.run()
         }
-    }
-
-    @Test("about one seed in four uses the models")
-    func share() {
-        let count = (UInt64(0)..<400).count {
-            Options.draw(mix: .swarm, seed: $0, duration: .seconds(60)).usesStepModels
-        }
-        #expect((70...130).contains(count))
     }
 }

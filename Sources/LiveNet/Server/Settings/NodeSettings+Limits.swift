@@ -4,8 +4,6 @@ extension NodeSettings {
         setStateLimit(
             try source.size("STATE_LIMIT", from: 1 << 20, "a size of at least 1M, as 512M or 2G"),
             memoryLimit: ControlGroups.memoryLimit(read: ControlGroups.readFile))
-        limits.logTailBytes = 8 << 20
-        limits.erasureDelay = .seconds(3_600)
         clientMemory =
             try source.size(
                 "CLIENT_MEMORY", from: 16 << 20, "a size of at least 16M, as 256M or 1G")
@@ -16,9 +14,6 @@ extension NodeSettings {
         threads =
             try source.number("THREADS", of: "threads", in: 1...64)
             ?? Self.threads(cores: usableCores())
-        // Keep this small: while the node catches up, every event applies this many entries, and a
-        // request to /health takes about ten events.
-        limits.applyBatch = 96
         limits.imageQuota = UInt64(
             try source.size("IMAGE_QUOTA", from: 1, "a size, as 500M or 50G") ?? 0)
         limits.inactivityTimeout =
@@ -26,23 +21,25 @@ extension NodeSettings {
         limits.cleanupInterval =
             try source.seconds("CLEANUP_INTERVAL", in: 1...86_400) ?? .seconds(60)
         limits.drainSpan = try source.seconds("DRAIN_TIME", in: 0...3_600) ?? .seconds(5)
-        limits.rateLimit =
-            try source.number("RATE_LIMIT", of: "requests a second", in: 0...1_000_000) ?? 1_000
+        limits.setRateLimit(
+            try source.number("RATE_LIMIT", of: "requests a second", in: 0...1_000_000)
+                ?? limits.rateLimit)
         limits.rateBurst =
             try source.number("RATE_BURST", of: "requests", in: 1...2_000_000)
-            ?? max(1, 2 * limits.rateLimit)
+            ?? limits.rateBurst
         limits.callerRate =
             try source.number(
                 "CALLER_RATE_LIMIT", of: "requests a second", in: 0...10_000_000)
-            ?? 10 * limits.rateLimit
+            ?? limits.callerRate
         limits.callerWork =
-            try source.number("CALLER_WORK_LIMIT", of: "percent", in: 0...100) ?? 20
+            try source.number("CALLER_WORK_LIMIT", of: "percent", in: 0...100) ?? limits.callerWork
         limits.callerConnections =
             try source.number("CALLER_CONNECTIONS", of: "connections", in: 0...10_000_000) ?? 0
         limits.roomLimit =
-            try source.number("ROOM_LIMIT", of: "rooms", in: 0...10_000_000) ?? 10_000
+            try source.number("ROOM_LIMIT", of: "rooms", in: 0...10_000_000) ?? limits.roomLimit
         limits.memberLimit =
-            try source.number("MEMBER_LIMIT", of: "members", in: 0...10_000_000) ?? 10_000
+            try source.number("MEMBER_LIMIT", of: "members", in: 0...10_000_000)
+            ?? limits.memberLimit
         var history = StateLimits().history
         let count = try source.number("HISTORY_COUNT", of: "messages", in: 0...1_000_000_000_000)
         let bytes = try source.size(
@@ -60,9 +57,7 @@ extension NodeSettings {
     /// peak is up to twice that, and the rest is for clients.
     mutating func setStateLimit(_ explicit: Int?, memoryLimit: Int?) {
         let share = memoryLimit.map { max(($0 >> 20 - 128) / 3, 16) << 20 } ?? .max
-        limits.stateBytes = explicit ?? min(share, NodeLimits().stateBytes)
-        limits.restoreBytes = max(limits.stateBytes / 4, 64 << 20)
-        limits.blockCacheBytes = min(limits.stateBytes / 2, 64 << 20)
+        limits.setStateLimit(explicit ?? min(share, NodeLimits().stateBytes))
         (memoryWarning, stateLimitNote) = (nil, nil)
         if explicit == nil, let memoryLimit, share < NodeLimits().stateBytes {
             stateLimitNote =

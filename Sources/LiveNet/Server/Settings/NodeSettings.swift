@@ -36,8 +36,8 @@ public struct NodeSettings: Sendable {
     var configuredURLs: [String] = []
     /// The paths of the TLS certificate for clients and of its private key.
     public var certificate: (certificate: String, key: String)?
-    public var raft = RaftConfiguration()
-    public var limits = NodeLimits()
+    public var raft = RaftConfiguration.production
+    public var limits = NodeLimits.production
     /// Says that `STATE_LIMIT` is too high for the container's memory limit, if it is.
     public internal(set) var memoryWarning: String?
     /// Says how `STATE_LIMIT` was derived, if a memory limit has lowered its default.
@@ -272,8 +272,6 @@ public struct NodeSettings: Sendable {
             raft.electionLower = .milliseconds(election.lowerBound)
             raft.electionUpper = .milliseconds(election.upperBound)
         }
-        // Not a setting: it must be the same on all members.
-        raft.readLease = .milliseconds(200)
         guard raft.electionLower >= raft.heartbeat * 2 else {
             throw SettingError(
                 "RAFT_ELECTION_MS", "\(raft.electionLower.milliseconds)",

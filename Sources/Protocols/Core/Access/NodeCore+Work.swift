@@ -5,7 +5,11 @@
 extension NodeCore {
     /// After this much work, entries and reads wait for the next tick, so that the driver can deliver
     /// the messages of other members.
-    package static let workPerTick = 5_000
+    @inline(__always) package var workPerTick: Int { work(in: .milliseconds(5)) }
+
+    @inline(__always) private func work(in time: Interval) -> Int {
+        Int(time.nanoseconds / max(configuration.limits.workUnit.nanoseconds, 1))
+    }
 
     @inline(__always) private var chargesCallers: Bool {
         configuration.access == .closed && configuration.limits.callerWork > 0
@@ -44,7 +48,8 @@ extension NodeCore {
     mutating func charge(_ work: Int, to caller: TextKey) {
         guard chargesCallers else { return }
         for _ in 0..<2 { _ = budgets.fullAt.popFirst(through: now) }
-        let refill = Interval.microseconds(Int64(work * 100 / configuration.limits.callerWork))
+        let refill =
+            configuration.limits.workUnit * Int64(work * 100 / configuration.limits.callerWork)
         let start = max(budgets.fullAt.time(of: caller) ?? now, now)
         budgets.fullAt.schedule(caller, at: start + refill)
     }
@@ -53,12 +58,13 @@ extension NodeCore {
     mutating func availableWork(of caller: TextKey) -> Int {
         guard let fullAt = budgets.fullAt.time(of: caller) else { return .max }
         let left = WorkBudgets.burst - (fullAt - now)
-        return Int(left.nanoseconds / 100_000) * configuration.limits.callerWork
+        return work(in: left) / 100 * configuration.limits.callerWork
     }
 
     /// True if the caller's budget covers its requests in flight, so that it may start another.
     package mutating func mayStartWork(_ caller: TextKey) -> Bool {
-        requests.loads[caller].pendingWork < min(availableWork(of: caller), WorkBudgets.window)
+        requests.loads[caller].pendingWork
+            < min(availableWork(of: caller), work(in: WorkBudgets.window))
     }
 
     /// Returns true if the request has to wait for its caller's budget, or is refused because too
@@ -69,6 +75,7 @@ extension NodeCore {
         }
         let isBehindOthers = budgets.retries.time(of: caller) != nil
         guard isBehindOthers || !mayStartWork(caller), mayDelay(request) else { return false }
+        mark(.workDelayed)
         let delayed = WorkBudgets.Delayed(
             request: request, connection: connection, deadline: now + WorkBudgets.maxDelay,
             bytes: request.encoded().count + Self.commandOverhead)

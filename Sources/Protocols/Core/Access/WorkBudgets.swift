@@ -21,7 +21,7 @@ package struct WorkBudgets: Equatable, Sendable {
     /// A bucket holds what it gains in this time.
     static let burst = Interval.seconds(2)
     /// The work that a caller may have in flight at one node. Other callers' entries wait behind it.
-    static let window = 50_000
+    static let window = Interval.milliseconds(50)
     static let maxDelay = Interval.seconds(3)
     package static let retryInterval = Interval.milliseconds(2)
 

@@ -127,6 +127,7 @@ extension NodeCore {
             let before = state.byteCount
             state.services.evict(reference)
             mark(.blockEvicted)
+            if reference.room == nil { mark(.payloadsEvicted) }
             guard isCredited, case let freed = before - state.byteCount, freed > 0 else { continue }
             let owner = reference.room == nil ? state.services.payloadService : nil
             let change = StateChange(

@@ -76,7 +76,7 @@ extension StateLimits: FieldGroup {
             \.uploadExpiry,
             \.imagesPerPage,
             \.queueWorkPerEntry, \.deduplicationWindow, \.idleQueueLife, \.scheduleGrace,
-            \.workPerEntry, \.jobBlockBytes,
+            \.workPerEntry, \.jobBlockBytes, \.itemsPerSlice,
         ]
     }
 }
@@ -91,7 +91,7 @@ extension NodeLimits: FieldGroup {
             \.imageQuota, \.callerRate, \.callerConnections, \.historyBatch, \.historyPerTick,
             \.imageStallTimeout, \.uploadsPerCaller, \.imageCopies, \.imageBatch,
             \.logTailBytes, \.restoreBytes, \.erasureDelay,
-            \.commandsPerEntry, \.callerWork, \.blockCacheBytes, \.blockIdleTime,
+            \.commandsPerEntry, \.callerWork, \.blockCacheBytes, \.blockIdleTime, \.workUnit,
         ]
     }
 }

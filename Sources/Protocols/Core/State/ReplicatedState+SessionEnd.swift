@@ -31,7 +31,7 @@ extension ReplicatedState {
     ) -> Bool {
         let maxWork =
             isSliced && entry.version >= Work.since
-            ? entry.work + Work.slice * Work.lateAnswer : .max
+            ? entry.work + limits.itemsPerSlice * Work.lateAnswer : .max
         for (ticket, held) in sessions.tickets.held(by: session) where held.answer == nil {
             guard entry.work < maxWork else { return false }
             entry.work += Work.lateAnswer

@@ -283,7 +283,7 @@ public struct Sessions: Equatable, Sendable {
         while let (since, id) = longestIdleNode, stamp - since >= limits.nodeSessionLife {
             if let session = end(id) { ended.append((id, session.node)) }
         }
-        var budget = version >= Work.since ? Work.slice : .max
+        var budget = version >= Work.since ? limits.itemsPerSlice : .max
         while budget > 0, let (id, time) = idleClients.first,
             stamp - time >= limits.clientSessionLife
         {

@@ -155,8 +155,7 @@ extension ChatViews {
         case .unauthenticated, .forbidden: return !step.isOpen
         case .rateLimited:
             return !step.isOpen
-                && step.limits.rateLimit | step.limits.callerRate
-                    | step.limits.callerConnections > 0
+                && step.limits.throttlesClients
         case .overloaded: return !step.isOpen || step.isBusy
         case .unavailable:
             return step.isUnavailable

@@ -101,7 +101,7 @@ extension ModelChecker {
             let size = pending.request.encoded().count + 4_096
             return used + size * node.pointee.state.members.count >= limits.stateBytes / 10 * 9
         case (.rateLimited, _):
-            return limits.rateLimit | limits.callerRate | limits.callerConnections > 0
+            return limits.throttlesClients
         case (.roomLimit, .service(let message, _)):
             // A closed node keeps the last tenth for callers with few rooms.
             let reserve = node.pointee.configuration.access == .closed ? limits.roomLimit / 10 : 0
@@ -111,7 +111,8 @@ extension ModelChecker {
                 }
         case (.roomLimit, _), (.roomFull, _): return false
         case (.overloaded, .service(let message, _))
-        where message.createsRoom && limits.roomLimit > 0
+        where message.createsRoom
+            && (1..<NodeLimits.production.roomLimit).contains(limits.roomLimit)
             && node.pointee.configuration.access == .closed:
             return true
         case (.overloaded, .service):

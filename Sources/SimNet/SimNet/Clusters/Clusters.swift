@@ -31,13 +31,11 @@ public struct Clusters: Sendable {
     public init(
         seed: UInt64, duration: Interval = .seconds(60), ablation: Ablation = Ablation()
     ) {
-        self.init(seed: seed, duration: duration, ablation: ablation, usesStepModels: nil)
+        self.init(seed: seed, duration: duration, ablation: ablation, usesStepModels: true)
     }
 
-    /// If `usesStepModels` is nil, the seed decides.
-    package init(seed: UInt64, duration: Interval, ablation: Ablation, usesStepModels: Bool?) {
+    package init(seed: UInt64, duration: Interval, ablation: Ablation, usesStepModels: Bool) {
         self.seed = seed
-        let usesStepModels = usesStepModels ?? Options.drawsStepModels(seed: seed)
         muted = ablation.checkers
         var prng = Stream.clusters.prng(seed)
         let count = prng.int(in: 2..<4)

@@ -2,7 +2,7 @@
 ///
 /// The start of each loop iteration is not counted, so that even a node that is always busy notices
 /// a hung disk or a dead leader.
-struct PauseDetector {
+package struct PauseDetector: Sendable {
     private static let tolerance = Interval.milliseconds(100)
     private static let resolution = Interval.milliseconds(20)
 
@@ -10,14 +10,16 @@ struct PauseDetector {
     private var dueAt = Instant.distantFuture
     private var pause = Interval.zero
 
+    package init() {}
+
     /// The loop may now sleep until `deadline`.
-    mutating func endIteration(at now: Instant, deadline: Instant?) {
+    package mutating func endIteration(at now: Instant, deadline: Instant?) {
         advance(to: now)
         dueAt = max(now, deadline ?? now) + Self.tolerance
     }
 
     /// The pause since the last one that was taken, if any.
-    mutating func takePause(at now: Instant) -> Interval? {
+    package mutating func takePause(at now: Instant) -> Interval? {
         advance(to: now)
         return pause >= Self.resolution ? exchange(&pause, with: .zero) : nil
     }

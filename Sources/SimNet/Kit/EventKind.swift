@@ -1,0 +1,37 @@
+/// The cases of `NodeEvent` and `StorageResult`, for counting.
+package enum EventKind: Int, CaseIterable, Sendable {
+    case tick, peerUp, peerDown, peer, persisted, snapshotSaved, diskUsage, paused, connected
+    case access, request, disconnected, backlog, imageFile, called, wallClock, drain, transfer
+    case found, timeZone, entries, snapshotWritten, segmentClosed, blocks, compacted
+
+    init(_ event: NodeEvent) {
+        self =
+            switch event {
+            case .tick: .tick
+            case .peerUp: .peerUp
+            case .peerDown: .peerDown
+            case .peer: .peer
+            case .persisted: .persisted
+            case .snapshotSaved: .snapshotSaved
+            case .diskUsage: .diskUsage
+            case .paused: .paused
+            case .connected: .connected
+            case .access: .access
+            case .request: .request
+            case .disconnected: .disconnected
+            case .backlog: .backlog
+            case .imageFile: .imageFile
+            case .called: .called
+            case .wallClock: .wallClock
+            case .drain: .drain
+            case .transfer: .transfer
+            case .found: .found
+            case .timeZone: .timeZone
+            case .storage(.entries): .entries
+            case .storage(.snapshotWritten): .snapshotWritten
+            case .storage(.segmentClosed): .segmentClosed
+            case .storage(.blocks): .blocks
+            case .storage(.compacted): .compacted
+            }
+    }
+}
