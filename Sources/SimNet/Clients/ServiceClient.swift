@@ -33,7 +33,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     let service: UInt8
     /// The lowest cluster version that supports the workload.
     let minVersion: UInt32
-    let options: WorkloadOptions
+    private(set) var options: WorkloadOptions
     var workload: any ServiceWorkload
     var prng: Prng
     /// The time of the event being handled.
@@ -70,7 +70,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         self.prng = prng
         service = simulation.service
         minVersion = simulation.minVersion
-        workload = simulation.makeWorkload(options, id)
+        workload = simulation.workload.init(options, id)
         let start = Instant.zero + self.prng.interval(from: .milliseconds(100), to: .seconds(1))
         dialer = Dialer(nodes: nodes, firstAttemptAt: start, prng: &self.prng)
         nextActionAt = start
@@ -93,8 +93,11 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     /// The cluster version that the client needs in order to make progress.
     package var requiredVersion: UInt32 {
-        let commands = pending.map { $0.request.batch?.commands ?? [$0.request] } ?? []
-        return commands.reduce(minVersion) { max($0, Services.traits(of: $1).since) }
+        guard let request = pending?.request else { return minVersion }
+        let parts = request.operations.flatMap { [$0] + ($0.batch?.commands ?? []) }
+        return parts.reduce(max(minVersion, Services.since(request.service))) {
+            max($0, Services.traits(of: $1).since)
+        }
     }
 
     /// True when all goals after `quiesce` are reached.
@@ -324,7 +327,10 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
                 finish(answer)
             }
             // An operation that was refused would be refused again at once.
-            if isQuiescing, answer.service == Bulk.service, !isSatisfied {
+            if isQuiescing, case .results(let results)? = answer.bulkAnswer,
+                results.items.contains(where: { $0.error != nil }),
+                !isSatisfied
+            {
                 nextActionAt = now + .seconds(1)
                 failOverSometimes()
             }
@@ -343,6 +349,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         if isOpeningSession {
             isOpeningSession = false
             if !error.isTransient { reportUnexpected("opening a session failed with \(error)") }
+            if error == .stateFull, options.fillBytes > 0 { options.usesSession = false }
             failOverSometimes()
             return
         }
@@ -350,8 +357,10 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         guard let current = pending else { return }
         switch error {
         case .rateLimited where isQuiescing: nextActionAt = now + .seconds(1)
-        case .stateFull where options.user == SimUsers.greedyUser:
+        case .stateFull where options.fillBytes > 0:
+            workload.foundClusterFull()
             if current.mayHaveExecuted { abandon() } else { finish(nil) }
+            if isQuiescing { nextActionAt = now + .milliseconds(200) }
         case .unauthenticated where Services.traits(of: current.request).maxWait > .zero:
             // If the token expired during the wait, the effect is the same as a disconnect.
             onFailure(.outcomeUnknown)

@@ -6,7 +6,7 @@ package struct ServiceSimulation: Sendable {
     package let minVersion: UInt32
     /// Whether clients may use the service over HTTP.
     package let speaksHTTP: Bool
-    package let makeWorkload: @Sendable (WorkloadOptions, ClientID) -> any ServiceWorkload
+    package var workload: any ServiceWorkload.Type
     package let makeChecker: @Sendable () -> any ServiceChecker
 
     public init<Workload: ServiceWorkload>(
@@ -17,7 +17,7 @@ package struct ServiceSimulation: Sendable {
         self.service = service
         self.minVersion = minVersion ?? Services.since(service)
         self.speaksHTTP = speaksHTTP
-        makeWorkload = { Workload($0, $1) }
+        self.workload = workload
         self.makeChecker = makeChecker
     }
 }
@@ -30,6 +30,8 @@ public protocol ServiceWorkload: Equatable, Sendable {
     var isSatisfied: Bool { get }
     /// True if the next request follows the last answer without think time.
     var hasFollowUp: Bool { get }
+    /// How many of its next requests do not depend on answers, and should travel together.
+    var plannedCount: Int { get }
     /// Returns the next request. After faults have stopped, `isQuiescing` is true and requests
     /// follow each other without think time.
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage
@@ -39,10 +41,15 @@ public protocol ServiceWorkload: Equatable, Sendable {
     mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool
+    /// A request was refused with `stateFull`.
+    mutating func foundClusterFull()
 }
 
 extension ServiceWorkload {
     public var hasFollowUp: Bool { false }
+    public var plannedCount: Int { 0 }
+
+    public mutating func foundClusterFull() {}
 
     public func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? { nil }
 }
@@ -77,6 +84,13 @@ public struct WorkloadOptions: Equatable, Sendable {
     package var isIrregular = false
     /// Whether the cluster remembers an idempotency key until the end of the run.
     package var keysOutlastRun = false
+    /// How much the client tries to store. Unless this is 0, it drops a request that finds the
+    /// cluster full, because it may be the only one that can make room.
+    package var fillBytes = 0
+    package var editsEveryMessage = false
+    /// The mean size of the messages or jobs that make up `fillBytes`.
+    package var itemBytes: Int { min(max(fillBytes / 96, 48), 3_000) }
+    package var itemCount: Int { max(fillBytes / itemBytes, 1) }
     /// Whether it also sends requests that violate `RequestRules`. Over HTTP, they would not get as
     /// far as the node.
     package var sendsInvalidRequests: Bool { isIrregular && !speaksHTTP }
@@ -123,6 +137,15 @@ extension ClosedRange<Interval> {
         return prng.pick([
             lowerBound - step, upperBound + step, Swift.min(.zero, lowerBound - step),
         ])
+    }
+}
+
+extension String {
+    /// The string, a space and a filler, with half to one and a half times this size.
+    package func padded(toAbout bytes: Int, _ prng: inout Prng) -> String {
+        let count = Swift.max(8, bytes / 2 + prng.int(in: 0..<bytes + 1) - utf8.count)
+        let filler = [UInt8](repeating: UInt8(ascii: "a") + UInt8(prng.below(26)), count: count)
+        return self + " " + String(decoding: filler, as: UTF8.self)
     }
 }
 

@@ -22,3 +22,12 @@ package func makeServiceCheckers() -> [any ServiceChecker] {
         ScheduleChecker(), SourceChecker(), KeyChecker(), QueueCopyChecker(), CounterChecker(),
     ]
 }
+
+extension ServiceSimulation {
+    /// A further workload, which the checkers of `makeServiceCheckers` judge.
+    package init(
+        _ service: UInt8, minVersion: UInt32? = nil, _ workload: (some ServiceWorkload).Type
+    ) {
+        self.init(service, minVersion: minVersion, workload) { WaiterChecker() }
+    }
+}

@@ -16,8 +16,9 @@ extension Workload {
             options.thinkTime = think * load.stretch
             options.usesSession = usesSession
             options.maxOperations = load.operations
+            if user == SimUsers.greedyUser { options.fillBytes = .max }
             let number = first + clients.count
-            let simulation = ServiceSimulation(service, workload) { WaiterChecker() }
+            let simulation = ServiceSimulation(service, workload)
             clients.append(
                 .service(
                     ServiceClient(

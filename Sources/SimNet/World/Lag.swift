@@ -35,7 +35,7 @@ struct BallastWorkload: ServiceWorkload {
         var options = WorkloadOptions()
         (options.user, options.usesSession) = (user, false)
         (options.burstPeriod, options.maxOperations) = (load.lagPeriod, load.operations)
-        let simulation = ServiceSimulation(Cache.number, Self.self) { WaiterChecker() }
+        let simulation = ServiceSimulation(Cache.number, Self.self)
         return .service(
             ServiceClient(
                 simulation, id: ClientID(number), nodes: nodes, options: options, prng: prng))

@@ -18,6 +18,23 @@ extension Options {
         (load.usesSources, load.hasChatUpdates) = (true, true)
     }
 
+    /// Adds one or two clients that store much to three runs of ten.
+    mutating func drawApplications(from prng: inout Prng) {
+        guard mix != .clusters, !load.hasGreedyCaller, prng.chance(3, in: 10) else { return }
+        for _ in 0..<prng.pick([1, 1, 1, 2]) {
+            let bytes = 1 << prng.int(in: 11..<16)
+            switch prng.below(5) {
+            case 0, 1: load.archiveBytes = bytes
+            case 2: load.streamBytes = bytes
+            default: load.backlogBytes = bytes
+            }
+        }
+        // With tiny parts, one snapshot of so much data would take most of the run.
+        limits.snapshotPartBytes = max(limits.snapshotPartBytes, 512)
+    }
+
+    var keysOutlastRun: Bool { state.idempotencyKeyLife > (duration + settling) * 2 }
+
     /// Queues and rooms have the most features, so they get the most runs.
     private mutating func drawHotSpot(from prng: inout Prng) {
         (load.hasHotSpot, load.hasChatUpdates) = (true, true)

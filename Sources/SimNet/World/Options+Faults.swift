@@ -24,7 +24,8 @@ extension Options {
         faults.downtime = downtime
         faults.cut = cut
         faults.meanIntervals = meanIntervals
-        faults.clients = Workload.maxClients
+        // Few runs have more, and a fault for an absent client is lost.
+        faults.clients = Workload.maxClients / 2
         faults.drawsCore = mix != .calm
         faults.carriesBytes = bytes
         faults.keepsPageCache = true

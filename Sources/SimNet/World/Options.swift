@@ -50,6 +50,14 @@ public struct Load: Equatable, Sendable {
     package var hasChatUpdates = false
     /// Further clients use sources and jobs with names, which the reference model does not know.
     package var usesSources = false
+    /// The size of a history from which a further client erases authors; 0 for no such client.
+    package var archiveBytes = 0
+    /// The size of a history whose every message a bot edits; 0 for no bot.
+    package var streamBytes = 0
+    /// The size of a backlog of jobs that fills and turns over; 0 for none.
+    package var backlogBytes = 0
+    /// The size of the values that four further clients write as fast as they can; 0 for none.
+    package var fillBytes = 0
 
     /// Some clients vanish without closing their connection, as a phone does when it changes
     /// networks. The node notices seconds later, when the client may already be back.
@@ -220,6 +228,7 @@ public struct Options: Equatable, Sendable {
         options.drawStorage(from: &storage)
         options.drawCombinations(from: &focus)
         options.drawSources(from: &focus)
+        options.drawApplications(from: &focus)
         options.shorten()
         return options
     }
@@ -535,6 +544,7 @@ extension Options: CustomStringConvertible {
         }
         add("work-per-entry", "slice", "work-unit", "caller-work")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag")
+        add("archive", "stream", "backlog-jobs", "fill")
         for fault in Fault.allCases where self[fault] > .zero {
             parts.append("\(fault)=\(self[fault].milliseconds)ms")
         }

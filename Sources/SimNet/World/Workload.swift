@@ -18,8 +18,7 @@ public enum Workload {
         clients += draw(
             prng: &prng, nodes: nodes, load: options.load, pauses: pauses,
             erratic: options.erraticChat, isByteMode: options.bytes,
-            keysOutlastRun: options.state.idempotencyKeyLife > (options.duration + options.settling)
-                * 2
+            keysOutlastRun: options.keysOutlastRun
         ) {
             Stream.client($0).prng(seed)
         }
@@ -48,7 +47,7 @@ public enum Workload {
         if options.load.usesSources {
             clients += sourceAndKeyClients(from: clients.count, options.load, nodes, seed)
         }
-        return clients
+        return clients + applications(from: clients.count, options, nodes, seed)
     }
 
     /// Two clients of each of the two workloads, as far as `maxClients` allows.
@@ -142,7 +141,7 @@ public enum Workload {
     static let maxCrowd = 1_000
 
     /// The maximum number of drawn clients, not counting a crowd.
-    public static let maxClients = 16
+    public static let maxClients = 32
 
     /// The clients of a seed, for these nodes.
     public static func draw(prng: inout Prng, nodes: [NodeID]) -> [SimClient] {
@@ -239,7 +238,7 @@ public enum Workload {
         return kinds
     }
 
-    private static func workloadOptions(_ think: Interval, _ load: Load, _ prng: inout Prng)
+    static func workloadOptions(_ think: Interval, _ load: Load, _ prng: inout Prng)
         -> WorkloadOptions
     {
         var options = WorkloadOptions()

@@ -22,11 +22,12 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
         drawn += 1
         let first = base.next(drawn, isQuiescing: isQuiescing, &prng)
+        guard first.isPackable else { return first }
+        if base.plannedCount > 0 { return planned(after: first, isQuiescing: isQuiescing, &prng) }
         // Simulated HTTP clients cannot express every operation of a batch.
-        guard !isQuiescing, !options.speaksHTTP, first.isPackable, prng.chance(2, in: 5) else {
-            return first
-        }
-        var parts = draw(after: first, &prng)[...]
+        guard !isQuiescing, !options.speaksHTTP, prng.chance(2, in: 5) else { return first }
+        // A workload that plans its requests would repeat them if it got no answers.
+        var parts = options.fillBytes > 0 ? [first] : draw(after: first, &prng)[...]
         if !first.isQuery, prng.chance(1, in: 2) { return batch(parts, &prng) }
         var operations: [ServiceMessage] = []
         while !parts.isEmpty {
@@ -39,6 +40,20 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
             }
         }
         return ServiceMessage(Bulk(operations.map(Bulk.Item.message)))
+    }
+
+    /// All requests that the workload has planned, usually as a bulk.
+    private mutating func planned(
+        after first: ServiceMessage, isQuiescing: Bool, _ prng: inout Prng
+    ) -> ServiceMessage {
+        var parts = [first]
+        while base.plannedCount > 0 {
+            drawn += 1
+            parts.append(base.next(drawn, isQuiescing: isQuiescing, &prng))
+        }
+        guard !isQuiescing, parts.count < RequestRules.maxBatchCommands, prng.chance(1, in: 4)
+        else { return ServiceMessage(Bulk(parts.map(Bulk.Item.message))) }
+        return batch(parts[...], &prng)
     }
 
     /// A request with a few companions, or sometimes with many of its own kind.
@@ -74,11 +89,14 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
 
     // MARK: Answers
 
+    mutating func foundClusterFull() { base.foundClusterFull() }
+
     mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         if request.service == Bulk.service {
             guard case .results(let results)? = answer.bulkAnswer else { return false }
+            if results.items.contains(.refused(.stateFull)) { foundClusterFull() }
             return results.items.elementsEqual(request.operations) { result, operation in
                 switch result {
                 case .message(let part): accept(part, to: operation, isQuiescing: isQuiescing)
@@ -115,24 +133,34 @@ extension ServiceMessage {
     }
 
     fileprivate var isPackable: Bool {
-        service != 0 && RequestRules.isValid(self) == true
+        service != 0 && Bulk.accepts(self) && RequestRules.isValid(self) == true
             && Services.traits(of: self).maxWait == .zero
     }
 }
 
 extension ServiceSimulation {
-    /// The same service with biased requests in all envelopes, if it has such a workload.
+    /// The same workload in all envelopes.
+    package var packing: ServiceSimulation { with(workload.packing) }
+
+    /// The same service with biased requests in all envelopes.
     package var combining: ServiceSimulation {
-        func with<Workload: ServiceWorkload>(_ workload: Workload.Type) -> ServiceSimulation {
-            ServiceSimulation(service, minVersion: Bulk.since, workload, makeChecker: makeChecker)
-        }
         switch service {
-        case Registers.number: return with(PackingWorkload<RegisterWorkload>.self)
-        case Locks.number: return with(PackingWorkload<BiasedWorkload<LockWorkload>>.self)
-        case Queues.number: return with(PackingWorkload<BiasedWorkload<QueueWorkload>>.self)
-        case Cache.number: return with(PackingWorkload<BiasedWorkload<CacheWorkload>>.self)
-        case Chat.number: return with(BiasedWorkload<RoomWorkload>.self)
-        default: return self
+        case Locks.number, Queues.number, Cache.number: with(workload.biased.packing)
+        case Registers.number: packing
+        // A backend builds its own envelopes.
+        case Chat.number: with(workload.biased)
+        default: self
         }
     }
+
+    private func with(_ workload: any ServiceWorkload.Type) -> ServiceSimulation {
+        var simulation = self
+        simulation.workload = workload
+        return simulation
+    }
+}
+
+extension ServiceWorkload {
+    fileprivate static var packing: any ServiceWorkload.Type { PackingWorkload<Self>.self }
+    fileprivate static var biased: any ServiceWorkload.Type { BiasedWorkload<Self>.self }
 }

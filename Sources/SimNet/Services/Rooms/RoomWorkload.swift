@@ -1,8 +1,7 @@
 /// A backend that uses chat without joining. It is not among `serviceSimulations`, because it needs
 /// chat clients beside it; `ModelChecker` and `ChatChecker` judge its answers.
 package let roomSimulation = ServiceSimulation(
-    Chat.number, minVersion: RoomCommand.since, RoomWorkload.self
-) { BatchAtomicityChecker() }
+    Chat.number, minVersion: RoomCommand.since, RoomWorkload.self)
 
 /// Publishes, edits, deletes and reads messages in all rooms, also in batches and bulks, and keeps
 /// a few rooms of its own, whose users come and go, get roles, and find the room closed.
@@ -286,7 +285,7 @@ struct RoomWorkload: ServiceWorkload {
 
 extension UInt64 {
     /// Both bounds of a page have the same epoch.
-    fileprivate var inCurrentEpoch: UInt64 {
+    var inCurrentEpoch: UInt64 {
         History.sequence(of: History.numberInEpoch(of: self), in: History.currentEpoch)
     }
 }

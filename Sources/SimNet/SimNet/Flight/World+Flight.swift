@@ -31,6 +31,8 @@ extension World {
         options.load.hasChatUpdates = false
         // The recorded cluster may be too old for bulks, and has its own snapshot limits.
         (options.load.combinesRequests, options.load.lagPeriod) = (false, .zero)
+        (options.load.archiveBytes, options.load.streamBytes) = (0, 0)
+        (options.load.backlogBytes, options.load.fillBytes) = (0, 0)
         var world = World(seed: seed, options: options, codecs: codecs)
         world.environment.schedule = Schedule()
         world.connectionNames.clientCount = 0

@@ -1,0 +1,32 @@
+// The clients that store much: a long history, a bot's edited answers, a backlog of jobs, and values.
+extension Workload {
+    static func applications(
+        from first: Int, _ run: Options, _ nodes: [NodeID], _ seed: UInt64
+    ) -> [SimClient] {
+        let load = run.load
+        let rooms = ServiceSimulation(Chat.number, minVersion: Bulk.since, ArchiveWorkload.self)
+        let jobs = ServiceSimulation(Queues.number, minVersion: Bulk.since, BacklogWorkload.self)
+        let values = ServiceSimulation(Cache.number, minVersion: Bulk.since, FillWorkload.self)
+        var kinds = [
+            (name: "archive", bytes: load.archiveBytes, simulation: rooms),
+            (name: "bot", bytes: load.streamBytes, simulation: rooms),
+            (name: "backlog", bytes: load.backlogBytes, simulation: jobs),
+        ]
+        kinds += (0..<4).map { ("fill\($0)", load.fillBytes / 4, values) }
+        return zip(first..., kinds.filter { $0.bytes > 0 }).map { number, kind in
+            var prng = Stream.client(number).prng(seed)
+            let think = Interval.milliseconds(kind.simulation.service == Cache.number ? 800 : 200)
+            var options = workloadOptions(think * load.stretch, load, &prng)
+            (options.tag, options.keys) = (kind.name, ["\(kind.name) 0", "\(kind.name) 1"])
+            (options.fillBytes, options.editsEveryMessage) = (kind.bytes, kind.name == "bot")
+            // As one caller, they share a work budget and a part of the reserve.
+            options.user = run.limits.callerConnections == 0 ? "application" : kind.name
+            options.keysOutlastRun = run.keysOutlastRun
+            options.speaksHTTP = load.speaksHTTP && !options.usesSession
+            return .service(
+                ServiceClient(
+                    kind.simulation.packing, id: ClientID(number), nodes: nodes, options: options,
+                    prng: prng.split()))
+        }
+    }
+}
