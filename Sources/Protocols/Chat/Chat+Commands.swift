@@ -141,14 +141,27 @@ extension Chat {
         _ sequence: UInt64, in room: UniqueID, _ edit: MessageEdit?, at: WallTime,
         _ entry: inout AppliedEntry
     ) throws(RoomFailure) -> RoomAnswer {
-        let stored = rooms.table.read(room) { $0.history[$0.history.resolving(sequence)] }
-        guard var message = stored ?? nil else { throw .messageNotFound }
-        entry.work += message.decodingWork
-        if !message.isDeleted {
-            let isFirst = message.revision == 0
-            rooms.change(room) { $0.history.change(&message, edit, at: at) }
-            // The first change copies the message's block.
-            if isFirst { entry.work += Work.copying(entry.limits.historyBlockBytes) / 4 }
+        let stored = rooms.table.read(room) { room in
+            room.history[room.history.resolving(sequence)].map {
+                ($0, $0.isDeleted ? $0 : room.history.applying(edit, to: $0, at: at))
+            }
+        }
+        guard let (old, message) = stored ?? nil else { throw .messageNotFound }
+        entry.work += old.decodingWork
+        if !old.isDeleted {
+            let isInBlock = entry.version >= History.changesInBlocksSince
+            if isInBlock {
+                guard edit == nil || History.fits(message) else { throw .invalidRequest }
+                rooms.change(room) {
+                    $0.history.replace(old, with: message, at: entry.stamp, limits: entry.limits)
+                }
+            } else {
+                rooms.change(room) { $0.history.replaceOutsideBlock(old, with: message) }
+            }
+            // Such a change copies the message's block.
+            if isInBlock || old.revision == 0 {
+                entry.work += Work.copying(entry.limits.historyBlockBytes) / 4
+            }
             entry.work += rooms.table.read(room) { $0.fanOutWork } ?? 0
             rooms.countErasure(entry)
             entry.emit(.messageChanged(room: room, message))

@@ -11,6 +11,8 @@ public struct ChatMessage: Equatable, Sendable {
 
     /// The content of every deleted message.
     public static let deletedContent = "[deleted]"
+    /// The user and the content of every lost message.
+    public static let lostContent = "[lost]"
     /// The maximum size of `data`.
     public static let maximumDataBytes = 4_096
 
@@ -64,6 +66,19 @@ public struct ChatMessage: Equatable, Sendable {
     public var isDeleted: Bool {
         get { details.isDeleted }
         set { details.isDeleted = newValue }
+    }
+
+    /// True if an operator has given up its damaged block. It then also counts as deleted.
+    public var isLost: Bool { isDeleted && revision == 0 }
+
+    /// What readers get in place of a lost message.
+    package static func lost(_ sequence: UInt64, in room: UniqueID) -> ChatMessage {
+        var message = ChatMessage(
+            id: UniqueID(high: room.high, low: room.low ^ History.numberInEpoch(of: sequence)),
+            sequence: sequence, user: lostContent, content: lostContent,
+            at: WallTime(milliseconds: 0))
+        message.isDeleted = true
+        return message
     }
 
     /// The message with only its current text, as other clusters receive it.

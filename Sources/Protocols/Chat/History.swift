@@ -7,21 +7,25 @@
 /// at most one block more than configured. A block is also dropped when its newest message exceeds
 /// the age limit. No block spans more than an eighth of that age.
 ///
-/// The first edit or deletion of a message erases its text from its block. From then on `changes`
-/// has its current state, so blocks never grow, and a client can ask what changed after a revision.
+/// An edit or deletion replaces the message in its block, which splits if it grows too much. Only
+/// `revisions` stays in memory, so that a client can ask what changed after a revision.
 public struct History: Equatable, Sendable {
     private(set) var blocks: [HistoryBlock] = []
     /// The number of the newest message; 0 before the first.
     public private(set) var lastSequence: UInt64 = 0
     /// The number of messages kept.
     public private(set) var count = 0
-    /// Estimated memory use while nothing is evicted.
+    /// Estimated memory use of the messages while none is evicted.
     public private(set) var byteCount = 0
     private(set) var blockSizes = BlockSizes()
     /// How many edits and deletions there have been.
     public private(set) var revision: UInt64 = 0
     private(set) var changes = MessageChanges()
+    /// Its revisions are higher than those of `changes`.
+    private(set) var revisions = RevisionIndex()
 
+    /// The first cluster version that stores edits and deletions in blocks.
+    package static let changesInBlocksSince: UInt32 = 19
     /// The maximum encoded size of a message, chosen to fit in a snapshot chunk.
     public static let messageLimit = 64 << 10
     static let blockBytes = 128
@@ -58,7 +62,9 @@ public struct History: Equatable, Sendable {
             blocks.append(HistoryBlock(firstSequence: lastSequence + 1, at: stamp))
             byteCount += History.blockBytes
         }
-        update(blocks.count - 1) { $0.append(message, at: stamp) }
+        update(blocks.count - 1) {
+            $0.append(message.isPlain ? message : message.unchanged, at: stamp)
+        }
         lastSequence += 1
         count += 1
         return (lastSequence, trim(limits))
@@ -94,7 +100,10 @@ public struct History: Equatable, Sendable {
     private mutating func removeFirstBlocks(_ count: Int) {
         for block in blocks[..<count] { blockSizes.replace(block.sizes) }
         blocks.removeFirst(count)
-        changes.removeAll(below: History.numberInEpoch(of: firstSequence))
+        guard revision > 0 else { return }
+        let dropped = 0..<History.numberInEpoch(of: firstSequence)
+        changes.remove(numbers: dropped)
+        revisions.remove(numbers: dropped)
     }
 
     /// Drops the blocks whose newest message is too old. Returns true if there were any.
@@ -140,10 +149,9 @@ public struct History: Equatable, Sendable {
             && blocks[blockIndex(of: sequence)].isEvicted(sequence)
     }
 
+    /// False also if the message is evicted.
     package func isDeleted(_ sequence: UInt64) -> Bool {
-        contains(sequence)
-            && changes.byNumber.read(History.numberInEpoch(of: sequence)) { $0.editedAt == nil }
-                == true
+        !isEvicted(sequence) && self[sequence]?.isDeleted == true
     }
 
     /// The message with this sequence number, if it is still kept.
@@ -182,18 +190,84 @@ public struct History: Equatable, Sendable {
 
     // MARK: Changes
 
-    /// Edits a stored message, or deletes it if `edit` is nil, and brings `message` up to date.
-    mutating func change(_ message: inout ChatMessage, _ edit: MessageEdit?, at: WallTime) {
-        if message.revision == 0 {
-            let sequence = message.sequence
-            update(blockIndex(of: sequence)) { $0.erase(sequence) }
-        }
-        revision += 1
+    /// The message after an edit, or after its deletion if `edit` is nil.
+    func applying(_ edit: MessageEdit?, to message: ChatMessage, at: WallTime) -> ChatMessage {
         let change = MessageChange(
-            revision: revision, content: edit.map { $0.content ?? message.content } ?? "",
+            revision: revision + 1, content: edit?.content ?? message.content,
             data: edit?.data.applied(to: message.data), editedAt: edit == nil ? nil : at)
-        record(change, of: message.sequence)
-        change.apply(to: &message)
+        var changed = message
+        change.apply(to: &changed)
+        return changed
+    }
+
+    /// Stores the result of `applying`, which must satisfy `fits`. Its whole block must be loaded.
+    mutating func replace(
+        _ old: ChatMessage, with new: ChatMessage, at stamp: ClusterTime, limits: StateLimits
+    ) {
+        let (index, number) = (
+            blockIndex(of: new.sequence), History.numberInEpoch(of: new.sequence)
+        )
+        revision = new.revision
+        removeChanges(of: number..<number + 1, in: index)
+        revisions.remove(revision: old.revision)
+        revisions.append(RevisionIndex.Item(revision: revision, number: number))
+        update(index) { block in
+            block.replace(new)
+            if !new.isDeleted { block.lastEdit.time = stamp }
+        }
+        splitIfLong(index, limits)
+    }
+
+    /// Like `replace`, for entries before `changesInBlocksSince`.
+    mutating func replaceOutsideBlock(_ old: ChatMessage, with new: ChatMessage) {
+        if old.revision == 0 {
+            var stub = old.plain
+            stub.content = ""
+            update(blockIndex(of: stub.sequence)) { $0.replace(stub) }
+        }
+        revision = new.revision
+        let change = MessageChange(
+            revision: revision, content: new.isDeleted ? "" : new.content, data: new.data,
+            editedAt: new.editedAt)
+        record(change, of: new.sequence)
+    }
+
+    /// Replaces the first messages of a block with lost ones. Its other messages must be loaded.
+    /// Returns false if no block begins with the range.
+    mutating func giveUp(_ range: Range<UInt64>, in room: UniqueID, limits: StateLimits) -> Bool {
+        guard !range.isEmpty, contains(range.lowerBound),
+            case let index = blockIndex(of: range.lowerBound),
+            blocks[index].firstSequence == range.lowerBound,
+            range.upperBound <= blocks[index].endSequence
+        else { return false }
+        removeChanges(of: History.numbers(of: range), in: index)
+        revisions.remove(numbers: History.numbers(of: range))
+        update(index) { $0.giveUp(before: range.upperBound, in: room) }
+        splitIfLong(index, limits)
+        return true
+    }
+
+    /// A block may grow by half first, or editing each new message would leave all blocks half full.
+    private mutating func splitIfLong(_ index: Int, _ limits: StateLimits) {
+        let limit = min(limits.historyBlockBytes, maximumSnapshotChunk * 2 / 3) * 3 / 2
+        guard blocks[index].length > limit, blocks[index].count > 1 else { return }
+        var first = blocks[index]
+        var second = first.split()
+        second.changeBytes = changes.byteCount(
+            of: History.numbers(of: second.firstSequence..<second.endSequence))
+        first.changeBytes -= second.changeBytes
+        update(index) { $0 = first }
+        blocks.insert(second, at: index + 1)
+        byteCount += second.byteCount
+        blockSizes.replace(with: second.sizes)
+        splitIfLong(index + 1, limits)
+        splitIfLong(index, limits)
+    }
+
+    private mutating func removeChanges(of numbers: Range<UInt64>, in index: Int) {
+        let freed = changes.byteCount(of: numbers)
+        changes.remove(numbers: numbers)
+        update(index) { $0.changeBytes -= freed }
     }
 
     private mutating func record(_ change: MessageChange, of sequence: UInt64) {
@@ -209,9 +283,9 @@ public struct History: Equatable, Sendable {
 
     package func sequences(changedAfter revision: UInt64, limit: Int) -> [UInt64] {
         guard revision < self.revision else { return [] }
-        return changes.byRevision.elements(from: revision + 1).prefix(limit).map {
-            History.origin(of: lastSequence) + $0.value
-        }
+        var numbers = changes.byRevision.elements(from: revision + 1).prefix(limit).map(\.value)
+        numbers += revisions.items(after: revision).prefix(limit - numbers.count).map(\.number)
+        return numbers.map { History.origin(of: lastSequence) + $0 }
     }
 
     /// Sets the revision of a snapshot. Returns false if that is invalid.
@@ -223,7 +297,7 @@ public struct History: Equatable, Sendable {
 
     /// Adds the next change of a snapshot. Returns false if it is invalid.
     mutating func restore(_ change: MessageChange, of number: UInt64) -> Bool {
-        guard number >= History.numberInEpoch(of: firstSequence), count > 0,
+        guard number >= History.numberInEpoch(of: firstSequence), count > 0, revisions.count == 0,
             number <= History.numberInEpoch(of: lastSequence),
             number > changes.byNumber.last?.key ?? 0, change.revision > 0,
             change.revision <= revision, !changes.byRevision.contains(change.revision)
@@ -232,7 +306,19 @@ public struct History: Equatable, Sendable {
         return true
     }
 
+    /// Adds the next page of a snapshot's `RevisionIndex`. Returns false if it is invalid.
+    mutating func restore(revisionPage page: [UInt8]) -> Bool {
+        let numbers = History.numbers(of: firstSequence..<lastSequence + 1)
+        let first = (changes.byRevision.lastKey ?? 0) + 1
+        return revisions.restore(page, revisions: first..<revision + 1, numbers: numbers)
+    }
+
     // MARK: Epochs
+
+    private static func numbers(of sequences: Range<UInt64>) -> Range<UInt64> {
+        let first = numberInEpoch(of: sequences.lowerBound)
+        return first..<first + UInt64(sequences.count)
+    }
 
     /// Adds `step` to every sequence number.
     mutating func shiftSequences(by step: UInt64) {
@@ -266,6 +352,13 @@ public struct History: Equatable, Sendable {
 }
 
 extension ChatMessage {
+    /// Without the revision that it may have in another history.
+    fileprivate var unchanged: ChatMessage {
+        var message = plain
+        message.data = data
+        return message
+    }
+
     /// The `Work` of reading it from its block, which validates its text.
     package var decodingWork: Int { 1 + payloadBytes >> 8 }
 }

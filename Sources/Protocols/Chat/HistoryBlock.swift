@@ -1,27 +1,37 @@
 /// A run of consecutive messages in binary form.
 ///
-/// Snapshots share its bytes by reference. A closed block changes only when the text of one of its
-/// messages is erased.
+/// Snapshots share its bytes by reference. A closed block changes only when one of its messages does.
 ///
-/// A node may write the block to a pack and then evict its messages. Later ones are appended to
-/// `bytes` without them. No result depends on which messages are evicted.
+/// A node may write a copy of the block to a pack, and then evict those messages. Later ones form the
+/// *tail*, which stays in memory until the block is written again. No result depends on which
+/// messages are stored or evicted.
 struct HistoryBlock: Equatable, Sendable {
+    /// A time that only guides eviction. Snapshots omit it, so comparisons ignore it.
+    struct Hint: Equatable, Sendable {
+        var time = ClusterTime.zero
+
+        static func == (_: Hint, _: Hint) -> Bool { true }
+    }
+
     /// The number of the first message.
     var firstSequence: UInt64
     /// The encoded messages that are not evicted, concatenated.
     private(set) var bytes: [UInt8] = []
     /// Where each of them begins in `bytes`.
     private var offsets: [UInt32] = []
-    /// The cluster time of the first message.
+    /// The cluster time of the first message. Both halves of a split block keep its two times.
     let firstStamp: ClusterTime
     /// The cluster time of the last message.
     private(set) var lastStamp: ClusterTime
     /// The size of the `MessageChange`s of its messages.
     var changeBytes = 0
-    /// The copy in a pack. It has the evicted messages if there are any, and otherwise all.
+    var lastEdit = Hint()
+    /// The copy in a pack.
     private(set) var stored: BlockName?
-    /// How many messages at the start are only in that copy.
-    private(set) var evictedCount: UInt32 = 0
+    /// How many messages at the start are in that copy.
+    private(set) var storedCount: UInt16 = 0
+    /// How many of them are not in memory: all or none.
+    private(set) var evictedCount: UInt16 = 0
 
     /// Each message takes at least this many bytes.
     static let minMessageBytes = 26
@@ -32,6 +42,8 @@ struct HistoryBlock: Equatable, Sendable {
     /// The encoded size of all messages.
     var length: Int { bytes.count + evictedLength }
     private var evictedLength: Int { evictedCount > 0 ? stored?.length ?? 0 : 0 }
+    /// The encoded size of the messages that are in no copy.
+    var tailLength: Int { length - (stored?.length ?? 0) }
     /// Estimated memory use while nothing is evicted.
     var byteCount: Int { length + count * 4 + History.blockBytes + changeBytes }
 
@@ -50,11 +62,7 @@ struct HistoryBlock: Equatable, Sendable {
         var (reader, offsets) = (ByteReader(bytes), [UInt32]())
         for _ in 0..<count {
             offsets.append(UInt32(reader.offset))
-            try reader.skip(24)
-            let hasData = try reader.skipExtensionMarker()
-            _ = try reader.string()
-            _ = try reader.string()
-            if hasData { _ = try reader.byteString() }
+            _ = try ChatMessage(record: &reader, sequence: 0)
         }
         try reader.finish()
         return offsets
@@ -68,18 +76,15 @@ struct HistoryBlock: Equatable, Sendable {
         return Int(sequence - firstSequence) - Int(evictedCount)
     }
 
+    private func offset(at position: Int) -> Int {
+        position < offsets.count ? Int(offsets[position]) : bytes.count
+    }
+
     func message(_ sequence: UInt64) -> ChatMessage {
         var reader = ByteReader(bytes)
         do throws(DecodeError) {
             try reader.skip(Int(offsets[position(of: sequence)]))
-            let id = try reader.uniqueID()
-            let at: WallTime = try reader.read()
-            let hasData = try reader.skipExtensionMarker()
-            var message = ChatMessage(
-                id: id, sequence: sequence, user: try reader.string(), content: try reader.string(),
-                at: at)
-            if hasData { message.data = try reader.byteString() }
-            return message
+            return try ChatMessage(record: &reader, sequence: sequence)
         } catch {
             preconditionFailure("a validated history block failed to decode: \(error)")
         }
@@ -87,25 +92,14 @@ struct HistoryBlock: Equatable, Sendable {
 
     // MARK: Changes
 
-    @inline(__always)
-    private static func write(_ message: ChatMessage, to writer: inout ByteWriter) {
-        guard !message.isPlain, let data = message.data else {
-            return writer.write(fields: message.id, message.at, message.user, message.content)
-        }
-        writer.write(fields: message.id, message.at)
-        writer.writeExtensionMarker()
-        writer.write(fields: message.user, message.content, data)
-    }
-
     mutating func append(_ message: ChatMessage, at stamp: ClusterTime) {
         offsets.append(UInt32(bytes.count))
         lastStamp = stamp
         // Lend the block's bytes to the writer to avoid a copy.
         var writer = ByteWriter(capacity: 0)
         swap(&writer.bytes, &bytes)
-        HistoryBlock.write(message, to: &writer)
+        message.writeRecord(to: &writer)
         swap(&writer.bytes, &bytes)
-        if evictedCount == 0 { stored = nil }
     }
 
     /// Frees the unused capacity of a full block.
@@ -115,43 +109,92 @@ struct HistoryBlock: Equatable, Sendable {
         offsets = offsets.withUnsafeBufferPointer { Array($0) }
     }
 
-    /// Removes the content and data of a message. The bytes are copied, because shifting them in
-    /// place could leave the text in the array's spare capacity.
-    mutating func erase(_ sequence: UInt64) {
-        var stub = message(sequence).plain
-        stub.content = ""
-        let position = position(of: sequence)
-        let start = Int(offsets[position])
-        let end = position + 1 < offsets.count ? Int(offsets[position + 1]) : bytes.count
-        var writer = ByteWriter(capacity: bytes.count)
-        writer.bytes += bytes[..<start]
-        HistoryBlock.write(stub, to: &writer)
-        let freed = UInt32(end - writer.bytes.count)
-        writer.bytes += bytes[end...]
-        bytes = writer.bytes
-        for index in position + 1..<offsets.count { offsets[index] -= freed }
-        if evictedCount == 0 { stored = nil }
+    /// Replaces the message with the same number. The bytes are copied, because shifting them in
+    /// place could leave the old text in the array's spare capacity.
+    mutating func replace(_ message: ChatMessage) {
+        var record = ByteWriter()
+        message.writeRecord(to: &record)
+        let position = position(of: message.sequence)
+        let (start, end) = (offset(at: position), offset(at: position + 1))
+        let growth = record.bytes.count - (end - start)
+        let old = exchange(&bytes, with: [])
+        bytes.reserveCapacity(old.count + growth)
+        bytes += old[..<start]
+        bytes += record.bytes
+        bytes += old[end...]
+        for index in position + 1..<offsets.count {
+            offsets[index] = UInt32(Int(offsets[index]) + growth)
+        }
+        if position < storedCount { forgetCopy() }
+    }
+
+    /// Removes and returns the messages that begin in the second half, but at least one.
+    mutating func split() -> HistoryBlock {
+        precondition(evictedCount == 0 && count > 1, "a block is split before it is loaded")
+        let kept = offsets.firstIndex { $0 >= bytes.count / 2 } ?? count - 1
+        var second = self
+        second.forgetCopy()
+        second.removeFirst(kept)
+        second.firstSequence += UInt64(kept)
+        (bytes, offsets) = (Array(bytes[..<offset(at: kept)]), Array(offsets[..<kept]))
+        if kept < storedCount { forgetCopy() }
+        return second
+    }
+
+    private mutating func removeFirst(_ count: Int) {
+        let start = offset(at: count)
+        (bytes, offsets) = (Array(bytes[start...]), offsets[count...].map { $0 - UInt32(start) })
+    }
+
+    /// Replaces the messages before `end` with lost ones, without reading them.
+    mutating func giveUp(before end: UInt64, in room: UniqueID) {
+        var block = HistoryBlock(firstSequence: firstSequence, at: firstStamp)
+        for sequence in firstSequence..<end {
+            block.append(.lost(sequence, in: room), at: lastStamp)
+        }
+        for sequence in end..<endSequence { block.append(message(sequence), at: lastStamp) }
+        block.changeBytes = changeBytes
+        self = block
     }
 
     // MARK: Packs
 
     /// The copy that the node must now write. Nothing may be evicted.
-    ///
-    /// Room, first message and count determine the content, up to erasures, which shorten it.
     mutating func store(in room: UniqueID) -> DataBlock {
+        let block = copy(ofFirst: count, in: room)
+        (stored, storedCount) = (block.name, UInt16(count))
+        return block
+    }
+
+    /// The copy with this name, which any member may have written, if the block is in memory and
+    /// still begins with it.
+    func copy(named name: BlockName, in room: UniqueID) -> DataBlock? {
+        guard evictedCount == 0 else { return nil }
+        let block = copy(ofFirst: offsets.count { $0 < name.length }, in: room)
+        return block.name == name ? block : nil
+    }
+
+    /// Room, first message, count and revisions determine the content, up to the erasures of
+    /// `MessageChanges`, which shorten it.
+    private func copy(ofFirst count: Int, in room: UniqueID) -> DataBlock {
         var key = Digest()
         for part in [room.high, room.low, History.numberInEpoch(of: firstSequence), UInt64(count)] {
             key.combine(part)
         }
-        let block = DataBlock(key: key.value, bytes: bytes)
-        stored = block.name
-        return block
+        var reader = ByteReader(bytes)
+        for offset in offsets[..<count] {
+            try? reader.skip(Int(offset) + 24 - reader.offset)
+            if let revision = try? reader.revisionOfRecord() { key.combine(revision) }
+        }
+        let content = count == offsets.count ? bytes : Array(bytes[..<offset(at: count)])
+        return DataBlock(key: key.value, bytes: content)
     }
 
-    /// Frees the messages, if `name` is their copy.
+    /// Frees the messages of the copy, if that has this name.
     mutating func evict(_ name: BlockName) {
         guard stored == name, evictedCount == 0 else { return }
-        (evictedCount, bytes, offsets) = (UInt32(offsets.count), [], [])
+        removeFirst(Int(storedCount))
+        evictedCount = storedCount
     }
 
     /// Takes the evicted messages from their copy. Ignores any other block.
@@ -159,24 +202,22 @@ struct HistoryBlock: Equatable, Sendable {
         guard stored == block.name, evictedCount > 0,
             let loaded = try? Self.offsets(in: block.bytes, count: Int(evictedCount))
         else { return }
-        if !offsets.isEmpty { stored = nil }
         offsets = loaded + offsets.map { $0 + UInt32(block.bytes.count) }
         (bytes, evictedCount) = (bytes.isEmpty ? block.bytes : block.bytes + bytes, 0)
     }
 
-    mutating func forgetCopy() { if evictedCount == 0 { stored = nil } }
+    mutating func forgetCopy() { if evictedCount == 0 { (stored, storedCount) = (nil, 0) } }
 
     // MARK: Snapshots
 
     /// A block with a copy begins with 0 and the number of messages in the copy, which it omits.
     func encode(into writer: inout SnapshotWriter) {
-        let storedCount = stored == nil ? 0 : evictedCount > 0 ? Int(evictedCount) : count
         if let stored {
             writer.item { $0.write(kind: 0, UInt64(storedCount)) }
             writer.refer(to: stored)
         }
-        writer.item { $0.write(fields: UInt64(count - storedCount), firstStamp, lastStamp) }
-        writer.block(storedCount == count ? [] : bytes)
+        writer.item { $0.write(fields: UInt64(count - Int(storedCount)), firstStamp, lastStamp) }
+        writer.block(tailLength == bytes.count ? bytes : Array(bytes.suffix(tailLength)))
     }
 
     init(firstSequence: UInt64, reading reader: inout SnapshotReader) throws(DecodeError) {
@@ -186,7 +227,9 @@ struct HistoryBlock: Equatable, Sendable {
             let name = try reader.blockName()
             let storedCount = try reader.stream.count(limit: name.length / Self.minMessageBytes)
             guard storedCount > 0 else { throw .malformed }
-            (stored, evictedCount) = (name, UInt32(storedCount))
+            (stored, self.storedCount, evictedCount) = (
+                name, UInt16(storedCount), UInt16(storedCount)
+            )
             count = try reader.stream.count(limit: maxCount)
         }
         self.firstSequence = firstSequence

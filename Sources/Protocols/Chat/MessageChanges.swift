@@ -32,7 +32,8 @@ extension MessageChange {
     }
 }
 
-/// The latest change of each changed message in a history, indexed by number and by revision.
+/// The latest changes of messages from before `History.changesInBlocksSince`, indexed by number and
+/// by revision. The blocks have these messages without their text.
 ///
 /// The numbers have no epoch, so a restore from a backup does not affect them.
 struct MessageChanges: Equatable, Sendable {
@@ -49,12 +50,19 @@ struct MessageChanges: Equatable, Sendable {
         return change.byteCount - (previous?.byteCount ?? 0)
     }
 
-    /// Forgets the changes of messages that the history has dropped.
-    mutating func removeAll(below number: UInt64) {
-        while let (first, change) = byNumber.first, first < number {
-            byNumber[first] = nil
+    func byteCount(of numbers: Range<UInt64>) -> Int {
+        changes(of: numbers).reduce(0) { $0 + $1.value.byteCount }
+    }
+
+    mutating func remove(numbers: Range<UInt64>) {
+        for (number, change) in changes(of: numbers) {
+            byNumber[number] = nil
             byRevision[change.revision] = nil
         }
+    }
+
+    private func changes(of numbers: Range<UInt64>) -> [(key: UInt64, value: MessageChange)] {
+        byNumber.elements(from: numbers.lowerBound).prefix { $0.key < numbers.upperBound }
     }
 
     /// Brings consecutive messages up to date.

@@ -9,10 +9,13 @@ struct RoomSupplement: Sendable {
         case change, privacy, user, readPosition
         case role = 12
         case closure
+        /// Follows the changes.
+        case revisionPage
     }
 
     private var revision: UInt64
     private var changes: OrderedMap<UInt64, MessageChange>.Iterator
+    private var revisionPages: OrderedMap<UInt64, [UInt8]>.Iterator
     private var isPrivate: Bool
     private var users: OrderedMap<TextKey, Nothing>.Iterator?
     private var readPositions: OrderedMap<TextKey, UInt64>.Iterator
@@ -22,6 +25,7 @@ struct RoomSupplement: Sendable {
     init(_ room: Room) {
         revision = room.history.revision
         changes = room.history.changes.byNumber.makeIterator()
+        revisionPages = room.history.revisions.pages.makeIterator()
         isPrivate = room.isPrivate
         users = room.users?.makeIterator()
         readPositions = room.readPositions.makeIterator()
@@ -36,6 +40,8 @@ struct RoomSupplement: Sendable {
             revision = 0
         } else if let (number, change) = changes.next() {
             writer.item { $0.write(kind: Part.change.rawValue, number, change) }
+        } else if let (_, page) = revisionPages.next() {
+            writer.item { $0.write(kind: Part.revisionPage.rawValue, page) }
         } else if isPrivate {
             writer.item { $0.write(kind: Part.privacy.rawValue) }
             isPrivate = false
@@ -71,6 +77,9 @@ extension Rooms {
         case .change:
             let (number, stored) = (try reader.number(), try MessageChange(from: &reader))
             isValid = change(id) { $0.history.restore(stored, of: number) }
+        case .revisionPage:
+            let page = try reader.byteString()
+            isValid = change(id) { $0.history.restore(revisionPage: page) }
         case .privacy: return makePrivate(id)
         case .user:
             let user = TextKey(try reader.string())
@@ -103,7 +112,7 @@ extension Room {
             return false
         }
         switch part {
-        case .revision, .change, .privacy: return !isPrivate && readPositions.isEmpty
+        case .revision, .change, .revisionPage, .privacy: return !isPrivate && readPositions.isEmpty
         case .user: return isPrivate && readPositions.isEmpty
         case .readPosition, .role, .closure: return true
         }

@@ -70,7 +70,9 @@ public struct Room: Equatable, Sendable {
     }
 
     /// Estimated memory use of what `Rooms.change` may change.
-    var contentBytes: Int { history.byteCount + keys.byteCount + userBytes }
+    var contentBytes: Int {
+        history.byteCount + history.revisions.byteCount + keys.byteCount + userBytes
+    }
 
     /// Zero for a mirror, whose blocks cannot be evicted.
     var blockSizes: BlockSizes { host == nil ? history.blockSizes : BlockSizes() }

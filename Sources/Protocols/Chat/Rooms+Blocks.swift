@@ -69,10 +69,10 @@ extension Rooms {
         }
     }
 
-    /// Nil also if the message was appended to an evicted block, and so is not in its copy.
+    /// Nil also if the message is in the tail of its block.
     private func blockOfLastMessage(in id: UniqueID) -> BlockReference? {
         guard let block = table.read(id, { $0.history.blocks.last }) ?? nil,
-            block.evictedCount == 0 || block.bytes.isEmpty
+            block.tailLength == 0
         else { return nil }
         return block.reference(in: id)
     }
@@ -96,7 +96,10 @@ extension Rooms {
             case .publish(_, _, let id):
                 return original(of: id, by: command.requester.user ?? "", in: room)
             case .edit(let number, _), .deleteMessage(let number):
-                let sequence = table.read(room) { $0.history.resolving(number) }
+                // The same entry may first append the message, and its block may then split.
+                let sequence = table.read(room) {
+                    min($0.history.resolving(number), $0.history.lastSequence)
+                }
                 return sequence.map { blocks(of: room, holding: [$0]) } ?? []
             case .create, .deleteRoom, .markRead, .addUser, .removeUser, .setRole, .setClosed:
                 return []
@@ -114,13 +117,54 @@ extension Rooms {
 
     /// False also for a block that has changed or is gone.
     package func isEvicted(_ reference: BlockReference) -> Bool {
-        guard let id = reference.room else { return false }
-        let isEvicted = table.read(id) { room -> Bool in
-            guard room.history.contains(reference.number) else { return false }
-            let block = room.history.blocks[room.history.blockIndex(of: reference.number)]
-            return block.stored == reference.name && block.evictedCount > 0
+        guard let block = block(reference.room, reference.number) else { return false }
+        return block.stored == reference.name && block.evictedCount > 0
+    }
+
+    // MARK: Damage
+
+    /// The messages in a copy; nil if the block has changed or is gone.
+    package func sequences(in reference: BlockReference) -> Range<UInt64>? {
+        guard let block = block(reference.room, reference.number), block.stored == reference.name
+        else { return nil }
+        return block.firstSequence..<block.firstSequence + UInt64(block.storedCount)
+    }
+
+    /// Makes any member's copy from this node's block, which must be loaded. Nil if it has changed.
+    package func copy(of reference: BlockReference) -> DataBlock? {
+        reference.room.flatMap { block($0, reference.number)?.copy(named: reference.name, in: $0) }
+    }
+
+    /// The stored block that `giveUp` reads, if this node's copy extends beyond the range.
+    package func blocks(readByGivingUp range: Range<UInt64>, in room: UniqueID) -> [BlockReference]
+    {
+        blocks(of: room, holding: range.prefix(1)).filter {
+            $0.number == range.lowerBound && sequences(in: $0)?.contains(range.upperBound) == true
         }
-        return isEvicted == true
+    }
+
+    /// Replaces the first messages of a block with lost ones, and returns their number. Unlike the
+    /// other changes here, all members must apply it.
+    package mutating func giveUp(
+        _ range: Range<UInt64>, in room: UniqueID, _ entry: inout AppliedEntry
+    ) -> Int {
+        let isLost = change(room) {
+            $0.host == nil && $0.history.giveUp(range, in: room, limits: entry.limits)
+        }
+        guard isLost == true else { return 0 }
+        entry.work += range.count
+        // Nobody can delete these messages any more, so what is left of them must leave the disks.
+        countErasure(entry)
+        return range.count
+    }
+
+    private func block(_ room: UniqueID?, _ sequence: UInt64) -> HistoryBlock? {
+        guard let room else { return nil }
+        let block = table.read(room) { room in
+            room.history.contains(sequence)
+                ? room.history.blocks[room.history.blockIndex(of: sequence)] : nil
+        }
+        return block ?? nil
     }
 
     // MARK: Moving
@@ -157,7 +201,7 @@ extension Rooms {
 
     /// Visits the next rooms, and gives a copy to about `maxBytes` of the blocks that are cold.
     ///
-    /// - Parameter isCold: Gets the time of a block's last message, and whether it is closed.
+    /// - Parameter isCold: Gets the time of a block's last message or edit, and whether it is closed.
     package mutating func sweep(
         _ sweep: inout BlockSweep, maxBytes: Int, isCold: (ClusterTime, Bool) -> Bool
     ) -> BlockSweep.Found {
@@ -165,30 +209,36 @@ extension Rooms {
         var unstored: [(room: UniqueID, sequence: UInt64)] = []
         // In units of about 10 ns.
         var (work, bytes) = (0, 0)
-        let start = exchange(&sweep, with: BlockSweep())
+        let start = sweep
+        (sweep.room, sweep.sequence) = (.minimum, 0)
         walk: for (id, room) in table.elements(from: start.room) {
             let blocks = room.blockSizes.resident > 0 ? room.history.blocks : []
             let first = id == start.room ? room.history.blockIndex(of: start.sequence) : 0
-            for block in blocks.dropFirst(first) {
+            let isOnlyLast = blocks.last?.bytes.count == room.blockSizes.resident
+            for block in blocks.dropFirst(max(first, isOnlyLast ? blocks.count - 1 : 0)) {
                 guard work < 50_000, bytes < max(maxBytes, 1) else {
                     (sweep.room, sweep.sequence, found.isLast) = (id, block.firstSequence, false)
                     break walk
                 }
                 work += 2
+                let isClosed = block.endSequence <= room.history.lastSequence
                 guard !block.bytes.isEmpty,
-                    isCold(block.lastStamp, block.endSequence <= room.history.lastSequence)
+                    isCold(max(block.lastStamp, block.lastEdit.time), isClosed)
                 else { continue }
                 work += 100
-                let reference = block.reference(in: id)
-                if let reference, block.evictedCount == 0 {
-                    found.evictable.append(reference)
-                } else if maxBytes > 0 {
+                let (reference, tail) = (block.reference(in: id), block.tailLength)
+                let isShort = !isClosed && tail < block.length / 8
+                if isShort { found.shortTailBytes += tail }
+                let isDue = reference == nil || tail > 0 && start.tails >= (isShort ? .all : .long)
+                if isDue, maxBytes > 0 {
                     bytes += block.length
-                    if let reference {
+                    if let reference, block.evictedCount > 0 {
                         found.split.append(reference)
                     } else {
                         unstored.append((id, block.firstSequence))
                     }
+                } else if let reference, block.evictedCount == 0 {
+                    found.evictable.append(reference)
                 }
             }
             work += 20

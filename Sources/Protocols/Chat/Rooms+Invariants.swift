@@ -97,6 +97,12 @@ extension History {
                 change.revision <= revision && changes.byRevision[change.revision] == number)
             changeBytes -= change.byteCount
         }
+        for item in revisions.items(after: 0) {
+            let sequence = History.origin(of: lastSequence) + item.number
+            check(
+                "the index has only the latest revisions of kept messages",
+                isEvicted(sequence) || self[sequence]?.revision == item.revision)
+        }
         check("a message has one revision", changes.byRevision.count == changes.byNumber.count)
         check(
             "the sizes of a history add up",

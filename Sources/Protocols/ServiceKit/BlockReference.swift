@@ -20,12 +20,24 @@ package struct BlockSweep: Equatable, Sendable {
         package var evictable: [BlockReference] = []
         /// Blocks that have grown since they were evicted, and must be loaded to be written again.
         package var split: [BlockReference] = []
+        /// The size of the tails that are not `long`.
+        package var shortTailBytes = 0
         /// The next slice begins with the first room.
         package var isLast = true
 
         package init() {}
     }
 
+    /// Which blocks are written again because they have a *tail*: messages that their copy lacks.
+    package enum Tails: Comparable, Sendable {
+        case never
+        /// Closed blocks, and those of which the tail is an eighth. So each byte of a slow room is
+        /// written about nine times at most.
+        case long
+        case all
+    }
+
+    package var tails = Tails.long
     package var room = UniqueID(high: 0, low: 0)
     package var sequence: UInt64 = 0
     /// The next block of the `PayloadStore`, once the rooms are done.

@@ -3,15 +3,35 @@
 /// Messages are dropped in blocks: the oldest block goes once the others reach the count or the
 /// size limit, or once its newest message is too old.
 struct HistoryModel: Sendable {
-    private struct Block: Sendable {
-        var count = 0
-        var encodedBytes = 0
-        /// The size of its messages that were edited or deleted. They are stored separately.
+    private struct Message: Sendable {
+        var encodedBytes: Int
+        /// The size of a change before version 19, which is stored separately.
         var changedBytes = 0
+        /// It was changed in a later version.
+        var isIndexed = false
+    }
+
+    private struct Block: Sendable {
+        var messages: [Message] = []
         let firstStamp: ClusterTime
         var lastStamp: ClusterTime
 
-        var byteCount: Int { 128 + encodedBytes + changedBytes + 4 * count }
+        var count: Int { messages.count }
+        var encodedBytes: Int { messages.reduce(0) { $0 + $1.encodedBytes } }
+        var byteCount: Int { messages.reduce(128) { $0 + $1.encodedBytes + $1.changedBytes + 4 } }
+
+        /// Halves it until no part with several messages exceeds the limit.
+        func parts(limit: Int) -> [Block] {
+            let total = encodedBytes
+            guard total > limit, count > 1 else { return [self] }
+            var (first, second, bytes) = (self, self, 0)
+            first.messages = []
+            while bytes < total / 2, second.count > 1 {
+                bytes += second.messages[0].encodedBytes
+                first.messages.append(second.messages.removeFirst())
+            }
+            return first.parts(limit: limit) + second.parts(limit: limit)
+        }
     }
 
     private var blocks: [Block] = []
@@ -19,6 +39,8 @@ struct HistoryModel: Sendable {
     private(set) var last: UInt64
     private(set) var count = 0
     private(set) var byteCount = 0
+    /// The size of the index of revisions, which counts toward no limit of the history.
+    private(set) var indexBytes = 0
 
     init(after last: UInt64 = 0) { self.last = last }
 
@@ -41,8 +63,8 @@ struct HistoryModel: Sendable {
             byteCount -= block.byteCount
         }
         // An ID, a time, the user and the payload.
-        block.encodedBytes += 24 + Self.encodedSize(user) + Self.encodedPayload(of: message)
-        block.count += 1
+        block.messages.append(
+            Message(encodedBytes: 24 + Self.encodedSize(user) + Self.encodedPayload(of: message)))
         block.lastStamp = stamp
         blocks.append(block)
         byteCount += block.byteCount
@@ -56,24 +78,55 @@ struct HistoryModel: Sendable {
         }
     }
 
-    /// The first change of a message leaves an empty text in its block.
-    mutating func replace(_ old: ChatMessage, with new: ChatMessage) {
-        func size(_ changed: ChatMessage) -> Int {
-            96 + (changed.isDeleted ? 0 : changed.content.utf8.count + (changed.data?.count ?? 0))
+    /// Before version 19, a change leaves an empty text in its block.
+    mutating func replace(with new: ChatMessage, version: UInt32, _ limits: StateLimits) {
+        let head = 24 + Self.encodedSize(new.user.utf8.count)
+        let content = new.isDeleted ? 0 : new.content.utf8.count
+        var message = Message(
+            encodedBytes: head + 1, changedBytes: 96 + content + (new.data?.count ?? 0))
+        if version >= 19 {
+            // A marker, the revision, the content, and the optional data and time.
+            let revision = Self.encodedSize(Int(new.revision)) - Int(new.revision)
+            let optional =
+                (new.data.map { Self.encodedSize($0.count) } ?? 0) + (new.isDeleted ? 0 : 8)
+            message = Message(
+                encodedBytes: head + 4 + revision + Self.encodedSize(content) + optional,
+                isIndexed: true)
         }
-        var (block, end) = (0, first + UInt64(blocks[0].count))
-        while end <= old.sequence {
+        replace(
+            new.sequence..<new.sequence + 1, with: message, splitting: version >= 19 ? limits : nil)
+    }
+
+    /// Returns false unless a block begins with the range.
+    mutating func giveUp(_ range: Range<UInt64>, _ limits: StateLimits) -> Bool {
+        guard !range.isEmpty, range.lowerBound >= first, range.upperBound <= last + 1,
+            case (let block, 0) = position(of: range.lowerBound), range.count <= blocks[block].count
+        else { return false }
+        replace(range, with: Message(encodedBytes: 31), splitting: limits)
+        return true
+    }
+
+    private mutating func replace(
+        _ range: Range<UInt64>, with message: Message, splitting limits: StateLimits?
+    ) {
+        let (index, start) = position(of: range.lowerBound)
+        var block = blocks[index]
+        for offset in start..<start + range.count {
+            indexBytes += (message.isIndexed ? 6 : 0) - (block.messages[offset].isIndexed ? 6 : 0)
+            block.messages[offset] = message
+        }
+        let parts = block.parts(limit: limits.map { $0.historyBlockBytes * 3 / 2 } ?? .max)
+        byteCount += parts.reduce(0) { $0 + $1.byteCount } - blocks[index].byteCount
+        blocks.replaceSubrange(index...index, with: parts)
+    }
+
+    private func position(of sequence: UInt64) -> (block: Int, offset: Int) {
+        var (block, offset) = (0, Int(sequence - first))
+        while offset >= blocks[block].count {
+            offset -= blocks[block].count
             block += 1
-            end += UInt64(blocks[block].count)
         }
-        byteCount -= blocks[block].byteCount
-        if old.revision == 0 {
-            blocks[block].encodedBytes -= Self.encodedPayload(of: old) - 1
-        } else {
-            blocks[block].changedBytes -= size(old)
-        }
-        blocks[block].changedBytes += size(new)
-        byteCount += blocks[block].byteCount
+        return (block, offset)
     }
 
     func hasExpired(at stamp: ClusterTime, age: Interval) -> Bool {
@@ -83,6 +136,7 @@ struct HistoryModel: Sendable {
     mutating func dropOldest() {
         let block = blocks.removeFirst()
         count -= block.count
+        indexBytes -= 6 * block.messages.count { $0.isIndexed }
         byteCount -= block.byteCount
     }
 

@@ -123,7 +123,7 @@ extension RoomModel {
                 (new.content, new.data, new.editedAt, new.isDeleted) = ("[deleted]", nil, nil, true)
             }
             self[number].revision = new.revision
-            self[number].history.replace(old, with: new)
+            self[number].history.replace(with: new, version: version, limits)
             records[number].revisions.append(new)
             replaced.append(old)
             notify(number, .messageChanged(room: records[number].id, new))

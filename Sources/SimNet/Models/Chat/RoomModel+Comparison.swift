@@ -123,6 +123,7 @@ extension RoomModel {
         for user in self[number].users ?? [] { bytes += 96 + user.text.utf8.count }
         for user in self[number].roles.keys { bytes += 48 + user.text.utf8.count }
         for user in self[number].readPositions.keys { bytes += 48 + user.text.utf8.count }
+        bytes += self[number].history.indexBytes
         return bytes + self[number].history.byteCount + records[number].messageIDs.byteCount
     }
 

@@ -1,0 +1,48 @@
+// The form of a message in a `HistoryBlock`:
+//
+//     plain       ID, time,                  user, content
+//     with data   ID, time, 01 FF,           user, content, data
+//     changed     ID, time, 01 FE, revision, user, content, data?, time of the edit?
+//
+// No user's name begins like a marker, which is not UTF-8. A changed message without the time of an
+// edit is deleted, or lost if its revision is 0.
+extension ChatMessage {
+    @inline(__always)
+    func writeRecord(to writer: inout ByteWriter) {
+        writer.write(fields: id, at)
+        guard !isPlain else { return writer.write(fields: user, content) }
+        if revision == 0, let data {
+            writer.writeExtensionMarker()
+            return writer.write(fields: user, content, data)
+        }
+        writer.bytes += [0x01, 0xFE]
+        writer.write(fields: revision, isLost ? "" : user, isDeleted ? "" : content, data, editedAt)
+    }
+
+    @inline(__always)
+    init(record reader: inout ByteReader, sequence: UInt64) throws(DecodeError) {
+        let (id, at) = (try reader.uniqueID(), try WallTime(from: &reader))
+        let revision = try reader.revisionOfRecord()
+        let hasData = try reader.skipExtensionMarker()
+        self.init(
+            id: id, sequence: sequence, user: try reader.string(), content: try reader.string(),
+            at: at)
+        if hasData { data = try reader.byteString() }
+        guard let revision else { return }
+        let change = MessageChange(
+            revision: revision, content: content, data: try reader.read(),
+            editedAt: try reader.read())
+        change.apply(to: &self)
+        if isLost { (user, content) = (Self.lostContent, Self.lostContent) }
+    }
+}
+
+extension ByteReader {
+    /// Reads what follows the time in the record of a changed message; nil for any other.
+    @inline(__always)
+    mutating func revisionOfRecord() throws(DecodeError) -> UInt64? {
+        guard remaining >= 2, bytes[offset] == 0x01, bytes[offset + 1] == 0xFE else { return nil }
+        try skip(2)
+        return try number()
+    }
+}
