@@ -218,6 +218,11 @@ extension ServiceMessage {
         if case .room(let command)? = command(to: Chat.self) { command } else { nil }
     }
 
+    /// True for an edit or a deletion of a message, judging by the kinds that begin its encoding.
+    package var mayChangeMessage: Bool {
+        service == Chat.number && !isQuery && body.count > 1 && (body[1] == 4 || body[1] == 5)
+    }
+
     /// Nil unless this is the answer to a `RoomCommand` or a `ChatQuery`.
     public var roomAnswer: RoomAnswer? {
         if case .room(let answer)? = answer(of: Chat.self) { answer } else { nil }

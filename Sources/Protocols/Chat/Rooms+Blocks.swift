@@ -96,11 +96,7 @@ extension Rooms {
             case .publish(_, _, let id):
                 return original(of: id, by: command.requester.user ?? "", in: room)
             case .edit(let number, _), .deleteMessage(let number):
-                // The same entry may first append the message, and its block may then split.
-                let sequence = table.read(room) {
-                    min($0.history.resolving(number), $0.history.lastSequence)
-                }
-                return sequence.map { blocks(of: room, holding: [$0]) } ?? []
+                return blocks(of: room, changedWith: number)
             case .create, .deleteRoom, .markRead, .addUser, .removeUser, .setRole, .setClosed:
                 return []
             }
@@ -108,6 +104,15 @@ extension Rooms {
             .setHistoryLimits, .federation, .joinAsModerator:
             return []
         }
+    }
+
+    /// The stored block that an edit or deletion needs. For a message that the same entry may append
+    /// first, that is the last one, because it may split.
+    package func blocks(of room: UniqueID, changedWith number: UInt64) -> [BlockReference] {
+        let sequence = table.read(room) {
+            min($0.history.resolving(number), $0.history.lastSequence)
+        }
+        return sequence.map { blocks(of: room, holding: [$0]) } ?? []
     }
 
     /// All stored blocks. Takes time linear in the state.

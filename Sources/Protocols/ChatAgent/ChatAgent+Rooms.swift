@@ -20,7 +20,9 @@ extension ChatAgent {
             preconditionFailure("\(request) is not a room command")
         }
         let message = ServiceMessage.room(key, node.resolve(command, for: key, from: connection))
-        roomCommands[node.submit(.service(message))] =
+        var info = RequestInfo()
+        info.changedBlocks = node.changedBlocks(of: .chat(request))
+        roomCommands[node.submit(.service(message), info)] =
             RoomRequest(connection: connection, request: request)
     }
 

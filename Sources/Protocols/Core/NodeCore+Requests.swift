@@ -14,7 +14,8 @@ extension NodeCore {
             PendingCommand(
                 client: client, operation: operation, caller: caller, numbering: numbering,
                 maxWait: info.maxWait, grants: isRetryable ? [] : info.grants,
-                claims: info.claims, work: info.work, endsWait: endsWait,
+                claims: info.claims, work: info.work, rewriteBytes: info.changedBlocks.totalLength,
+                endsWait: endsWait,
                 deadline: now + configuration.limits.requestTimeout))
         propose(number)
         return number

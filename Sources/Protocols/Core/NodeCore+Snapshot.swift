@@ -31,11 +31,11 @@ extension NodeCore {
     package var isTakingSnapshot: Bool { !encoder.isEmpty || !storage.draft.isEmpty }
 
     /// Starts a snapshot once the log is larger than the last one. Over time, snapshots then write
-    /// at most about twice as much as the log. A purge also needs one.
+    /// at most about twice as much as the log. A purge also needs one, and so do dead blocks.
     package mutating func takeSnapshotIfDue() {
         // This runs after every event, and the first condition is usually false.
         guard
-            maintenance.logBytes >= logBytesPerSnapshot
+            maintenance.logBytes >= logBytesPerSnapshot || isReclaimDue
                 || encodedSnapshot != nil || storage.purge.needsSnapshot && canCoverPurge(),
             !isTakingSnapshot, restoration.isEmpty, raft.canTakeSnapshot
         else { return }

@@ -83,7 +83,8 @@ extension NodeCore {
         {
             blocks.exchange.streamEnd = BlockManifest.streamChunkCount(firstChunk: first)
         }
-        if case .compact = request {
+        if case .compact(_, let kept) = request {
+            onCompaction(keeping: kept)
             // A repair must not bring back erased text that is being freed.
             blocks.damage.repairs.removeAll()
             (disk.deletingUntil, disk.isSnapshotOptional) = (now + .seconds(1), false)
@@ -110,6 +111,7 @@ extension NodeCore {
             return false
         }
         guard maintenance.logBytes <= storage.applyLimit, !isEvictionBehind else { return false }
+        if state.rooms.blockSizes.stored > 0, awaitsRoom(for: entry) { return false }
         return state.rooms.blockSizes.evicted == 0 || !awaitsBlocks(for: entry)
     }
 

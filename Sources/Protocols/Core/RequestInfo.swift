@@ -30,6 +30,10 @@ public struct RequestInfo: Equatable, Sendable {
     package var size = NodeCore.commandOverhead
     /// The same for the operations before it in its bulk, which are not pending yet.
     package var precedingSize = 0
+    /// The stored blocks that it changes, except those that its bulk has changed before.
+    package var changedBlocks: [BlockName] = []
+    /// The size of those that its bulk has changed before.
+    package var precedingRewriteBytes = 0
     /// The service messages: one, or all commands of a batch.
     package var messages: [ServiceMessage] = []
     /// Those that grant the client something, such as a lock.

@@ -14,6 +14,8 @@ public struct PendingCommand: Equatable, Sendable {
     var claims: EntryClaims?
     /// See `RequestInfo.work`.
     var work = 0
+    /// The size of the stored blocks that it changes.
+    var rewriteBytes = 0
     /// It cancels a command that was waiting.
     package var endsWait = false
     package var deadline: Instant
@@ -66,6 +68,8 @@ package struct Requests: Equatable, Sendable {
     package private(set) var waiting = WaitingCommands()
     /// The total size of `commands`, which excludes `waiting`.
     package private(set) var bytes = 0
+    /// The size of the stored blocks that `commands` change.
+    private(set) var rewriteBytes = 0
     /// The share of each caller.
     private(set) var loads = CallerLoads()
     /// The commands and reads that end a wait. They count as waits, not as new requests: when thousands of waits
@@ -144,6 +148,7 @@ package struct Requests: Equatable, Sendable {
         lastNumber += 1
         commands[lastNumber] = command
         if command.endsWait { endingWaits += 1 }
+        rewriteBytes += command.rewriteBytes
         bytes += command.operation.estimatedSize
         loads.change(
             command.caller, pending: 1, pendingBytes: command.operation.estimatedSize,
@@ -181,6 +186,7 @@ package struct Requests: Equatable, Sendable {
         heldBack.removeValue(forKey: number)
         sessionCommands.removeValue(forKey: number)
         if command.endsWait { endingWaits -= 1 }
+        rewriteBytes -= command.rewriteBytes
         bytes -= command.operation.estimatedSize
         loads.change(
             command.caller, pending: -1, pendingBytes: -command.operation.estimatedSize,

@@ -45,7 +45,7 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case blockEvicted, blockLoaded, blockFetched, blockRepaired, payloadsSealed, answerAwaitedBlocks
     case payloadsEvicted
     // Budgets
-    case workDelayed, diskLimitHit
+    case workDelayed, diskLimitHit, rewriteDelayed, applyAwaitedRoom
 }
 
 /// A set of marks that iterates in declaration order.

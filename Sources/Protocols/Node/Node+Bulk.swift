@@ -80,6 +80,10 @@ extension Node {
         _ candidate: inout Candidate, adding total: inout RequestInfo, from connection: ConnectionID
     ) -> Bulk.Item {
         candidate.info.precedingSize = total.size
+        if !candidate.info.changedBlocks.isEmpty {
+            candidate.info.changedBlocks.removeAll(where: total.changedBlocks.contains)
+            candidate.info.precedingRewriteBytes = total.changedBlocks.totalLength
+        }
         if let requirements = candidate.requirements,
             let error = refusal(of: requirements, candidate.info, from: connection)
         {
@@ -93,6 +97,7 @@ extension Node {
         guard case .service(let operation, _) = candidate.request else {
             preconditionFailure("adapting a request does not change its kind")
         }
+        total.changedBlocks += candidate.info.changedBlocks
         total.work = min(total.work + candidate.info.work, 2 * core.state.limits.workPerEntry)
         if candidate.info.growth != .none { total.size += candidate.info.size }
         if candidate.info.idempotencyKey == nil { total.grants += candidate.info.grants }

@@ -8,14 +8,19 @@ extension Node {
 
     /// Handles a request. One that `authorize` deferred comes back with `isCaughtUp` set.
     mutating func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, isCaughtUp: Bool = false
+        _ request: ClientRequest, from connection: ConnectionID, isCaughtUp: Bool = false,
+        mayDelay: Bool = true
     ) {
         guard core.clients.touch(connection, core.now) else { return }
         if core.configuration.access != .open {
             core.caller = core.clients.access(of: connection)?.callerKey
         }
         defer { core.caller = nil }
-        if case .service(let message, nil) = request, let bulk = message.bulk, !bulk.items.isEmpty {
+        let bulk: Bulk? = if case .service(let message, nil) = request { message.bulk } else { nil }
+        if mayDelay, !isCaughtUp, core.delayRewrite(request, bulk: bulk, from: connection) {
+            return
+        }
+        if let bulk, !bulk.items.isEmpty, case .service(let message, _) = request {
             return onBulk(bulk, in: message, from: connection, isCaughtUp: isCaughtUp)
         }
         var (request, info) = prepare(request)
@@ -57,6 +62,7 @@ extension Node {
     mutating func prepare(_ request: ClientRequest) -> (ClientRequest, RequestInfo) {
         let request = request.adapted(to: core)
         var info = requestInfo(of: request)
+        info.changedBlocks = core.changedBlocks(of: request)
         // This is spent even if the request is refused.
         core.charge(info.messages.count * Work.operation + (info.cost - 1) * Work.page)
         if let caller = core.caller, let key = info.idempotencyKey {
@@ -129,6 +135,10 @@ extension Node {
         if let error = core.diskRefusal(info), !isAnswered(info.idempotencyKey) {
             core.mark(.diskLimitHit)
             return error
+        }
+        if !info.changedBlocks.isEmpty, !core.admitsRewrite(info), !isAnswered(info.idempotencyKey)
+        {
+            return .overloaded
         }
         return agents.refusal(of: request, info, from: connection, &core)
     }

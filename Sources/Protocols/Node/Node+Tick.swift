@@ -48,9 +48,13 @@ extension Node {
         }
     }
 
-    /// Handles the requests that have waited for their caller's budget, with the callers taking
-    /// turns. This follows the applying of entries, which must not be starved.
+    /// Handles the requests that have waited for rewrites, or for their caller's budget, with the
+    /// callers taking turns. This follows the applying of entries, which must not be starved.
     mutating func releaseDelayed() {
+        while let next = core.releaseRewrite() {
+            onRequest(next.request, from: next.connection, mayDelay: false)
+            if core.isReplyBudgetSpent { break }
+        }
         while let (caller, _) = core.budgets.retries.popFirst(through: core.now) {
             var mayContinue = true
             while let (key, next) = core.budgets.first(of: caller) {

@@ -104,9 +104,10 @@ extension NodeCore {
         }
     }
 
-    /// True if requests of the connection's caller wait for its budget.
+    /// True if requests of the connection's caller wait for its budget, or its own for rewrites.
     package mutating func isDelayed(_ connection: ConnectionID) -> Bool {
         clients.access(of: connection).flatMap { budgets.retries.time(of: $0.callerKey) } != nil
+            || blocks.rewrites.isDelayed(connection)
     }
 
     package mutating func refuseOverBudget(_ delayed: WorkBudgets.Delayed) {

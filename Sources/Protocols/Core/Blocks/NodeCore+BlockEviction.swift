@@ -7,6 +7,19 @@ struct NodeBlocks: Equatable, Sendable {
         var references: [BlockReference] = []
     }
 
+    /// One pass of the sweep over all blocks. Sizes are in bytes.
+    struct Lap: Equatable, Sendable {
+        var number = 0
+        var hasWritten = false
+        /// The blocks that it has loaded, which the next lap writes with their tails.
+        var loaded = 0
+        var shortTails = 0
+        /// In the previous lap, short tails took more than half of the cache.
+        var writesAllTails = false
+    }
+
+    var rewrites = BlockRewrites()
+    fileprivate(set) var lap = Lap()
     var loads = BlockLoads()
     var exchange = BlockExchange()
     var damage = BlockDamage()
@@ -72,9 +85,38 @@ extension NodeCore {
     /// cannot cause writes to be refused.
     @inline(__always)
     private var residentLimit: Int {
-        let (limits, resident) = (configuration.limits, state.services.blockSizes.resident)
-        let room = StateLedger.start(limit: limits.stateBytes) - (state.byteCount - resident)
-        return max(min(limits.blockCacheBytes, room), limits.blockCacheBytes / 8)
+        max(
+            min(cacheLimit, StateLedger.start(limit: stateLimit) - bytesOutsideBlocks),
+            cacheLimit / 8)
+    }
+
+    /// Resident blocks also count against the limit that the disks set.
+    @inline(__always)
+    private var cacheLimit: Int {
+        let configured = configuration.limits.blockCacheBytes
+        return min(configured, max(stateLimit / 2, configured / 64))
+    }
+
+    @inline(__always)
+    private var bytesOutsideBlocks: Int { state.byteCount - state.services.blockSizes.resident }
+
+    /// How much one request may load beyond the cache, without causing writes to be refused.
+    var memoryForRewrites: Int {
+        let spare = stateLimit - bytesOutsideBlocks - residentLimit
+        return max(min(cacheLimit / 2, spare / 3), 2 * configuration.state.historyBlockBytes)
+    }
+
+    @inline(__always)
+    func exceedsCache(besides bytes: Int) -> Bool {
+        state.services.blockSizes.resident - bytes > residentLimit + cacheLimit / 8
+    }
+
+    /// True while the cache is exceeded and the sweep has not reached that lap.
+    mutating func awaitsEviction(besides bytes: Int, untilLap lap: Int) -> Bool {
+        guard blocks.lap.number < lap, exceedsCache(besides: bytes) else { return false }
+        blocks.pausedUntil = .zero
+        if blocks.writes.isEmpty { maintenance.scheduleResume(now + .milliseconds(1)) }
+        return true
     }
 
     private mutating func evictBlocks(isTick: Bool) {
@@ -96,24 +138,36 @@ extension NodeCore {
         let maxBytes = min(NodeBlocks.sliceBytes, roomForBlocks)
         let (stamp, idleTime) = (state.stamp, configuration.limits.blockIdleTime)
         let laps = blocks.laps
+        blocks.sweep.tails =
+            !hasRoomToRewriteBlocks ? .never : blocks.lap.writesAllTails ? .all : .long
         let found = state.services.sweep(&blocks.sweep, maxBytes: maxBytes) { last, isClosed in
             stamp - last >= idleTime || laps.map { isClosed || $0 >= 2 } == true
         }
         evict(found.evictable, isFirst: false)
-        if hasRoomToRewriteBlocks { _ = awaits(found.split, for: .sweep) }
-        if found.isLast, let laps {
-            // The first lap began in the middle, so the second one has seen all closed blocks.
-            let written = found.written.map(\.block.name).totalLength
-            let isEnough =
-                laps == 1 && state.services.blockSizes.resident - written <= residentLimit
-            blocks.laps = isEnough ? nil : min(laps + 1, 4)
-            // What is left is in use.
-            if laps >= 4, found.written.isEmpty { blocks.pausedUntil = blocks.sweepAt }
+        if blocks.lap.loaded <= cacheLimit / 8, awaits(found.split, for: .sweep) {
+            blocks.lap.loaded += found.split.map(\.name).totalLength
         }
+        let written = found.written.map(\.block.name).totalLength
+        didStoreBlocks(bytes: written)
+        blocks.lap.shortTails += found.shortTailBytes
+        if written > 0 { blocks.lap.hasWritten = true }
+        if found.isLast { finishLap(writing: written) }
         guard !found.written.isEmpty else { return }
         let (references, copies) = (found.written.map(\.reference), found.written.map(\.block))
         blocks.writes.append(NodeBlocks.Write(names: copies.map(\.name), references: references))
         emit(.storage(.blocks(.write(copies, usedAt: state.applied.index, damaged: false))))
+    }
+
+    private mutating func finishLap(writing bytes: Int) {
+        let lap = blocks.lap
+        blocks.lap = NodeBlocks.Lap(
+            number: lap.number + 1, writesAllTails: lap.shortTails > residentLimit / 2)
+        guard let laps = blocks.laps else { return }
+        // The first lap began in the middle, so the second one has seen all closed blocks.
+        let isEnough = laps == 1 && state.services.blockSizes.resident - bytes <= residentLimit
+        blocks.laps = isEnough ? nil : min(laps + 1, 4)
+        // What is left is in use.
+        if laps >= 4, !lap.hasWritten { blocks.pausedUntil = blocks.sweepAt }
     }
 
     /// Only the first eviction of a block is credited, because loading it is not charged.

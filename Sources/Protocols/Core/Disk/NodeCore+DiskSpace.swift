@@ -24,8 +24,9 @@ package struct DiskSpace: Equatable, Sendable {
     /// The size of the entries and of the leader's snapshots that were written since the last
     /// compaction for space; at first, unknown.
     var writtenBytes = DiskUsage.maxBytes
-    /// The size of the state's blocks in packs, at the last measurement.
+    /// The size of the state's blocks in packs at the last measurement, and of those written since.
     fileprivate var blockBytes = 0
+    var dead = DeadBlocks()
     /// The files of the last compaction may still take space until then.
     var deletingUntil = Instant.zero
     /// The local snapshot in progress is no purge, so it may free nothing: followers may still need
@@ -71,6 +72,7 @@ extension NodeCore {
         let room = budget.without(blockBytes: blockBytes).room(imageBytes: imageBytes)
         // Blocks that the state has dropped are garbage, like old entries.
         disk.writtenBytes += max(exchange(&disk.blockBytes, with: blockBytes) - blockBytes, 0)
+        updateDeadBlocks(usage, budget)
         let isCramped = budget.isLogShort && !isCompacting
         disk.crampedAt = isCramped ? disk.crampedAt ?? now : nil
         let needed = footprint(besides: usage.free >= usage.logBallast / 4 ? evictableBytes : 0)
@@ -86,8 +88,14 @@ extension NodeCore {
         for peer in peering.accepted { sendDiskBudget(to: peer) }
     }
 
+    /// The state has given copies of this size to its blocks.
+    mutating func didStoreBlocks(bytes: Int) {
+        disk.blockBytes += bytes
+        disk.dead.packedBytes += bytes
+    }
+
     /// The other voters could go on without this node.
-    private var hasHealthyPeers: Bool {
+    var hasHealthyPeers: Bool {
         let healthy = state.members.count {
             peering.accepts($0.id) && disk.reports[$0.id]?.budget.isOverrun == false
         }
@@ -227,13 +235,26 @@ extension NodeCore {
         return pending + info.precedingSize + info.size > allowance ? .overloaded : nil
     }
 
+    /// How much of their stored blocks this node's commands in flight may change: within the `window`,
+    /// the members keep room for other callers' writes, and within the `total`, for a snapshot.
+    var rewriteRoom: (window: Int, total: Int) {
+        let unmeasured = max(disk.blockBytes - blockBytes, 0)
+        return (
+            (disk.limits.logForGrowth - unmeasured) / 2 / max(state.members.count, 1),
+            2 * min(disk.limits.log, DiskUsage.maxBytes) - unmeasured
+        )
+    }
+
+    /// Like `DiskBudget.logRoom`, for the current state.
+    @inline(__always)
+    var localLogRoom: Int { disk.usage.map(logRoom) ?? .max }
+
     /// How much may be added to the packs now. Blocks may take the space for the next snapshot: an
     /// eviction makes that smaller by as much, and a leader's snapshot replaces it.
     var roomForBlocks: Int {
         guard let usage = disk.usage else { return .max }
-        let isWriting = isTakingSnapshot || encodedSnapshot != nil || !raft.canTakeSnapshot
         let packIndex = usage.files / 1_024
-        let kept = usage.logBallast + packIndex + (isWriting ? nextSnapshotBytes : 0)
+        let kept = usage.logBallast + packIndex + (isWritingSnapshot ? nextSnapshotBytes : 0)
         return (usage.available - kept) / 2 - blocks.writes.flatMap(\.names).totalLength
     }
 
@@ -243,26 +264,31 @@ extension NodeCore {
     // MARK: Compaction
 
     /// False if a snapshot would only take the space that the log needs for deletions.
-    private var hasSpaceForSnapshot: Bool {
+    var hasSpaceForSnapshot: Bool {
         disk.usage.map { $0.available >= nextSnapshotBytes + $0.logBallast / 8 } ?? true
     }
 
     /// The space that the next snapshot takes for good, if it frees only its predecessor.
-    private var snapshotGrowth: Int { max(nextSnapshotBytes - (raft.snapshot?.size ?? 0), 0) }
+    var snapshotGrowth: Int { max(nextSnapshotBytes - (raft.snapshot?.size ?? 0), 0) }
 
-    /// Only a purge is sure to free the older files, so any other snapshot must leave space for one.
+    /// Only a purge or a reclaim is sure to free space, so any other snapshot must leave some for one.
     mutating func mayStartSnapshot() -> Bool {
         guard let usage = disk.usage else { return true }
-        let isPurge = storage.purge.needsSnapshot && canCoverPurge()
+        let freesSpace = storage.purge.needsSnapshot && canCoverPurge() || isReclaimDue
         let fits =
-            isPurge
+            freesSpace
             ? hasSpaceForSnapshot : usage.available >= 2 * (nextSnapshotBytes + usage.logBallast)
-        disk.isSnapshotOptional = fits && !isPurge
+        disk.isSnapshotOptional = fits && !freesSpace
+        if fits { disk.dead.coveredBytes = deadBlockBytes }
         return fits
     }
 
-    private var isCompacting: Bool {
+    var isWritingSnapshot: Bool {
         isTakingSnapshot || encodedSnapshot != nil || !raft.canTakeSnapshot
+    }
+
+    private var isCompacting: Bool {
+        isWritingSnapshot
             || storage.purge.needsSnapshot && raft.commitIndex > raft.purgeThrough
                 && hasSpaceForSnapshot
                 && state.applied.index < raft.commitIndex
