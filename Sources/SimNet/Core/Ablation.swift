@@ -44,7 +44,10 @@ extension Fault {
         ("restarts", [.crash, .crashMidStep, .crashOfAll, .drain, .syncFailed, .diskFull]),
         ("slowness", [.pause, .slowNode, .diskSlow, .diskStall]),
         ("unsynced", [.writeLost, .writeTorn, .writeReordered, .directoryLost]),
-        ("damage", [.writeMisdirected, .bitRot, .tailRot, .wiped, .setBack]),
+        (
+            "damage",
+            [.writeMisdirected, .bitRot, .tailRot, .wiped, .setBack, .packDamaged, .blockDestroyed]
+        ),
         ("clocks", [.clockDrift, .wallJump]),
     ]
 }

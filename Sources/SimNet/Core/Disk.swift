@@ -4,6 +4,8 @@
 /// Content is durable after a `sync`, names after a `syncDirectory`. What a crash does to the rest
 /// is random. A process crash loses nothing that reached the kernel. A power loss drops, tears or
 /// reorders unsynced sectors, and reverts unsynced directory changes.
+///
+/// Files take whole pages, and a hole frees only the pages that it covers entirely.
 package struct Disk: Sendable {
     /// The unit that a disk writes atomically.
     static let sectorBytes = 512
@@ -17,8 +19,12 @@ package struct Disk: Sendable {
         var durable: [UInt8]?
         /// A fault changed durable content that recovery must verify.
         var isCorrupted = false
-        /// How many bytes have become holes, which take no space.
-        var holeBytes = 0
+        /// The numbers of the pages that take no space, in ascending order.
+        var holes: [Int] = []
+
+        func isZero(_ range: Range<Int>) -> Bool {
+            range.clamped(to: bytes.indices).allSatisfy { bytes[$0] == 0 }
+        }
     }
 
     /// A directory change that no `syncDirectory` has made durable yet.
@@ -35,36 +41,67 @@ package struct Disk: Sendable {
     }
 
     private var files: [File] = []
-    private var names: [DirectoryEntry] = []
+    private var entries: [DirectoryEntry] = []
     private var durableNames: [DirectoryEntry] = []
     private var changes: [DirectoryChange] = []
     /// Indexes of files that can be reused, because no name refers to them, not even a durable one.
     private var free: [Int] = []
 
-    /// The size of the disk, and the part that other programs use. The driver must ask `hasSpace`.
-    package var capacity = Int.max
+    /// The driver must ask `hasSpace` before it writes.
+    package var capacity: Int
+    package let pageBytes: Int
+    /// The space that other programs use.
     package var foreignBytes = 0
+    /// The space that the driver has preallocated.
+    package var ballastBytes = 0
+    /// The space that the files take. A deleted one counts until its deletion is durable.
+    package private(set) var usedBytes = 0
 
-    package init() {}
-
-    /// A deleted file counts until its deletion is durable.
-    package var usedBytes: Int { files.reduce(0) { $0 + $1.bytes.count - $1.holeBytes } }
-    package var freeBytes: Int { capacity - foreignBytes - usedBytes }
-
-    package func hasSpace(for operation: FileOperation) -> Bool {
-        if case .append(_, let bytes) = operation { bytes.count <= freeBytes } else { true }
+    package init(capacity: Int = .max, pageBytes: Int = 4_096) {
+        (self.capacity, self.pageBytes) = (capacity, pageBytes)
     }
 
+    package var freeBytes: Int { max(capacity - foreignBytes - ballastBytes - usedBytes, 0) }
+
+    package func hasSpace(for operation: FileOperation) -> Bool {
+        guard case .append(let name, let bytes) = operation, bytes.count + pageBytes > freeBytes
+        else { return true }
+        let length = read(name)?.count ?? 0
+        return (pages(length + bytes.count) - pages(length)) * pageBytes <= freeBytes
+    }
+
+    package func allocatedBytes(of name: String) -> Int? {
+        index(of: name).map { allocatedBytes(entries[$0].file) }
+    }
+
+    /// The size of the whole pages of a file that take space, but hold only zeros.
+    package func emptyPageBytes(of name: String) -> Int {
+        guard let file = index(of: name).map({ files[entries[$0].file] }) else { return 0 }
+        var holes = file.holes[...]
+        let count = (0..<file.bytes.count / pageBytes).count { page in
+            let isHole = holes.first == page
+            if isHole { holes.removeFirst() }
+            return !isHole && file.isZero(page * pageBytes..<(page + 1) * pageBytes)
+        }
+        return count * pageBytes
+    }
+
+    private func allocatedBytes(_ number: Int) -> Int {
+        (pages(files[number].bytes.count) - files[number].holes.count) * pageBytes
+    }
+
+    private func pages(_ bytes: Int) -> Int { (bytes + pageBytes - 1) / pageBytes }
+
     /// The names of all files, in order of creation.
-    package var listing: [String] { names.map(\.name) }
+    package var listing: [String] { entries.map(\.name) }
 
     package func read(_ name: String) -> [UInt8]? {
-        index(of: name).map { files[names[$0].file].bytes }
+        index(of: name).map { files[entries[$0].file].bytes }
     }
 
     /// True if a fault changed durable content that recovery must verify.
     package func isCorrupted(_ name: String) -> Bool {
-        index(of: name).map { files[names[$0].file].isCorrupted } ?? false
+        index(of: name).map { files[entries[$0].file].isCorrupted } ?? false
     }
 
     // MARK: Operations
@@ -72,29 +109,29 @@ package struct Disk: Sendable {
     /// Performs one operation as the kernel would.
     package mutating func perform(_ operation: FileOperation) {
         switch operation {
+        case .delete(let name) where isLostPack(name): break
         case .create(let name): create(name)
-        case .append(let name, let bytes):
-            files[file(name)].bytes.append(contentsOf: bytes)
-        case .overwrite(let name, let bytes): overwrite(file(name), bytes)
-        case .truncate(let name, let length): truncate(file(name), to: length)
-        case .punchHole(let name, let range): punchHole(file(name), range)
+        case .append(let name, let bytes): change(name) { $0.append($1, bytes) }
+        case .overwrite(let name, let bytes): change(name) { $0.overwrite($1, bytes) }
+        case .truncate(let name, let length): change(name) { $0.truncate($1, to: length) }
+        case .punchHole(let name, let range): change(name) { $0.punchHole($1, range) }
         case .sync(let name):
             let number = file(name)
             files[number].syncedLength = files[number].bytes.count
             files[number].durable = nil
         case .rename(let from, let to):
             guard let index = index(of: from) else { preconditionFailure("\(from) does not exist") }
-            let number = names[index].file
-            names.remove(at: index)
-            set(to, number, in: &names)
+            let number = entries[index].file
+            entries.remove(at: index)
+            set(to, number, in: &entries)
             changes.append(.rename(from: from, to: to, file: number))
         case .delete(let name):
             guard let index = index(of: name) else { preconditionFailure("\(name) does not exist") }
-            names.remove(at: index)
+            entries.remove(at: index)
             changes.append(.unlink(name))
         case .syncDirectory:
             changes.removeAll(keepingCapacity: true)
-            durableNames = names
+            durableNames = entries
             freeUnlinkedFiles()
         }
     }
@@ -103,13 +140,28 @@ package struct Disk: Sendable {
     package mutating func performPartially(_ operation: FileOperation, from prng: inout Prng) {
         guard case .append(let name, let bytes) = operation, !bytes.isEmpty else { return }
         let count = prng.int(in: 0..<bytes.count)
-        files[file(name)].bytes.append(contentsOf: bytes[..<count])
+        perform(.append(name, Array(bytes[..<count])))
+    }
+
+    /// Keeps `usedBytes` current while `body` changes the file with the given index.
+    private mutating func change(_ name: String, _ body: (inout Disk, Int) -> Void) {
+        let number = file(name)
+        usedBytes -= allocatedBytes(number)
+        body(&self, number)
+        usedBytes += allocatedBytes(number)
+    }
+
+    private mutating func append(_ number: Int, _ bytes: [UInt8]) {
+        if let last = files[number].holes.last, last == files[number].bytes.count / pageBytes {
+            files[number].holes.removeLast()
+        }
+        files[number].bytes.append(contentsOf: bytes)
     }
 
     private mutating func create(_ name: String) {
         let number = free.popLast() ?? files.count
         if number == files.count { files.append(File()) }
-        set(name, number, in: &names)
+        set(name, number, in: &entries)
         changes.append(.link(name, file: number))
     }
 
@@ -123,44 +175,66 @@ package struct Disk: Sendable {
 
     private mutating func punchHole(_ number: Int, _ range: Range<Int>) {
         var bytes = files[number].bytes
-        for offset in range.clamped(to: bytes.indices) where bytes[offset] != 0 {
-            bytes[offset] = 0
-            files[number].holeBytes += 1
-        }
+        let zeroed = range.clamped(to: bytes.indices)
+        bytes.replaceSubrange(zeroed, with: repeatElement(0, count: zeroed.count))
         overwrite(number, bytes)
+        let first = pages(zeroed.lowerBound)
+        let end = max(first, min(range.upperBound / pageBytes, pages(bytes.count)))
+        let old = files[number].holes
+        files[number].holes = old.filter { $0 < first } + (first..<end) + old.filter { $0 >= end }
+    }
+
+    /// Drops the holes that are beyond the end of a file, or have content again.
+    private mutating func updateHoles(_ number: Int) {
+        let (file, size) = (files[number], pageBytes)
+        files[number].holes.removeAll {
+            $0 * size >= file.bytes.count || !file.isZero($0 * size..<($0 + 1) * size)
+        }
     }
 
     private mutating func truncate(_ number: Int, to length: Int) {
-        precondition(length <= files[number].bytes.count, "truncation cannot extend a file")
+        let count = files[number].bytes.count
+        guard length < count else {
+            files[number].holes += pages(count)..<pages(length)
+            return files[number].bytes += repeatElement(0, count: length - count)
+        }
         if length < files[number].syncedLength, files[number].durable == nil {
             files[number].durable = Array(files[number].bytes[..<files[number].syncedLength])
         }
         files[number].bytes.removeLast(files[number].bytes.count - length)
         files[number].syncedLength = min(files[number].syncedLength, length)
+        updateHoles(number)
     }
 
-    private func index(of name: String) -> Int? { names.lastIndex { $0.name == name } }
+    private func index(of name: String) -> Int? { entries.lastIndex { $0.name == name } }
 
-    private func file(_ name: String) -> Int {
+    private func isLostPack(_ name: String) -> Bool {
+        name.utf8.starts(with: "pack-".utf8) && index(of: name) == nil
+    }
+
+    /// Creates a pack that is lost, as the real driver does.
+    private mutating func file(_ name: String) -> Int {
+        if isLostPack(name) { create(name) }
         guard let index = index(of: name) else { preconditionFailure("\(name) does not exist") }
-        return names[index].file
+        return entries[index].file
     }
 
-    private func set(_ name: String, _ file: Int, in names: inout [DirectoryEntry]) {
-        if let index = names.firstIndex(where: { $0.name == name }) {
-            names[index].file = file
+    private func set(_ name: String, _ file: Int, in entries: inout [DirectoryEntry]) {
+        if let index = entries.firstIndex(where: { $0.name == name }) {
+            entries[index].file = file
         } else {
-            names.append(DirectoryEntry(name: name, file: file))
+            entries.append(DirectoryEntry(name: name, file: file))
         }
     }
 
     /// Frees files without a name. Call it only when the names are durable.
     private mutating func freeUnlinkedFiles() {
         free.removeAll(keepingCapacity: true)
-        for number in files.indices where !names.contains(where: { $0.file == number }) {
+        for number in files.indices where !entries.contains(where: { $0.file == number }) {
             files[number] = File()
             free.append(number)
         }
+        usedBytes = files.indices.reduce(0) { $0 + allocatedBytes($1) }
     }
 
     // MARK: Crashes
@@ -198,14 +272,15 @@ package struct Disk: Sendable {
                 files[number].bytes = durable
             }
             if !changes.isEmpty { faults.append(.directoryLost) }
-            names = durableNames
+            entries = durableNames
         }
         for number in files.indices {
             files[number].syncedLength = files[number].bytes.count
             files[number].durable = nil
+            updateHoles(number)
         }
         changes.removeAll()
-        durableNames = names
+        durableNames = entries
         freeUnlinkedFiles()
         return faults
     }
@@ -273,17 +348,31 @@ package struct Disk: Sendable {
                 set(to, file, in: &result)
             }
         }
-        names = result
+        entries = result
     }
 
     // MARK: Corruption
+
+    /// Changes a file behind the back of its writer. No crash undoes that.
+    package mutating func damage(_ name: String, _ body: (inout [UInt8]) -> Void) {
+        change(name) { disk, number in
+            body(&disk.files[number].bytes)
+            disk.updateHoles(number)
+        }
+        perform(.sync(name))
+    }
+
+    /// Allocates all holes, as a copy of the directory does.
+    package mutating func fillHoles() {
+        for name in listing { change(name) { $0.files[$1].holes = [] } }
+    }
 
     /// Flips one bit of a file between `start` and `limit`; false if the file has no byte there.
     package mutating func rot(
         _ name: String, start: Int = 0, below limit: Int, from prng: inout Prng
     ) -> Bool {
         guard let index = index(of: name) else { return false }
-        let number = names[index].file
+        let number = entries[index].file
         let count = min(limit, files[number].bytes.count)
         guard count > start else { return false }
         let offset = prng.int(in: start..<count)
@@ -299,7 +388,7 @@ package struct Disk: Sendable {
         _ bytes: [UInt8], onto name: String, below limit: Int, from prng: inout Prng
     ) -> Bool {
         guard let index = index(of: name) else { return false }
-        let number = names[index].file
+        let number = entries[index].file
         let count = min(limit, files[number].bytes.count)
         guard count > 0, !bytes.isEmpty else { return false }
         let offset = prng.int(in: 0..<count)

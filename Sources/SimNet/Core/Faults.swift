@@ -25,4 +25,6 @@ public enum Fault: UInt8, CaseIterable, Sendable {
     case lateBatch
     // A rare step fails halfway, such as the write of an image or a recovery
     case stepFailed
+    // The packs of one node are damaged; a block is destroyed on all nodes
+    case packDamaged, blockDestroyed
 }

@@ -1,7 +1,7 @@
 /// Identifies the random streams of a world. Each depends only on the seed, so that random choices
 /// in one part of the world do not affect another part.
 package enum Stream {
-    case focus, minimalLimits, failingSteps, storage
+    case focus, minimalLimits, failingSteps, storage, capacities, backups
     case options, undersized, host(Int), ticks(Int), disk(Int), faultDetails(Int)
     case path(Int), link(Int), client(Int), clientLink(Int), load
     case plannedFault(UInt32), fault(Fault), stumbles, finalPhase, afterBranch, presence
@@ -15,6 +15,8 @@ package enum Stream {
             case .minimalLimits: (41, 0)
             case .failingSteps: (42, 0)
             case .storage: (53, 0)
+            case .capacities: (70, 0)
+            case .backups: (71, 0)
             case .undersized: (3, 0)
             case .host(let host): (4, UInt64(host))
             case .ticks(let host): (5, UInt64(host))

@@ -68,8 +68,8 @@ public struct Checkers: Sendable {
     public static let names =
         Checkers().nonServiceCounts.map(\.name) + [
             "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
-            "convergence", "liveness", "endless", "backup", World.leftovers, DiskSpaceFuzzer.name,
-            World.blocks,
+            "convergence", "liveness", "endless", World.backup, World.leftovers, World.diskSpace,
+            World.blocks, World.erasure,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
     func isMuted(_ name: String) -> Bool { muted.contains(name) }

@@ -39,6 +39,11 @@ package struct Host: Sendable {
     /// The fault that hits the next write of the log.
     var nextWriteFault: Fault?
 
+    var filler: DiskFiller?
+    /// Another program or a backup has taken space that the node counted on.
+    var hasLostSpace = false
+    var packs = DamagedPacks()
+
     /// When the node goes down next, a bit in the last synced part of the log flips.
     var hasPendingTailRot = false
     /// A fault damaged the data directory, so the node may refuse to start.
@@ -119,7 +124,15 @@ package struct HostStorage: Sendable {
     var backgroundOperations: [FileOperation] = []
     var isBackgroundBusy = false
     /// Background jobs, in order. The first one is in progress if `isBackgroundBusy`.
-    var backgroundJobs: [BackgroundJob] = []
+    var backgroundJobs: [StorageJob] = []
+    /// Blocks may have been freed since the packs were last checked.
+    var needsPackCheck = false
+    /// The oldest snapshot that the node kept at its last compaction.
+    var oldestKeptSnapshot = LogIndex.zero
+
+    var space = HostSpace()
+    var inspection = StorageInspection()
+    var backup: RunningBackup?
 
     /// Reads in progress. They complete together, and then wait in `completed`.
     var reads: [StorageCompletion] = []
@@ -139,12 +152,7 @@ package struct HostStorage: Sendable {
     }
 
     /// True while a snapshot is being written.
-    var isSavingSnapshot: Bool {
-        switch backgroundJobs.first {
-        case .save?, .finish?, .write?: isBackgroundBusy
-        case .removal?, nil: false
-        }
-    }
+    var isSavingSnapshot: Bool { isBackgroundBusy && backgroundJobs.first?.kind != .removal }
 
     /// The directory was closed cleanly, so recovery detects damage to any byte of the log.
     var isClosed = false
@@ -161,18 +169,4 @@ package struct HostStorage: Sendable {
         logToken = queuedToken
         logEnd = writer!.end
     }
-}
-
-/// Disk work other than writing the log.
-enum BackgroundJob: Sendable {
-    /// Save a snapshot, and report it with the token.
-    case save(Snapshot, token: UInt64)
-    /// Write blocks, or write or delete an unfinished snapshot, and report the result if there is one.
-    case write([FileOperation], StorageResult?)
-    /// Complete a snapshot that was written in parts, and report it with the token.
-    case finish([FileOperation], LogIndex, token: UInt64)
-    /// Remove files that a snapshot has replaced.
-    case removal([FileOperation])
-
-    var writesBlocks: Bool { if case .write(_, .blocks(.written)?) = self { true } else { false } }
 }

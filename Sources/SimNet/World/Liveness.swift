@@ -67,6 +67,8 @@ extension World {
         if !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) {
             core = undamaged
         }
+        // The only good copy of a block may be outside the core.
+        if core.contains(where: { !hosts[$0].packs.unreadable.isEmpty }) { core = undamaged }
         // An upload resumes only from its safe bytes. If a host of the core has lost its copy, the
         // only other one may be outside the core.
         for id in core.flatMap({ hosts[$0].images.lost })
@@ -156,7 +158,8 @@ extension World {
             nodes[$0].raft.leader != nil && nodes[$0].state.applied.term == nodes[$0].raft.term
         }
         return phase == .settling && isServed && isConverged && isCurrent && !hasLostQuorum
-            && missingImages(core).isEmpty && overdueRemovals(core).isEmpty ? core : nil
+            && missingImages(core).isEmpty && overdueRemovals(core).isEmpty && !hasChores(core)
+            ? core : nil
     }
 
     /// Members that are marked for removal and could be removed, but are still present.
@@ -246,6 +249,7 @@ extension World {
         }
         let core = hosts.indices.filter { environment.hosts[$0].isCore }
         lines += missingImages(core) + overdueRemovals(core)
+        if options.disks.areSmall { lines += core.map(describeDisk) }
         let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }
         for client in waiting {
             lines.append("client \(client) waits for \(clients[client].statusDescription)")

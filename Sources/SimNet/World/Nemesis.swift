@@ -7,7 +7,7 @@ extension World {
             for host in hosts where environment.mayInject(host) { backUp(host) }
         case .restore(let hosts, let downtime): restore(hosts, downtime)
         case .reseed(let future): reseed(future)
-        case .drain, .failSync, .fillDisk, .misdirect, .rot, .jump, .wipe:
+        case .drain, .failSync, .fillDisk, .misdirect, .rot, .jump, .wipe, .damagePacks:
             if let host = planned.action.hosts.first, environment.mayInject(host) {
                 inject(host, planned)
             }
@@ -62,7 +62,12 @@ extension World {
             arrive(.drain, host)
         case .failSync(_, let downtime): failNextWrite(.syncFailed, planned, host, downtime)
         case .fillDisk(_, let downtime):
-            failNextWrite(.diskFull, planned, host, downtime)
+            if options.managesSpace {
+                environment.salt(host, planned.salt)
+                fillDisk(host, for: downtime)
+            } else {
+                failNextWrite(.diskFull, planned, host, downtime)
+            }
             // The disk may still be full when the node restarts.
             hosts[host].images.fullUntil = now + 2 * (downtime ?? .zero).nanoseconds
         case .misdirect:
@@ -70,6 +75,9 @@ extension World {
         case .rot(_, let tail):
             environment.salt(host, planned.salt)
             if tail { hosts[host].hasPendingTailRot = true } else { rot(host) }
+        case .damagePacks(_, let kind):
+            environment.salt(host, planned.salt)
+            damagePacks(host, kind)
         case .jump(_, let by): if phase == .chaos { jump(host, by) }
         case .wipe(_, let downtime): wipe(host, downtime)
         default: break
@@ -135,7 +143,8 @@ extension World {
         crash(host, .nothing)
         note { "\($0.hosts[host].id)'s directory is emptied" }
         hosts[host].isWiped = true
-        environment.hosts[host].disk = Disk()
+        environment.hosts[host].disk = options.disks.emptyDisk(host)
+        hosts[host].packs = DamagedPacks()
         // The backup belongs to the old directory, which had another node ID.
         hosts[host].backup = nil
         hosts[host].images.wipe()
@@ -147,9 +156,10 @@ extension World {
     /// the node acknowledged.
     private mutating func backUp(_ host: Int) {
         guard environment.hosts[host].status == .up, !hosts[host].storage.isWriting,
-            !hosts[host].isDamaged
+            !hosts[host].isDamaged, hosts[host].packs.unreadable.isEmpty
         else { return }
         var disk = environment.hosts[host].disk
+        disk.foreignBytes = 0
         _ = disk.crash(.nothing, from: &environment.hosts[host].faultStream)
         hosts[host].backup = DiskBackup(disk, nodes[host].raft)
     }
@@ -191,7 +201,7 @@ extension World {
         let raft = nodes[host].raft
         let holders = hosts.indices.count { other in
             other != host && !hosts[other].isDamaged && !hosts[other].isWiped
-                && environment.hosts[other].status == .up
+                && environment.hosts[other].status == .up && hosts[other].packs.unreadable.isEmpty
                 && nodes[other].raft.durableIndex >= raft.log.lastIndex
                 && nodes[other].raft.log.matches(raft.log.last)
         }

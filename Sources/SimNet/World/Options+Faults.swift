@@ -37,7 +37,9 @@ extension Plan {
     /// Draws the faults of a seed's run, without those before `after`.
     package static func draw(_ options: Options, seed: UInt64, after: Interval = .zero) -> Plan {
         var plan = draw(options.faultOptions, seed: seed, after: after)
-        plan.faults += lags(options, seed: seed).filter { $0.at >= after }
+        plan.faults += (lags(options, seed: seed) + outage(options, seed: seed)).filter {
+            $0.at >= after
+        }
         plan.sortByTime()
         return plan
     }

@@ -44,7 +44,7 @@ extension Options {
         guard mix == .swarm, duration >= .seconds(60) else { return }
         // After the clients have left, the cluster idles until their sessions expire.
         if leaves { state.clientSessionLife = min(state.clientSessionLife, .seconds(20)) }
-        guard !load.focus.isEmpty || load.hasGreedyCaller || bytes else { return }
+        guard !load.focus.isEmpty || load.hasGreedyCaller || bytes, !disks.areSmall else { return }
         duration = duration / 2
         settling = settling / 2
     }

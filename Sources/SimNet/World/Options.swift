@@ -165,6 +165,8 @@ public struct Options: Equatable, Sendable {
     /// The longest stall of a disk.
     public var diskStall = Interval.seconds(4)
 
+    var disks = DiskOptions()
+
     /// How many times slower the disk for images is on the first node.
     var imageDiskFactor: Int64 = 1
 
@@ -229,6 +231,8 @@ public struct Options: Equatable, Sendable {
         options.drawCombinations(from: &focus)
         options.drawSources(from: &focus)
         options.drawApplications(from: &focus)
+        var capacities = Stream.capacities.prng(seed)
+        options.drawDisks(from: &capacities)
         options.shorten()
         return options
     }
@@ -545,6 +549,7 @@ extension Options: CustomStringConvertible {
         add("work-per-entry", "slice", "work-unit", "caller-work")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag")
         add("archive", "stream", "backlog-jobs", "fill")
+        add("capacity", "large-disk", "page", "outage", "ends-full", "backups")
         for fault in Fault.allCases where self[fault] > .zero {
             parts.append("\(fault)=\(self[fault].milliseconds)ms")
         }

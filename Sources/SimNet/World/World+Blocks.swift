@@ -3,33 +3,6 @@ extension World {
     /// The name in reports.
     static let blocks = "blocks"
 
-    mutating func perform(_ request: BlockRequest, _ host: Int) {
-        switch hosts[host].storage.writer?.perform(request) {
-        case .write(let operations, let result)?: enqueue(.write(operations, .blocks(result)), host)
-        case .read(let read)?:
-            var files = DiskFiles(disk: environment.hosts[host].disk)
-            if let name = read.perform(on: files).failed.first {
-                fail(World.blocks, "\(hosts[host].id) cannot read the undamaged block \(name)")
-            }
-            // The damage does not last, because no peer may have the block.
-            if phase == .chaos, stepFailures.prng.chance(1, in: 24) {
-                files.flippedBit = stepFailures.prng.int(in: 0..<1 << 24)
-                disturb()
-            }
-            guard let result = hosts[host].storage.writer?.result(of: read.perform(on: files))
-            else {
-                return
-            }
-            finishRead(.result(.blocks(result)), host)
-            guard case .read(_, for: nil) = request else { return }
-            // The disk serves one read at a time.
-            let delay =
-                (options.diskLatency + options.diskJitter) * Int64(hosts[host].storage.reads.count)
-            checkers.calm.awaitsBlocks(until: Instant(nanoseconds: now) + delay)
-        case nil: break
-        }
-    }
-
     /// The packs have every block that the snapshot names, and nothing but the blocks of their
     /// index. Call it only while no write is pending.
     mutating func checkPacks(_ host: Int, of writer: LogWriter, snapshot: Snapshot?) {
@@ -38,11 +11,12 @@ extension World {
         let present = Set(readable.map(\.name))
         let chunks = snapshot?.chunks ?? []
         for name in BlockManifest.names(inChunks: chunks.count, { chunks[$0] }) ?? []
-        where !present.contains(name) {
+        where !present.contains(name) && !hosts[host].packs.struck.contains(name) {
             fail(World.blocks, "\(id) lacks the block \(name) of its snapshot")
         }
+        guard !disk.packs.contains(where: hosts[host].packs.files.contains) else { return }
         var strayBytes = -readable.reduce(0) { $0 + $1.bytes.count { $0 != 0 } }
-        for name in disk.listing where DataFile.packNumber(name) != nil {
+        for name in disk.packs {
             let count = disk.read(name)?.count { $0 != 0 } ?? 0
             if count == 0 { fail(World.blocks, "\(id) keeps \(name), which has no blocks") }
             strayBytes += count
@@ -51,23 +25,26 @@ extension World {
     }
 
     /// Checks the packs once a compaction has freed what it can. Of the blocks that were written
-    /// before the oldest snapshot was begun, only those that a snapshot names may be left. That is
-    /// what removes erased text from the packs.
+    /// before the oldest snapshot was begun, only those that a snapshot or a backup names may be
+    /// left. That is what removes erased text from the packs.
     mutating func checkPacksAfterCompaction(_ host: Int) {
-        guard options.limits.blockCacheBytes > 0, hosts[host].storage.backgroundJobs.isEmpty,
-            !hosts[host].isDamaged, let writer = hosts[host].storage.writer
+        guard options.usesPacks, exchange(&hosts[host].storage.needsPackCheck, with: false),
+            let writer = hosts[host].storage.writer
         else { return }
-        let disk = environment.hosts[host].disk
-        let snapshots = disk.listing.sorted().compactMap { name -> Snapshot? in
-            guard case .snapshot = DataFile(name: name), let bytes = disk.read(name) else {
-                return nil
-            }
-            return try? Snapshot(decoding: bytes, file: name, incarnation: writer.incarnation)
+        let (disk, pinned) = (environment.hosts[host].disk, hosts[host].storage.backup?.snapshot)
+        let snapshots = disk.listing.compactMap { name -> LogIndex? in
+            if case .snapshot(let index) = DataFile(name: name) { index } else { nil }
         }
-        checkPacks(host, of: writer, snapshot: snapshots.last)
-        guard let oldest = snapshots.first?.point.index else { return }
-        for name in writer.files.packs.names
-        where checkers.blocks.lastUse(of: name, by: hosts[host].id).map({ $0 < oldest }) == true {
+        guard let newest = snapshots.max() else { return }
+        let file = DataFile.snapshotName(newest)
+        let snapshot = try? Snapshot(
+            decoding: disk.read(file) ?? [], file: file, incarnation: writer.incarnation)
+        checkPacks(host, of: writer, snapshot: snapshot)
+        for name in writer.files.packs.names {
+            guard let uses = checkers.blocks.uses(of: name, by: hosts[host].id),
+                uses.upperBound < hosts[host].storage.oldestKeptSnapshot,
+                pinned.map(uses.contains) != true
+            else { continue }
             fail(World.blocks, "\(hosts[host].id) keeps the block \(name), which nothing uses")
         }
     }
@@ -82,22 +59,24 @@ extension World {
 
 /// Every block that a node has written, so that checkers can read the messages that it has evicted.
 package struct BlockLibrary: Sendable {
-    private struct Use: Hashable {
-        let node: NodeID
-        let name: BlockName
-    }
-
     private var blocks: [BlockName: DataBlock] = [:]
-    private var lastUses: [Use: LogIndex] = [:]
+    private var uses = PerNode(OrderedMap<BlockName, ClosedRange<LogIndex>>())
+    /// The length of the largest block.
+    private(set) var maxLength = 0
 
-    package mutating func add(_ block: DataBlock) { blocks[block.name] = block }
+    package mutating func add(_ block: DataBlock) {
+        blocks[block.name] = block
+        maxLength = max(maxLength, block.name.length)
+    }
 
     subscript(name: BlockName) -> DataBlock? { blocks[name] }
 
     mutating func record(_ request: BlockRequest, of node: NodeID) {
         func use(_ name: BlockName, at index: LogIndex) {
-            let use = Use(node: node, name: name)
-            lastUses[use] = max(lastUses[use] ?? .zero, index)
+            uses.update(node) {
+                let old = $0[name] ?? index...index
+                $0[name] = min(old.lowerBound, index)...max(old.upperBound, index)
+            }
         }
         switch request {
         case .write(let written, let index, _):
@@ -110,10 +89,10 @@ package struct BlockLibrary: Sendable {
         }
     }
 
-    /// The highest index for which the node has written the block, or named it in a snapshot.
-    func lastUse(of name: BlockName, by node: NodeID) -> LogIndex? {
-        lastUses[Use(node: node, name: name)]
-    }
+    /// The indexes for which the node has written the block, or named it in a snapshot.
+    func uses(of name: BlockName, by node: NodeID) -> ClosedRange<LogIndex>? { uses[node][name] }
+
+    func names(of node: NodeID) -> [BlockName] { uses[node].map(\.key) }
 
     package func loaded(_ state: ReplicatedState) -> ReplicatedState {
         guard state.services.blockSizes.stored > 0 else { return state }

@@ -64,7 +64,7 @@ extension FaultAction {
         case .heal: .zero
         case .resetClient, .unreachable, .order, .crash, .restart, .ambush, .stumble, .drain,
             .transfer, .failSync, .fillDisk, .misdirect, .rot, .jump, .wipe, .backUp, .restore,
-            .reseed:
+            .reseed, .damagePacks:
             nil
         }
     }
@@ -124,6 +124,7 @@ extension Options {
             bounds.allowedErrors.append(.overloaded)
         }
         if load.hasGreedyCaller { bounds.allowedErrors += [.stateFull, .overloaded] }
+        if mayLackSpace { bounds.allowedErrors += [.stateFull, .overloaded] }
         if limits.imageQuota > 0 { bounds.allowedErrors.append(.stateFull) }
         if limits.throttlesClients {
             bounds.allowedErrors.append(.rateLimited)

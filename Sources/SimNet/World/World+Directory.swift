@@ -110,15 +110,13 @@ extension World {
     }
 
     /// A compaction must remove all snapshots but the newest and those that are `kept`, and the
-    /// segments that `index` covers.
-    mutating func checkCompaction(
-        through index: LogIndex, keeping kept: [LogIndex], _ operations: [FileOperation],
-        _ host: Int
-    ) {
-        var removals = operations
-        for case .removal(let queued) in hosts[host].storage.backgroundJobs { removals += queued }
-        var names = environment.hosts[host].disk.listing
-        for case .delete(let name) in removals { names.removeAll { $0 == name } }
+    /// segments that `index` covers. A backup keeps only files that existed when it began.
+    mutating func checkCompaction(through index: LogIndex, keeping kept: [LogIndex], _ host: Int) {
+        var excused = hosts[host].storage.backup?.files ?? []
+        for job in hosts[host].storage.backgroundJobs where job.kind == .removal {
+            for case .delete(let name) in job { excused.append(name) }
+        }
+        let names = environment.hosts[host].disk.listing.filter { !excused.contains($0) }
         let snapshots = names.filter { $0.hasPrefix("snapshot-") && !$0.hasSuffix(".tmp") }.sorted()
         if !snapshots.dropLast().allSatisfy(kept.map(DataFile.snapshotName).contains) {
             fail(World.leftovers, "\(hosts[host].id) compacts its log and keeps \(snapshots)")

@@ -13,11 +13,6 @@ extension World {
             {
                 try RejoinFuzzer.run(restoring: loadedNode(host).state, &prng)
             }
-            if options.limits.logTailBytes > 0, !checkers.isMuted(DiskSpaceFuzzer.name),
-                prng.chance(1, in: 8)
-            {
-                try DiskSpaceFuzzer.run(prng.split(), usesPacks: options.limits.blockCacheBytes > 0)
-            }
         } catch {
             fail(error)
         }

@@ -8,7 +8,7 @@ extension World: Driver {
         guard let recovered = recover(host) else { return }
         if environment.stumble(host, during: recovered.operations) { return }
         if interruptsStart(host, during: recovered.operations) { return }
-        for operation in recovered.operations { environment.hosts[host].disk.perform(operation) }
+        guard writeAtStart(recovered.operations, host) else { return }
         checkRecovery(recovered, host)
         if recovered.tornTail { statistics.count(mark: .tornTailCut) }
         note { "\($0.hosts[host].id) starts, boot \(recovered.boot.rawValue)" }
@@ -64,6 +64,9 @@ extension World: Driver {
         push(.wallSecond, host: host, epoch: environment.hosts[host].processEpoch)
         environment.scheduleTick(host)
         disturb()
+        guard options.managesSpace else { return }
+        scheduleBackup(host)
+        beginMeasuring(host, compactedThrough: recovered.compactedThrough)
     }
 
     private func configuration(_ host: Int, _ identity: DirectoryIdentity) -> NodeConfiguration {
@@ -89,7 +92,7 @@ extension World: Driver {
             let steps = DataDirectory.format(
                 incarnation: hosts[host].incarnation, node: hosts[host].id)
             if interruptsStart(host, during: steps) { return nil }
-            for step in steps { environment.hosts[host].disk.perform(step) }
+            guard writeAtStart(steps, host) else { return nil }
             return try open(host)
         } catch {
             if case .corrupt(let file, let length, .shortened) = error,
@@ -117,12 +120,15 @@ extension World: Driver {
     private mutating func open(_ host: Int) throws(RecoveryError) -> RecoveryResult? {
         let disk = environment.hosts[host].disk
         var corrupted: String?
-        let recovered = try DataDirectory.recover(
-            names: disk.listing, node: hosts[host].id, segmentLimit: options.segmentBytes,
-            machine: MachineBoot(environment.hosts[host].powerLosses), lostTail: lostTail(host)
-        ) { name in
-            if disk.isCorrupted(name) { corrupted = name }
-            return disk.read(name)
+        let recovered = try DataDirectory.recover(lostTail: lostTail(host)) {
+            (policy) throws(RecoveryError) in
+            try DataDirectory.recover(
+                names: disk.listing, node: hosts[host].id, segmentLimit: options.segmentBytes,
+                machine: MachineBoot(environment.hosts[host].powerLosses), lostTail: policy
+            ) { name in
+                if disk.isCorrupted(name) { corrupted = name }
+                return disk.read(name)
+            }
         }
         // Faults damage only content that recovery must verify.
         if let corrupted {
@@ -161,6 +167,7 @@ extension World: Driver {
             rotTail(host, writer)
         }
         hosts[host].storage = HostStorage()
+        hosts[host].packs.noticed = []
         hosts[host].vanishedConnections = []
         hosts[host].http = [:]
         hosts[host].lateBatch = nil
@@ -204,12 +211,15 @@ extension World: Driver {
         case .logWritten: onLogWritten(host, event)
         case .snapshotWritten: onSnapshotWritten(host, event)
         case .filesRead: onFilesRead(host, event)
+        case .measureDisk: onMeasureDisk(host, event)
+        case .backup: onBackup(host, event)
         case .wallSecond: onWallSecond(host, event)
         case .clientOpened, .clientMessage, .serverBytes, .clientClosed, .clientWake, .clientDrain:
             onClientEvent(event)
         case .liveness:
             runFuzzers()
             if verdict == nil { beginSettling() }
+            if options.disks.endFull { fillAllDisks() }
         case .checkConverged: checkConverged()
         case .peerMessage, .peerBytes, .persisted, .snapshotSaved, .clientConnect, .clientRequest,
             .clientBytes, .clientGone, .backlog, .edgeTick, .wallClock, .drain, .transfer,
@@ -222,6 +232,7 @@ extension World: Driver {
 
     private mutating func handle(_ event: Scheduled, _ host: Int) {
         let other = Int(event.other)
+        if event.kind == .persisted || event.kind == .snapshotSaved { sendDiskUsage(host) }
         switch event.kind {
         case .peerMessage:
             let message = messages.take(event.payload)

@@ -119,7 +119,7 @@ extension World {
             }
         case .persist(let write, let token): persist(write, token, host)
         case .saveSnapshot(let snapshot, let token): save(snapshot, token, host)
-        case .compactLog(let index): compact(index, host)
+        case .compactLog(let index): perform(.compact(through: index, keeping: []), host)
         case .storage(let request): perform(request, host)
         case .reply(_, .chat(.answer)): sendToCluster(effect, host)
         case .reply(let connection, let message): deliver(connection, message, host)
@@ -221,11 +221,7 @@ extension World {
         case .outdated(let version):
             fail("halt", "\(hosts[host].id) does not know version \(version) of its cluster")
         case .blockLost(let index):
-            // A read that was damaged counts as a lost block if the node is paused past the deadline.
-            guard phase == .chaos else {
-                return fail("halt", "\(hosts[host].id) lacks a block for entry \(index.rawValue)")
-            }
-            crashAndRestart(host, .nothing)
+            fail("halt", "\(hosts[host].id) lacks a block for entry \(index.rawValue)")
         case .diverged(let index):
             fail(
                 "halt",

@@ -3,6 +3,8 @@ enum StorageCompletion: Sendable {
     case result(StorageResult)
     /// A message with what was read for it, and the epoch of the link that it is meant for.
     case message(RaftMessage, to: Int, epoch: UInt32)
+    /// A read of blocks. It happens at its end, because a removal may overtake it.
+    case blocks(BlockRead)
     case failure(RecoveryError)
 }
 
@@ -12,6 +14,7 @@ struct DiskFiles: FileSource {
     var flippedBit: Int?
 
     func length(of name: String) -> Int? { disk.read(name)?.count }
+    func allocatedBytes(of name: String) -> Int? { disk.allocatedBytes(of: name) }
 
     func read(_ name: String, _ range: Range<Int>) -> [UInt8]? {
         guard let file = disk.read(name), range.upperBound <= file.count else { return nil }
@@ -24,31 +27,47 @@ struct DiskFiles: FileSource {
 // The requests of a node that keeps old entries and snapshots only on disk.
 extension World {
     package mutating func perform(_ request: StorageRequest, _ host: Int) {
+        guard let work = hosts[host].storage.writer?.plan(request) else { return }
+        perform(work, host)
         switch request {
-        case .readEntries(let entries):
-            guard let read = hosts[host].storage.writer?.files.read(entries) else {
-                return fail("recovery", "\(hosts[host].id) must apply entries that it has deleted")
-            }
-            begin(read, host) { .result(.entries($0.entries)) }
-        case .writeSnapshot(let part):
-            guard let operations = hosts[host].storage.writer?.write(part) else { return }
-            enqueue(.write(operations, .snapshotWritten(part.source, bytes: part.size)), host)
-        case .replaceFirstChunk(let chunk):
-            hosts[host].storage.writer?.replaceFirstChunk(with: chunk)
-        case .discardSnapshot(let source):
-            guard let operations = hosts[host].storage.writer?.discard(source) else { return }
-            enqueue(.write(operations, nil), host)
         case .closeSegment:
-            guard let segment = hosts[host].storage.writer?.end.segment,
-                let highest = hosts[host].storage.writer?.closeSegment()
-            else { return }
-            hosts[host].storage.closed = (segment, highest)
-            hosts[host].storage.completed.append(.result(.segmentClosed(highest: highest)))
-            push(.storageResult, host: host, epoch: environment.hosts[host].processEpoch)
+            for case .deliver(.segmentClosed(let highest)) in work {
+                hosts[host].storage.closed = hosts[host].storage.writer.map {
+                    ($0.end.segment, highest)
+                }
+            }
         case .compact(let index, let kept):
-            compact(index, keeping: kept, host)
-            if stepFailures.prng.chance(1, in: 16) { checkBackup(host) }
-        case .blocks(let request): perform(request, host)
+            hosts[host].storage.compactedThrough = max(hosts[host].storage.compactedThrough, index)
+            hosts[host].storage.needsPackCheck = true
+            let newest = nodes[host].raft.snapshot?.point.index ?? .zero
+            hosts[host].storage.oldestKeptSnapshot = kept.reduce(newest, min)
+            checkCompaction(through: index, keeping: kept, host)
+        case .blocks(.read(_, for: nil)):
+            // The disk serves one read at a time.
+            let delay =
+                (options.diskLatency + options.diskJitter) * Int64(hosts[host].storage.reads.count)
+            checkers.calm.awaitsBlocks(until: Instant(nanoseconds: now) + delay)
+        default: break
+        }
+    }
+
+    /// Does what the writer has planned. The node learns of it in later steps.
+    mutating func perform(_ work: [StorageWork], _ host: Int) {
+        let epoch = environment.hosts[host].processEpoch
+        for item in work {
+            switch item {
+            case .job(let job): enqueue(job, host)
+            case .readEntries(let read?): begin(read, host) { .result(.entries($0.entries)) }
+            case .readEntries(nil):
+                fail("recovery", "\(hosts[host].id) must apply entries that it has deleted")
+            case .readBlocks(let read): finishRead(.blocks(read), host)
+            case .deliver(let result):
+                hosts[host].storage.completed.append(.result(result))
+                push(.storageResult, host: host, epoch: epoch)
+            case .snapshotSaved(let token):
+                let sequence = UInt32(truncatingIfNeeded: token.sequence)
+                push(.snapshotSaved, host: host, payload: sequence, epoch: epoch)
+            }
         }
     }
 
@@ -120,15 +139,20 @@ extension World {
 
     // MARK: Completions
 
-    mutating func complete(_ completion: StorageCompletion, _ host: Int) {
-        hosts[host].storage.completed.append(completion)
-        arrive(.storageResult, host)
-    }
-
     mutating func onStorageResult(_ host: Int) {
+        sendDiskUsage(host)
         guard !hosts[host].storage.completed.isEmpty else { return }
         switch hosts[host].storage.completed.removeFirst() {
-        case .result(let result): step(host, .storage(result))
+        case .result(let result):
+            switch result {
+            case .blocks(.read(_, let damaged, _)), .blocks(.scanned(let damaged, _)):
+                onUnreadable(damaged, host)
+            default: break
+            }
+            step(host, .storage(result))
+        case .blocks(let read):
+            let content = read.perform(on: DiskFiles(disk: environment.hosts[host].disk))
+            perform(hosts[host].storage.writer?.finished(content) ?? [], host)
         case .message(let message, let peer, let epoch):
             if environment.sendingEpoch(host, peer) == epoch { send(.raft(message), host, peer) }
         case .failure(let error):
@@ -138,33 +162,5 @@ extension World {
             }
             crashAndRestart(host, .nothing)
         }
-    }
-
-    // MARK: Backups
-
-    /// A backup that is read from disk has the announced length, and exactly what the node has
-    /// applied. Only damage may interrupt it.
-    private mutating func checkBackup(_ host: Int) {
-        guard let index = hosts[host].storage.writer?.files, !hosts[host].isDamaged,
-            let point = nodes[host].raft.snapshot?.point
-        else { return }
-        let (disk, name) = (environment.hosts[host].disk, DataFile.snapshotName(point.index))
-        let backup = nodes[host].backup(index, in: DiskFiles(disk: disk))
-        let file = backup.sections.flatMap { $0 }
-        let count = max(nodes[host].state.applied.index - point.index, 0)
-        let log = checkers.writtenLog(of: hosts[host].id)
-        let expected = DurableState(
-            snapshot: try? Snapshot(
-                decoding: disk.read(name) ?? [], file: name, incarnation: hosts[host].incarnation),
-            entries: (0..<count).compactMap { log.entry(at: point.index.next + $0) })
-        var (found, complete) = (Backup(), Backup(expected))
-        // A block that is being repaired is unreadable until its new copy is written.
-        guard !hosts[host].storage.backgroundJobs.contains(where: \.writesBlocks) else { return }
-        for name in complete.blockNames { try? checkers.blocks[name].map { try complete.add($0) } }
-        guard
-            (try? found.add(sections: file)) == nil || found != complete
-                || file.count != backup.length
-        else { return }
-        fail("backup", "\(hosts[host].id) reads a wrong backup from its disk")
     }
 }

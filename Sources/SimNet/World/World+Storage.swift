@@ -49,9 +49,10 @@ extension World {
             if failWrite(host, fault) { return }
         }
         if !options.failingSteps.isEmpty, interruptsLogWrite(host) { return }
-        finishLog(host)
+        hosts[host].storage.logOperations = write(hosts[host].storage.logOperations, for: event)
+        guard hosts[host].storage.logOperations.isEmpty, finishLog(host) else { return }
         hosts[host].storage.isLogBusy = false
-        if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
+        beginBackgroundJob(host)
         let token = UInt32(truncatingIfNeeded: hosts[host].storage.logToken)
         arrive(.persisted, host, payload: token)
         guard environment.hosts[host].status == .up, !hosts[host].storage.isLogBusy else { return }
@@ -108,124 +109,89 @@ extension World {
             moments.snapshotsOverSuffix += 1
             moments.host = host
         }
-        guard snapshot.stored != nil else {
-            return enqueue(.save(snapshot, token: token.sequence), host)
-        }
-        guard let operations = hosts[host].storage.writer?.finish(snapshot) else { return }
-        enqueue(.finish(operations, snapshot.point.index, token: token.sequence), host)
+        perform(hosts[host].storage.writer?.plan(saving: snapshot, token) ?? [], host)
     }
 
-    mutating func enqueue(_ job: BackgroundJob, _ host: Int) {
+    /// Jobs run concurrently with log writes, so a crash may leave any of the files that they remove.
+    mutating func enqueue(_ job: StorageJob, _ host: Int) {
         hosts[host].storage.backgroundJobs.append(job)
-        if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
-    }
-
-    /// Removes the log's files up to an index. The removal queues behind snapshots and runs
-    /// concurrently with log writes, so a crash may leave any of the files.
-    mutating func compact(_ index: LogIndex, keeping kept: [LogIndex] = [], _ host: Int) {
-        guard let operations = hosts[host].storage.writer?.compact(through: index, keeping: kept)
-        else { return }
-        hosts[host].storage.compactedThrough = max(hosts[host].storage.compactedThrough, index)
-        checkCompaction(through: index, keeping: kept, operations, host)
-        let removals = operations + (hosts[host].storage.writer?.freeBlocks() ?? [])
-        if !removals.isEmpty { enqueue(.removal(removals), host) }
+        beginBackgroundJob(host)
     }
 
     private mutating func beginBackgroundJob(_ host: Int) {
-        guard let job = hosts[host].storage.backgroundJobs.first else { return }
+        guard !hosts[host].storage.isBackgroundBusy,
+            let job = hosts[host].storage.backgroundJobs.first
+        else { return }
         // The log write in progress may replace a file that this job removes, so it must complete
         // first. Later writes need not.
-        if case .removal = job, !hosts[host].storage.logOperations.isEmpty { return }
+        if job.kind == .removal, !hosts[host].storage.logOperations.isEmpty { return }
         hosts[host].storage.isBackgroundBusy = true
-        hosts[host].storage.backgroundOperations = operations(of: job, host)
+        hosts[host].storage.backgroundOperations = Array(job)
         var delay = environment.diskDelay(host)
-        if case .save(let snapshot, _) = job { delay += Int64(snapshot.size) * 2 }
+        if case .saved(let snapshot, _) = job.completion, snapshot.stored == nil {
+            delay += Int64(snapshot.size) * 2
+        }
         push(
             .snapshotWritten, at: now + delay, host: host,
             epoch: environment.hosts[host].processEpoch)
-    }
-
-    private func operations(of job: BackgroundJob, _ host: Int) -> [FileOperation] {
-        switch job {
-        case .save(let snapshot, _):
-            hosts[host].storage.writer.map { Array($0.save(snapshot)) } ?? []
-        case .removal(let operations), .write(let operations, _), .finish(let operations, _, _):
-            operations
-        }
     }
 
     mutating func onSnapshotWritten(_ host: Int, _ event: Scheduled) {
         guard environment.isWriteDue(event) else { return }
         let job: FallibleStep = hosts[host].storage.isSavingSnapshot ? .snapshotSave : .compaction
         if stops(host, during: job) { return }
-        let finished = hosts[host].storage.backgroundJobs.first
-        if let token = finishBackgroundJob(host) {
-            arrive(.snapshotSaved, host, payload: UInt32(truncatingIfNeeded: token))
-        } else if case .write(_, let result?)? = finished {
-            complete(.result(result), host)
-        } else if case .removal? = finished {
-            checkPacksAfterCompaction(host)
-        }
-        guard environment.hosts[host].status == .up, !hosts[host].storage.isBackgroundBusy else {
-            return
-        }
+        let rest = write(hosts[host].storage.backgroundOperations, for: event)
+        hosts[host].storage.backgroundOperations = rest
+        guard rest.isEmpty else { return }
+        finishBackgroundJob(host)
+        if hosts[host].storage.backgroundJobs.isEmpty { checkPacksAfterCompaction(host) }
+    }
+
+    /// Continues after a job whose operations are all performed.
+    private mutating func finishBackgroundJob(_ host: Int) {
+        hosts[host].storage.isBackgroundBusy = false
+        let job = hosts[host].storage.backgroundJobs.removeFirst()
+        perform(hosts[host].storage.writer?.finished(job.completion) ?? [], host)
         beginBackgroundJob(host)
     }
 
-    /// Completes the background job in progress; returns the token of a saved snapshot.
-    private mutating func finishBackgroundJob(_ host: Int) -> UInt64? {
-        let operations = hosts[host].storage.backgroundOperations
-        hosts[host].storage.backgroundOperations = []
-        hosts[host].storage.isBackgroundBusy = false
-        for operation in operations { environment.hosts[host].disk.perform(operation) }
-        switch hosts[host].storage.backgroundJobs.removeFirst() {
-        case .removal, .write: return nil
-        case .finish(_, let index, let token):
-            hosts[host].storage.writer?.saved(index)
-            return token
-        case .save(let snapshot, let token):
-            hosts[host].storage.writer?.saved(snapshot)
-            return token
-        }
-    }
-
     /// Closes the directory cleanly: all writes complete, without being reported to the node, and
-    /// the log is sealed.
+    /// the log is sealed. A write that finds no space ends this early.
     mutating func closeStorage(_ host: Int) {
-        beginClosing(host)
-        finishLog(host)
-        while let job = hosts[host].storage.backgroundJobs.first {
-            if !hosts[host].storage.isBackgroundBusy {
-                hosts[host].storage.backgroundOperations = operations(of: job, host)
-            }
-            _ = finishBackgroundJob(host)
+        guard beginClosing(host), finishLog(host) else { return }
+        beginBackgroundJob(host)
+        while hosts[host].storage.isBackgroundBusy {
+            let operations = exchange(&hosts[host].storage.backgroundOperations, with: [])
+            guard write(operations, host).isEmpty else { return }
+            finishBackgroundJob(host)
+        }
+        if let seal = hosts[host].storage.writer?.seal(), !seal.isEmpty,
+            let writer = hosts[host].storage.writer
+        {
+            hosts[host].storage.logOperations = seal + writer.syncOperations
+            hosts[host].storage.logEnd = writer.end
+            guard finishLog(host) else { return }
         }
         hosts[host].storage.isClosed = true
-        guard let seal = hosts[host].storage.writer?.seal(), !seal.isEmpty else { return }
-        for operation in seal { environment.hosts[host].disk.perform(operation) }
-        for operation in hosts[host].storage.writer?.syncOperations ?? [] {
-            environment.hosts[host].disk.perform(operation)
-        }
-        if let end = hosts[host].storage.writer?.end {
-            hosts[host].storage.writer?.synced(through: end)
-        }
     }
 
     /// Begins to close the directory: the log write in progress completes, and all queued writes
-    /// form the next batch.
-    mutating func beginClosing(_ host: Int) {
+    /// form the next batch. Returns false if the disk is full.
+    @discardableResult
+    mutating func beginClosing(_ host: Int) -> Bool {
         closeBatch(host)
-        finishLog(host)
+        guard finishLog(host) else { return false }
         hosts[host].storage.isBatchOpen = true
         closeBatch(host)
+        return true
     }
 
-    /// Completes the log write in progress.
-    private mutating func finishLog(_ host: Int) {
-        let operations = hosts[host].storage.logOperations
-        hosts[host].storage.logOperations = []
-        for operation in operations { environment.hosts[host].disk.perform(operation) }
+    /// Completes the log write in progress; false if the disk is full.
+    private mutating func finishLog(_ host: Int) -> Bool {
+        let operations = exchange(&hosts[host].storage.logOperations, with: [])
+        guard write(operations, host).isEmpty else { return false }
         if let end = hosts[host].storage.logEnd { hosts[host].storage.writer?.synced(through: end) }
+        return true
     }
 
     // MARK: Damage
@@ -234,7 +200,9 @@ extension World {
     mutating func writesInProgress(_ host: Int, _ loss: Loss) -> [[FileOperation]] {
         // Only a write in progress can be torn.
         closeBatch(host, ifIterationEndsBefore: loss == .torn ? .max : now)
-        return [hosts[host].storage.logOperations, hosts[host].storage.backgroundOperations]
+        return [hosts[host].storage.logOperations, hosts[host].storage.backgroundOperations].map {
+            Array($0.prefix(while: environment.hosts[host].disk.hasSpace))
+        }
     }
 
     /// Flips a bit in the last synced part of the log, while the node is down.
@@ -269,7 +237,8 @@ extension World {
         let damaged = zip(hosts, environment.hosts).count { host, state in
             host.isDamaged || host.isWiped || state.status == .lost || !host.images.lost.isEmpty
         }
-        guard damaged + 1 <= (hosts.count - 1) / 2 else { return false }
+        let others = hosts.indices.count { $0 != host && !hosts[$0].packs.unreadable.isEmpty }
+        guard damaged + others + 1 <= (hosts.count - 1) / 2 else { return false }
         return isBootstrapped
             && nodes.allSatisfy { hasMajorityWithout(host, by: $0.raft.quorum.voters) }
     }
@@ -294,6 +263,7 @@ extension World {
             let other = Int(voter.number) - 1
             return other != host && hosts[other].id == voter && !hosts[other].isDamaged
                 && !hosts[other].isWiped && environment.hosts[other].status != .lost
+                && hosts[other].packs.unreadable.isEmpty
         }
         return undamaged > voters.count / 2
     }

@@ -49,6 +49,8 @@ public struct World: Sendable {
     var lateBatchStream: Prng
     /// Decides when the steps in `options.failingSteps` fail.
     var stepFailures: StepFailures
+    /// The random stream for backups, and for the messages that `inspectTexts` follows.
+    var backupStream: Prng
     /// The state of the checks on images.
     var imageChecks = ImageChecks()
     package var hosts: [Host]
@@ -163,6 +165,7 @@ public struct World: Sendable {
         self.codecs = codecs
         lateBatchStream = Stream.fault(.lateBatch).prng(seed)
         stepFailures = StepFailures(prng: Stream.fault(.stepFailed).prng(seed))
+        backupStream = Stream.backups.prng(seed)
         self.remoteClusters = remoteClusters
         clients = Workload.draw(options, plan, seed: seed) + guests
         let firstGuest = clients.count - guests.count
@@ -214,6 +217,13 @@ public struct World: Sendable {
 
     private mutating func begin() {
         digest.combine(seed)
+        // The step models do not predict what a node does when it is short of space.
+        let fillsDisk = plan.faults.contains {
+            if case .fillDisk = $0.action { true } else { false }
+        }
+        if options.mayLackSpace || options.managesSpace && fillsDisk {
+            checkers.usesStepModels = false
+        }
         imageChecks.clients = clients.indices.filter {
             if case .images = clients[$0] { true } else { false }
         }
@@ -225,6 +235,7 @@ public struct World: Sendable {
         }
         for host in hosts.indices {
             if options.upgrades { hosts[host].version = firstVersion }
+            environment.hosts[host].disk = options.disks.emptyDisk(host)
             environment.scheduleStart(host)
         }
         for client in clients.indices { scheduleClientWake(client, clients[client].deadline) }
@@ -291,6 +302,7 @@ public struct World: Sendable {
         environment.reseed(future)
         let streamSeed = environment.streamSeed
         lateBatchStream = Stream.fault(.lateBatch).prng(streamSeed)
+        backupStream = Stream.backups.prng(streamSeed)
         stepFailures.prng = Stream.fault(.stepFailed).prng(streamSeed)
         for client in clients.indices {
             clientLinks[client].prng = Stream.clientLink(client).prng(streamSeed)

@@ -3,42 +3,6 @@ import Testing
 
 @Suite("disk space")
 struct DiskSpaceTests {
-    @Test("nodes never run out of space, and recover after deletions", arguments: 0..<12)
-    func smallDisks(seed: Int) throws {
-        for usesPacks in [false, true] {
-            try DiskSpaceFuzzer.run(Prng(seed: UInt64(seed)), usesPacks: usesPacks)
-        }
-    }
-
-    @Test(
-        "a node keeps the room to compact its log",
-        arguments: [
-            ("another program fills the disk during a snapshot", 924),
-            ("a leader with a full disk would be left with uncommitted entries", 2_034),
-            ("the disk is short again while a purge is being saved", 2_065),
-            ("a transfer keeps the previous snapshot", 2_438),
-        ] as [(String, UInt64)])
-    func roomToCompact(situation: String, seed: UInt64) throws {
-        try DiskSpaceFuzzer.run(Prng(seed: seed))
-    }
-
-    @Test(
-        "packs leave no member stuck",
-        arguments: [
-            ("a member that cannot compact must not hold up the others", 95),
-            ("the log's garbage leaves little room for the leader's blocks", 682),
-            ("blocks that a member has yet to evict seem to overrun its disk", 885),
-        ] as [(String, UInt64)])
-    func roomForBlocks(situation: String, seed: UInt64) throws {
-        try DiskSpaceFuzzer.run(Prng(seed: seed), usesPacks: true)
-    }
-
-    @Test("the others wait for a member that lags in evicting, instead of filling its disk")
-    func slowEviction() {
-        var world = World(seed: 31_017_573)
-        #expect(world.run().verdict == .held)
-    }
-
     @Test("a leader with a full disk hands over, if a majority is healthy", arguments: [1, 2])
     func fullLeader(fullDisks: UInt32) throws {
         var net = NodeNet.newest(3)

@@ -53,6 +53,7 @@ struct OptionsTests {
             .ticks(0), .disk(0), .faultDetails(0), .path(0), .link(0), .client(0), .clientLink(0),
             .load, .plannedFault(0), .fault(.crash), .stumbles, .finalPhase, .afterBranch,
             .presence, .clusters, .cluster(0), .calls(0), .cuts, .tinyLimits, .access, .fuzzers,
+            .capacities, .backups,
         ]
         let firstNumbers = streams.map { stream in
             var prng = stream.prng(1)

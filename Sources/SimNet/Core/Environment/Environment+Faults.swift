@@ -108,7 +108,7 @@ extension Driver {
         case .partition, .oneWay, .cut, .clog, .resetLink, .heal:
             if environment.phase == .chaos { injectNetworkFault(planned, number) }
         case .rule, .candidates, .resetClient, .unreachable, .order, .drain, .transfer, .failSync,
-            .fillDisk, .misdirect, .rot, .jump, .backUp, .restore, .wipe, .reseed:
+            .fillDisk, .misdirect, .rot, .jump, .backUp, .restore, .wipe, .reseed, .damagePacks:
             break
         }
     }

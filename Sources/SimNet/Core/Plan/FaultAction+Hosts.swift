@@ -7,7 +7,8 @@ extension FaultAction {
             .ambush(let host, _, _, _, _, _), .stumble(let host, _, _), .pause(let host, _),
             .slowNode(let host, _, _), .drain(let host, _), .slowDisk(let host, _, _),
             .stallDisk(let host, _), .failSync(let host, _), .fillDisk(let host, _),
-            .misdirect(let host), .rot(let host, _), .jump(let host, _), .wipe(let host, _):
+            .misdirect(let host), .rot(let host, _), .jump(let host, _), .wipe(let host, _),
+            .damagePacks(let host, _):
             [host]
         case .cut(let a, let b, _, _, _), .clog(let a, let b, _), .resetLink(let a, let b, _):
             [a, b]

@@ -46,6 +46,7 @@ extension ScenarioScanner {
             return .transfer(to: accept("to") ? try host() : nil)
         case "slow", "stall", "fail", "fill": return try disk(name)
         case "misdirect": return .misdirect(try host())
+        case "damage": return .damagePacks(try host(), try choice("a kind of damage"))
         case "rot":
             let tail = accept("tail")
             return .rot(try host(), tail: tail)
@@ -69,7 +70,7 @@ extension ScenarioScanner {
                 "unknown action '\(name)': write partition, one-way, cut, clog, reset, heal,"
                     + " drop, delay, duplicate, candidates, unreachable, crash, restart, ambush,"
                     + " stumble, pause, slow, drain, transfer, stall, fail, fill, misdirect, rot,"
-                    + " back-up, restore, jump, wipe, or client0 write r0 A")
+                    + " damage, back-up, restore, jump, wipe, or client0 write r0 A")
         }
     }
 

@@ -108,6 +108,22 @@ public enum StepKind: String, CaseIterable, Sendable {
     case answer
 }
 
+/// What happens to the packs of a node.
+public enum PackDamage: String, CaseIterable, Sendable {
+    /// Some bytes of one pack change.
+    case flip
+    /// One pack loses its end.
+    case truncate
+    /// One pack is deleted, or all of them.
+    case delete
+    /// The index of the packs changes, loses its end or is deleted.
+    case index
+    /// The node is moved to a copy of its directory, which has no holes.
+    case copy
+    /// One of its blocks is destroyed on every node.
+    case everywhere
+}
+
 /// What a planned fault does. Hosts and clients are numbered from 0. A duration of nil lasts until
 /// the faults stop, or until another action ends it.
 public enum FaultAction: Equatable, Sendable {
@@ -160,13 +176,16 @@ public enum FaultAction: Equatable, Sendable {
     case stallDisk(Int, lasting: Interval)
     /// The next sync fails, and the process stops.
     case failSync(Int, downtime: Interval?)
-    /// The next write finds the disk full, and the process stops.
+    /// Another program fills the disk for this long. A process that does not manage its space stops
+    /// at its next write.
     case fillDisk(Int, downtime: Interval?)
     /// The next write lands elsewhere in the log.
     case misdirect(Int)
     /// One bit of durable data flips. With `tail`, it is in the part of the log that was synced
     /// last before the next crash, and flips while the node is down.
     case rot(Int, tail: Bool)
+    /// Damages the packs of a host until it repairs them.
+    case damagePacks(Int, PackDamage)
     /// The wall clock jumps.
     case jump(Int, by: Interval)
     /// Copies the data directories.

@@ -162,6 +162,11 @@ extension FaultOptions {
         case .writeMisdirected: return .misdirect(host)
         case .bitRot: return .rot(host, tail: false)
         case .tailRot: return .rot(host, tail: true)
+        case .packDamaged:
+            let kinds: [PackDamage] = [.flip, .flip, .flip, .truncate, .truncate, .delete, .copy]
+            let kind = prng.chance(1, in: 24) ? .index : kinds[prng.int(in: kinds.indices)]
+            return .damagePacks(host, kind)
+        case .blockDestroyed: return .damagePacks(host, .everywhere)
         case .wallJump:
             let maxJump = Interval.seconds(prng.chance(1, in: 4) ? 100_000 : 100)
             return .jump(host, by: prng.roundedInterval(.zero, maxJump * 2) - maxJump)

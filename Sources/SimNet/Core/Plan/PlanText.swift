@@ -97,6 +97,7 @@ extension FaultAction: CustomStringConvertible {
             "fail sync \(FaultAction.name(host))" + FaultAction.suffix(downtime)
         case .fillDisk(let host, let downtime):
             "fill disk \(FaultAction.name(host))" + FaultAction.suffix(downtime)
+        case .damagePacks(let host, let kind): "damage \(FaultAction.name(host)) \(kind.rawValue)"
         case .misdirect(let host): "misdirect \(FaultAction.name(host))"
         case .rot(let host, let suffix): "rot \(suffix ? "tail " : "")\(FaultAction.name(host))"
         case .jump(let host, let by): "jump \(FaultAction.name(host)) by \(by.text)"

@@ -1,0 +1,123 @@
+/// Work on its storage that a node may postpone, but must finish while the cluster is healthy.
+enum StorageChore: Int, CaseIterable {
+    case repairing, evicting, freeingPages, catchingUp, acceptingWrites
+
+    var checker: String {
+        switch self {
+        case .repairing, .freeingPages: World.blocks
+        case .evicting: MemoryChecker.name
+        case .catchingUp, .acceptingWrites: World.diskSpace
+        }
+    }
+}
+
+/// What the inspections of a running node have found.
+struct StorageInspection: Sendable {
+    var nextAt: Int64 = 0
+    /// Since when each chore has been due at every inspection.
+    var dueSince = [Int64?](repeating: nil, count: StorageChore.allCases.count)
+    /// The node's applied index, and the cluster's commit index, at the last inspection.
+    var progress = (applied: LogIndex.zero, committed: LogIndex.zero)
+    var samples: [TextSample] = []
+}
+
+// Inspects the disk and the memory of each node once a second.
+extension World {
+    /// How long a chore may take. It allows for lost messages, and for a snapshot in tiny parts.
+    var choreBound: Interval {
+        .seconds(options.limits.snapshotPartBytes < 64 ? 40 : 12) * options.load.stretch
+    }
+
+    mutating func inspectStorage(_ host: Int) {
+        guard now >= hosts[host].storage.inspection.nextAt else { return }
+        hosts[host].storage.inspection.nextAt =
+            now + Interval.seconds(options.load.stretch).nanoseconds
+        updatePackDamage(host)
+        let isHealthy = isClusterHealthy && mustServe(host)
+        for chore in StorageChore.allCases {
+            let problem = isHealthy ? problem(chore, host) : nil
+            let since = hosts[host].storage.inspection.dueSince[chore.rawValue] ?? now
+            hosts[host].storage.inspection.dueSince[chore.rawValue] = problem == nil ? nil : since
+            guard let problem, now - since >= choreBound.nanoseconds else { continue }
+            fail(
+                chore.checker,
+                "for \(choreBound.text), \(hosts[host].id) \(problem): \(describeDisk(host))")
+        }
+        hosts[host].storage.inspection.progress = (
+            nodes[host].state.applied.index, checkers.lastCommitted
+        )
+        inspectTexts(host, isHealthy: isHealthy)
+    }
+
+    /// True if a run must go on, to show whether these nodes finish their chores.
+    func hasChores(_ core: [Int]) -> Bool {
+        core.contains { host in
+            zip(StorageChore.allCases, hosts[host].storage.inspection.dueSince).contains {
+                $1 != nil && !checkers.isMuted($0.checker)
+            }
+        }
+    }
+
+    private func problem(_ chore: StorageChore, _ host: Int) -> String? {
+        switch chore {
+        case .repairing: return unrepairedBlock(host).map { "has not repaired the block \($0)" }
+        case .evicting:
+            // Mirrors stay in memory. A few blocks are always being filled, read or written.
+            let bound =
+                2 * options.limits.blockCacheBytes + 8 * max(checkers.blocks.maxLength, 4_096)
+            guard options.usesPacks, remoteClusters == nil, hasSpace(host),
+                nodes[host].state.effectiveVersion >= BlockManifest.since,
+                nodes[host].state.services.blockSizes.resident > bound
+            else { return nil }
+            return "has kept more than \(bound) bytes of blocks in memory"
+        case .freeingPages:
+            let disk = environment.hosts[host].disk
+            let bytes = disk.packs.reduce(0) { $0 + disk.emptyPageBytes(of: $1) }
+            return bytes == 0 ? nil : "has kept \(bytes) bytes in empty pages of packs"
+        case .catchingUp:
+            let (applied, committed) = hosts[host].storage.inspection.progress
+            guard options.disks.areSmall, hasSpace(host), applied < committed,
+                applied == nodes[host].state.applied.index
+            else { return nil }
+            return "has not applied entry \(applied.next.rawValue), although the data fits"
+        case .acceptingWrites:
+            guard options.disks.areSmall,
+                nodes[host].state.byteCount >= nodes[host].core.stateLimit,
+                hosts.indices.allSatisfy({ mustServe($0) && hasSpace($0) })
+            else { return nil }
+            return "has refused writes, although the data fits"
+        }
+    }
+
+    /// The data fits on the host's disk, and neither a backup nor another program takes its space.
+    func hasSpace(_ host: Int) -> Bool {
+        percentNeeded(host) <= Self.fittingPercent && hosts[host].storage.backup == nil
+            && environment.hosts[host].disk.foreignBytes == 0
+    }
+
+    private func mustServe(_ host: Int) -> Bool {
+        phase == .chaos || environment.hosts[host].isCore
+    }
+
+    /// The nodes that must serve are healthy, and reach each other. Messages may still be lost.
+    private var isClusterHealthy: Bool {
+        let serving = hosts.indices.filter(mustServe)
+        return rules.isEmpty && candidates == nil && (phase == .chaos || !hasLostQuorum)
+            && serving.allSatisfy { host in
+                isHealthy(host) && serving.allSatisfy { $0 == host || isOpen(from: host, to: $0) }
+            }
+    }
+
+    private func isOpen(from: Int, to: Int) -> Bool {
+        let path = environment.network.paths[environment.network.path(from, to)]
+        return !path.isCut && path.cloggedUntil <= now && path.knownEpoch != 0
+    }
+
+    func isHealthy(_ host: Int) -> Bool {
+        let state = environment.hosts[host]
+        return state.status == .up && max(state.busyUntil, state.diskStalledUntil) <= now
+            && state.stepCost == 0 && state.diskFactor == 1 && hosts[host].filler == nil
+            && !hosts[host].isWiped && !hosts[host].isDamaged
+            && hosts[host].storage.space.blockedWrite == nil
+    }
+}

@@ -1,0 +1,118 @@
+/// What faults have done to the packs of a data directory.
+struct DamagedPacks: Sendable {
+    /// Every block that a fault has ever made unreadable. No other may fail a read.
+    var struck = OrderedMap<BlockName, Nothing>()
+    /// Those that the node has, or needs, and still cannot read.
+    var unreadable: [BlockName] = []
+    /// Those of them that the node must know of, because a read has failed.
+    var noticed: [BlockName] = []
+    /// The packs that may hold bytes of no block.
+    var files: [String] = []
+}
+
+extension Disk {
+    var packs: [String] { listing.filter { DataFile.packNumber($0) != nil } }
+}
+
+// Damage to packs strikes any bytes, and lasts until the node repairs it.
+extension World {
+    mutating func damagePacks(_ host: Int, _ kind: PackDamage) {
+        guard phase == .chaos, let packs = hosts[host].storage.writer?.files.packs,
+            !environment.hosts[host].disk.packs.isEmpty
+        else { return }
+        guard kind != .everywhere else { return }
+        guard kind == .copy || mayDamage(host) else { return }
+        statistics.count(.packDamaged)
+        note { "\($0.hosts[host].id)'s packs are damaged: \(kind)" }
+        disturb(lasting: .seconds(1))
+        var prng = environment.hosts[host].faultStream.split()
+        if kind == .copy || kind == .index {
+            environment.hosts[host].downtime = prng.interval(from: .zero, to: .seconds(1))
+            crashAndRestart(host, .nothing)
+        }
+        var disk = environment.hosts[host].disk
+        switch kind {
+        case .flip, .truncate, .delete:
+            let isTotal = kind == .delete && prng.chance(1, in: 2)
+            let files = isTotal ? disk.packs : [prng.pick(disk.packs)]
+            for file in files { disk.damage(file, kind, &prng) }
+            hosts[host].packs.files += files
+            let lost = packs.read(packs.names).perform(on: DiskFiles(disk: disk)).failed
+            let before = packs.read(lost).perform(on: DiskFiles(disk: environment.hosts[host].disk))
+            recordDamage(to: before.blocks.map(\.name), host)
+        case .index:
+            let files = disk.listing.filter {
+                DataFile(name: $0) == .blocks && !disk.packs.contains($0)
+            }
+            guard !files.isEmpty else { return }
+            let struck = prng.chance(1, in: 2) ? files : [prng.pick(files)]
+            for file in struck { disk.damage(file, prng.pick([.flip, .truncate, .delete]), &prng) }
+            hosts[host].isDamaged = struck == files
+            hosts[host].packs.files += disk.packs
+            recordDamage(to: checkers.blocks.names(of: hosts[host].id), host)
+        case .copy:
+            let used = disk.usedBytes
+            disk.fillHoles()
+            // The operator copies to a disk that is large enough.
+            if options.disks.areSmall { disk.capacity += disk.usedBytes - used }
+        case .everywhere: break
+        }
+        environment.hosts[host].disk = disk
+    }
+
+    private mutating func recordDamage(to names: [BlockName], _ host: Int) {
+        for name in names { hosts[host].packs.struck[name] = Nothing() }
+        hosts[host].packs.unreadable += names
+    }
+
+    /// The driver has found that it cannot read these blocks.
+    mutating func onUnreadable(_ names: [BlockName], _ host: Int) {
+        for name in names where !hosts[host].packs.noticed.contains(name) {
+            guard hosts[host].packs.struck.contains(name) else {
+                return fail(
+                    World.blocks, "\(hosts[host].id) cannot read the undamaged block \(name)")
+            }
+            hosts[host].packs.noticed.append(name)
+        }
+        if !names.isEmpty { disturb(lasting: options.limits.requestTimeout) }
+    }
+
+    /// Forgets the damage that the node has repaired, or no longer depends on.
+    mutating func updatePackDamage(_ host: Int) {
+        guard !hosts[host].packs.struck.isEmpty, let packs = hosts[host].storage.writer?.files.packs
+        else { return }
+        let needed = Set(packs.names + nodes[host].state.services.storedBlocks.map(\.name))
+        let struck = hosts[host].packs.struck.map(\.key).filter(needed.contains)
+        let files = DiskFiles(disk: environment.hosts[host].disk)
+        let readable = Set(packs.read(struck).perform(on: files).blocks.map(\.name))
+        hosts[host].packs.unreadable = struck.filter { !readable.contains($0) }
+        hosts[host].packs.noticed.removeAll { readable.contains($0) || !needed.contains($0) }
+        if !hosts[host].packs.unreadable.isEmpty { disturb(lasting: .seconds(1)) }
+    }
+
+    /// A damaged block that the node must know of, and that its state needs.
+    func unrepairedBlock(_ host: Int) -> BlockName? {
+        guard !hosts[host].packs.noticed.isEmpty, hasSpace(host) else { return nil }
+        return nodes[host].state.services.storedBlocks.map(\.name)
+            .first(where: hosts[host].packs.noticed.contains)
+    }
+}
+
+extension Disk {
+    fileprivate mutating func damage(_ file: String, _ kind: PackDamage, _ prng: inout Prng) {
+        guard kind != .delete, let length = read(file)?.count, length > 0 else {
+            perform(.delete(file))
+            return perform(.syncDirectory)
+        }
+        let offset = prng.int(in: 0..<length)
+        damage(file) { bytes in
+            guard kind == .flip else { return bytes.removeLast(length - offset) }
+            // Holes have no bytes that could change.
+            let start = bytes[offset...].firstIndex { $0 != 0 } ?? length
+            for position in (start..<length).prefix(prng.pick([1, 1, 16, 512]))
+            where bytes[position] != 0 {
+                bytes[position] ^= 1 << UInt8(prng.int(in: 0..<8))
+            }
+        }
+    }
+}
