@@ -157,6 +157,9 @@ extension LiveNode {
             "The end of this node's log is damaged. It waits for "
                 + "\(missing.map(\.description).joined(separator: ", ")), which may have the lost entries. "
                 + "If they never come back, start this node once with --accept-loss."
+        case .fetchingBlocks:
+            "This node is fetching chat history and jobs from the other members. If that does not "
+                + "end, check that the data fits on the disk below \(settings.dataDirectory)."
         case .notAdded:
             "\(settings.node) is not a member yet. On another node, run: \(settings.node.joinCommand)"
         case .noLeader: "There is no leader: a majority of the members must reach each other."

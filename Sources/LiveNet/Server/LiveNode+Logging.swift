@@ -31,7 +31,8 @@ extension LiveNode {
         case .waitingForMembers, .bootstrapped, .roleChanged, .peerRefused, .peerFaulty,
             .contradicted, .membersChanged, .asksToJoin, .clusterVersion:
             writeClusterNote(note)
-        case .entriesLost, .snapshotTaken, .snapshotInstalled, .repaired, .diskStalled,
+        case .awaitingSnapshot, .entryStalled, .fetchingBlocks, .blocksFetched,
+            .entriesLost, .snapshotTaken, .snapshotInstalled, .repaired, .diskStalled,
             .diskRecovered, .blockDamaged, .blockRepaired:
             writeStorageNote(note)
         case .slowClientDropped(let connection, let bytes):
@@ -156,6 +157,19 @@ extension LiveNode {
         case .snapshotInstalled(let point, let bytes):
             log.info(
                 "snapshot installed", ["index": .int(point.index.rawValue), "bytes": .int(bytes)])
+        case .awaitingSnapshot(let entry):
+            log.info(
+                "an entry needs a damaged block: waiting for a snapshot that includes it",
+                ["index": .int(entry.rawValue)])
+        case .entryStalled(let entry):
+            log.error(
+                "an entry needs a damaged block that no connected member has: start the absent "
+                    + "members; if there are none, restore a backup or this directory",
+                ["index": .int(entry.rawValue), "data_dir": .text(settings.dataDirectory)])
+        case .fetchingBlocks:
+            log.info("blocks are missing: this node does not vote until it has fetched them")
+        case .blocksFetched(let unavailable):
+            log.info("blocks fetched: this node votes again", ["unavailable": .int(unavailable)])
         case .repaired:
             log.info("log repaired: this node has all acknowledged entries and votes again")
         case .blockDamaged(let name):

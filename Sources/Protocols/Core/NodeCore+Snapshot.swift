@@ -37,7 +37,8 @@ extension NodeCore {
         guard
             maintenance.logBytes >= logBytesPerSnapshot || isReclaimDue
                 || encodedSnapshot != nil || storage.purge.needsSnapshot && canCoverPurge(),
-            !isTakingSnapshot, restoration.isEmpty, raft.canTakeSnapshot
+            !isTakingSnapshot, restoration.isEmpty, raft.canTakeSnapshot,
+            !raft.condition.isIncomplete
         else { return }
         guard encodedSnapshot == nil else { return saveEncoded() }
         guard mayStartSnapshot() else { return }
@@ -117,7 +118,7 @@ extension NodeCore {
 
     // MARK: Restoring
 
-    /// Starts restoring a snapshot from the leader, which has replaced the log. Until that is
+    /// Starts restoring a snapshot from the leader, which Raft has installed. Until that is
     /// complete the node keeps its old state, as if it had received nothing newer.
     mutating func restore(_ snapshot: Snapshot) {
         abandonSnapshot()

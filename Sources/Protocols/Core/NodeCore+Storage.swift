@@ -53,6 +53,8 @@ struct Purge: Equatable, Sendable {
     var checkAt = Instant.zero
     /// The segment is closed, and no snapshot is above it yet.
     var needsSnapshot = false
+    /// The index of the snapshot that `replaceSnapshot` was last called for.
+    var replaced: LogIndex?
 }
 
 extension NodeCore {
@@ -77,12 +79,11 @@ extension NodeCore {
 
     /// Passes a request of Raft on to the driver.
     mutating func forward(_ request: StorageRequest) {
-        emit(.storage(request))
-        if case .writeSnapshot(let part) = request { disk.writtenBytes += part.size }
-        if case .writeSnapshot(let part) = request, part.number == 0, let first = part.chunks.first
-        {
-            blocks.exchange.streamEnd = BlockManifest.streamChunkCount(firstChunk: first)
+        if case .writeSnapshot(let part) = request {
+            disk.writtenBytes += part.size
+            willWrite(part)
         }
+        emit(.storage(request))
         if case .compact(_, let kept) = request {
             onCompaction(keeping: kept)
             // A repair must not bring back erased text that is being freed.
@@ -106,6 +107,7 @@ extension NodeCore {
     /// or for blocks.
     @inline(__always)
     package mutating func prepareToApply(_ entry: Entry) -> Bool {
+        guard !raft.condition.isIncomplete else { return false }
         guard !entry.isEvicted else {
             readEntries(from: entry.index)
             return false
@@ -158,6 +160,8 @@ extension NodeCore {
                 let names = BlockManifest.names(in: chunk)
             {
                 emit(.storage(.blocks(.use(names, at: storage.draft[0].point.index, ticket: 0))))
+                // Looking the names up takes much longer than writing them.
+                bytes += max(8 * chunk.count, work / 32)
             }
         }
         write(chunks)
@@ -208,6 +212,17 @@ extension NodeCore {
         storage.purge.covered = erasures.count
         storage.purge.checkAt = now + delay / 2
         emit(.storage(.closeSegment))
+    }
+
+    /// Starts a purge, so that the current snapshot, the transfers of it and the blocks that only it
+    /// uses are dropped. Further calls for the same snapshot do nothing.
+    mutating func replaceSnapshot() {
+        let index = raft.snapshot?.point.index ?? .zero
+        guard configuration.limits.logTailBytes > 0, storage.purge.replaced != index else { return }
+        storage.purge.replaced = index
+        emit(.storage(.closeSegment))
+        // The snapshot needs an entry in the next segment.
+        if session != nil { submit(.keepAlive) }
     }
 
     /// True if an entry after the closed segments is applied. Once it is durable, the log has a

@@ -88,6 +88,7 @@ public struct NodeCore: Equatable, Sendable {
             stampFloor: state.stamp,
             seed: prng.next(), now: now)
         if tailBytes > 0 { raft.keepOnDisk(tailBytes: tailBytes) }
+        raft.condition.isIncomplete = state.services.blockSizes.stored > 0
         self.prng = prng
         appliedAt = now
         peering = Peering(configuration, founders: founders)
@@ -157,7 +158,9 @@ public struct NodeCore: Equatable, Sendable {
             case .persist(let write, let token):
                 for entry in write.entries { disk.writtenBytes += entry.size }
                 emit(.persist(write, token))
-            case .saveSnapshot(let snapshot, let token): emit(.saveSnapshot(snapshot, token))
+            case .saveSnapshot(let snapshot, let token):
+                if snapshot.stored?.source == .leader { willSaveReceivedSnapshot() }
+                emit(.saveSnapshot(snapshot, token))
             case .compactLog(let index): emit(.compactLog(through: index))
             case .restore(let snapshot): restore(snapshot)
             case .storage(let request): forward(request)

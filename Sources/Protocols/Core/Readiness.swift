@@ -10,6 +10,8 @@ public enum NotReady: Equatable, Sendable {
     case contradicted
     /// Its log may lack acknowledged entries, which one of these members may have.
     case waitingForRepair([NodeID])
+    /// It lacks blocks, and is getting them or a snapshot from the other members.
+    case fetchingBlocks
     /// No operator has added it to the cluster.
     case notAdded
     case noLeader
@@ -23,7 +25,9 @@ public enum NotReady: Equatable, Sendable {
     /// it cannot tell its clients the outcome of their requests.
     public var lasts: Bool {
         switch self {
-        case .waitingForMembers, .diskStalled, .contradicted, .waitingForRepair, .notAdded: true
+        case .waitingForMembers, .diskStalled, .contradicted, .waitingForRepair, .notAdded,
+            .fetchingBlocks:
+            true
         case .draining, .noLeader, .noSession, .diskFull: false
         }
     }

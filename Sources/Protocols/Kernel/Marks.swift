@@ -15,6 +15,7 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     // Snapshots
     case snapshotTaken, snapshotSent, snapshotChunkResent, snapshotInstalled, snapshotIgnoredStale
     case snapshotKeptSuffix, logCompacted, encodedInParts, restoredInParts
+    case installedBeforeBlocks, stalledStateReplaced
     // Reads
     case readIndexServed, readIndexForwarded, readIndexDeferred, readIndexAborted
     case readAlone, readAsked, commitWaitedForLease, voteRefusedForLease

@@ -57,6 +57,9 @@ extension LogWriter {
         case .use(let names, let index, let ticket):
             return .write([], .missing(files.packs.use(names, at: index), ticket: ticket))
         case .read(let names, let peer): return .read(files.packs.read(names, for: peer))
+        case .free(let index):
+            let holes = files.packs.free(before: index)
+            return .write(files.packs.willSave(snapshot: .zero) + holes, .written)
         case .scan(let bytes):
             let locations = files.packs.locations
             let rest = lastScanned.map(locations.elements) ?? locations.makeIterator()

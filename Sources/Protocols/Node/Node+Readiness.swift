@@ -8,6 +8,7 @@ extension Node {
         if raft.isContradicted { return .contradicted }
         let missing = raft.unheardForRepair
         if !missing.isEmpty { return .waitingForRepair(missing) }
+        if core.isFetchingBlocks || core.awaitsSnapshot { return .fetchingBlocks }
         if !raft.quorum.voters.isEmpty, !raft.isVoter { return .notAdded }
         if raft.leader == nil { return .noLeader }
         if core.session == nil { return .noSession }

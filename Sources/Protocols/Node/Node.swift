@@ -82,6 +82,12 @@ public struct Node: Machine {
                 core.halt(.renamed(id))
             }
         case .peer(_, .removed): core.halt(.removed)
+        case .peer(let peer, .snapshotRequest(let index)):
+            if core.peering.accepts(peer) { core.onSnapshotRequest(after: index, from: peer) }
+        case .peer(let peer, .applied(let index)):
+            if core.peering.accepts(peer) { core.onApplied(index, by: peer) }
+        case .peer(let peer, .blocksUnavailable(let names)):
+            if core.peering.accepts(peer) { core.onUnavailable(names, from: peer) }
         case .peer(let peer, .diskBudget(let budget)):
             if core.peering.accepts(peer) { core.onDiskBudget(budget, of: peer) }
         case .peer(let peer, .blockRequest(let names)):

@@ -11,6 +11,9 @@ public enum BlockRequest: Equatable, Sendable {
     case read([BlockName], for: NodeID?)
     /// Verify about this many bytes after those of the last scan, then deliver `scanned`.
     case scan(bytes: Int)
+    /// Free the blocks whose last use is before this index, even if a kept snapshot names them, and
+    /// save the index of the packs. Then deliver `written`.
+    case free(before: LogIndex)
 
     /// The size of the blocks in one message. Heartbeats may have to wait behind it.
     package static let maxPeerBytes = 512 << 10
@@ -39,6 +42,7 @@ extension BlockRequest: Writable {
         case .use(let names, let index, let ticket): writer.write(kind: 2, names, index, ticket)
         case .read(let names, let peer): writer.write(kind: 3, names, peer)
         case .scan(let bytes): writer.write(kind: 4, bytes)
+        case .free(let index): writer.write(kind: 9, index)
         }
     }
 }

@@ -203,6 +203,7 @@ extension Raft {
                 electionDeadline + min(step.now - vote.issuedAt, configuration.electionUpper)
         }
         durability.writes.removeFirst(done)
+        trimLog(afterWrite: token.sequence, &step)
         releaseHeld(through: token.sequence, &step)
         if role == .leader { advanceCommit(&step) }
     }

@@ -42,6 +42,7 @@ extension Raft {
     mutating func onElectionTimeout(_ step: inout Step) {
         resetElectionTimer(step.now)
         if isDiskStalled(at: step.now) || step.now < leases.voteBlockedUntil { return }
+        guard !condition.isIncomplete else { return }
         step.mark(.preVoteStarted)
         role = .preCandidate
         leader = nil
@@ -167,7 +168,7 @@ extension Raft {
     // MARK: Leadership transfer (thesis 3.10)
 
     mutating func onTimeoutNow(_ step: inout Step) {
-        guard role == .follower, isVoter, !isInRepair else { return }
+        guard role == .follower, isVoter, !isInRepair, !condition.isIncomplete else { return }
         step.mark(.timeoutNowReceived)
         campaign(transfer: true, &step)
     }

@@ -14,6 +14,8 @@ extension Raft {
     mutating func onAppend(_ request: AppendRequest, from sender: NodeID, _ step: inout Step) {
         followLeader(sender, &step)
         leaderCommit = max(leaderCommit, request.commit)
+        // An incomplete node only rejects, so that a new leader can find that it needs a snapshot.
+        guard !condition.isIncomplete || request.previous.index > log.lastIndex else { return }
         if let conflictIndex = contradiction(in: request) {
             reportContradiction(by: sender, at: conflictIndex, &step)
             return
@@ -130,7 +132,9 @@ extension Raft {
         }
         commitIndex = index
         // A node that has caught up from the log no longer needs a partially received snapshot.
-        if let incoming, !incoming.isSaving, incoming.point.index <= commitIndex {
+        if let incoming, !incoming.isSaving, incoming.point.index <= commitIndex,
+            !needsState(at: incoming.point)
+        {
             self.incoming = nil
         }
     }

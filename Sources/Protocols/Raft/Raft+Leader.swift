@@ -203,6 +203,7 @@ extension Raft {
     }
 
     private func onMatch(_ index: LogIndex, of follower: inout Progress) {
+        let before = follower.match
         let didAdvance = follower.advance(to: index)
         switch follower.state {
         case .probe(let waiting):
@@ -212,6 +213,8 @@ extension Raft {
             inflight.release(through: index)
             follower.state = .replicate(inflight)
         case .snapshot(let transfer):
+            // A follower that already had the entries has asked for this snapshot.
+            guard before < transfer.snapshot.point.index else { return }
             if follower.match >= transfer.snapshot.point.index { follower.becomeProbe() }
         }
     }

@@ -103,6 +103,7 @@ extension Raft {
     /// True if voting for a log that ends at `last` cannot lose entries that this node acknowledged
     /// (Raft section 5.4.1).
     func mayVote(for last: SnapshotPoint) -> Bool {
+        guard !condition.isIncomplete else { return false }
         guard log.isCovered(by: last) else { return false }
         guard let repair else { return true }
         // A longer log elsewhere is no obstacle: its node may have died since it reported.

@@ -8,7 +8,7 @@ package struct IncomingSnapshot: Equatable, Sendable {
     var term = Term.zero
     package var chunks: [[UInt8]] = []
     /// The total size of the chunks so far.
-    var size = 0
+    package var size = 0
     /// The chunks are only on disk, and those in `chunks` are empty.
     var isEvicted = false
     /// All chunks have arrived, and the snapshot is being written to disk.
@@ -187,6 +187,12 @@ extension Raft {
 
     mutating func onSnapshotChunk(_ chunk: SnapshotChunk, from sender: NodeID, _ step: inout Step) {
         followLeader(sender, &step)
+        if needsState(at: chunk.point) {
+            // A snapshot covers only durable entries. The leader sends the chunk again.
+            if chunk.point.index <= durableIndex { receive(chunk, from: sender, &step) }
+            return
+        }
+        if condition.isIncomplete, chunk.point.index <= commitIndex { return }
         if chunk.point.index <= commitIndex {
             if hasConflict(chunk.point) {
                 reportContradiction(by: sender, at: chunk.point.index, &step)
@@ -236,7 +242,12 @@ extension Raft {
     private mutating func install(_ saved: SavingSnapshot, _ step: inout Step) {
         let point = saved.snapshot.point
         if incoming?.point == point { incoming = nil }
-        if point.index <= commitIndex {
+        if needsState(at: point), point.index <= durableIndex {
+            step.mark(.stalledStateReplaced)
+            commit(through: point.index)
+            step.emit(.restore(saved.snapshot))
+            adopt(saved.snapshot.evicted, &step)
+        } else if point.index <= commitIndex {
             // The commit index passed the snapshot while it was being saved.
             step.mark(.snapshotIgnoredStale)
         } else if log.matches(point) {
@@ -251,7 +262,7 @@ extension Raft {
             step.emit(.restore(saved.snapshot))
             compactFiles(for: saved.snapshot, &step)
         }
-        if let leader, role == .follower {
+        if let leader, role == .follower, !condition.isIncomplete {
             send(leader, .snapshotResponse(.installed(commitIndex)), after: .everything)
         }
     }

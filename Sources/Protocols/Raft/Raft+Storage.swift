@@ -12,6 +12,8 @@ package struct RaftStorage: Equatable, Sendable {
     var hasIncomingFile = false
     /// The next compaction must drop the log at least through this index.
     var purgeThrough = LogIndex.zero
+    /// The number of the write that `trimLog` waits for.
+    var trimAfterWrite: UInt64?
 
     var isCongested: Bool { writingBytes >= limit }
 }

@@ -44,6 +44,10 @@ public struct Raft: Machine {
         case changeMembers(MembershipPayload)
         /// The entry at this index was proposed for this node after its restart, and is committed.
         case rejoined(at: LogIndex)
+        /// Sends the snapshot to a follower, whatever its log has, if the snapshot is after this index.
+        case sendSnapshot(to: NodeID, after: LogIndex)
+        /// Deletes all of the log's files that the snapshot covers.
+        case trimLog
         /// The answer to a `storage` effect.
         indirect case storage(StorageResult)
     }
@@ -129,6 +133,7 @@ public struct Raft: Machine {
     var storage: RaftStorage?
     /// Set while the log may lack entries that the node acknowledged.
     @usableFromInline var repair: Repair?
+    package var condition = StateCondition()
     // Candidates
     package var votes: SortedMap<NodeID, Bool> = [:]
     // Followers
@@ -252,6 +257,8 @@ public struct Raft: Machine {
         case .transfer(let target): onTransfer(to: target, &step)
         case .changeMembers(let payload): onChangeMembers(payload, &step)
         case .rejoined(let index): onRejoined(at: index)
+        case .sendSnapshot(let peer, let index): onSendSnapshot(to: peer, after: index, &step)
+        case .trimLog: onTrimLog(&step)
         case .storage(let result): onStorage(result, &step)
         }
         discardAbandonedSnapshot(&step)
@@ -281,10 +288,12 @@ public struct Raft: Machine {
         role == .leader ? clock.read(now) : nil
     }
 
-    /// Adopts the timestamp and membership of a leader's snapshot that has replaced the log. Must
+    /// Adopts the timestamp and membership of a leader's snapshot that has replaced the state. Must
     /// be called before the next step.
     package mutating func restored(stamp: ClusterTime, members: [Member], learners: [Member]) {
         stampFloor = max(stampFloor, stamp)
+        // A log that was kept may have a later membership.
+        guard log.start == log.last else { return }
         memberships = [LoggedMembership(log.start.index, members, learners)]
         activateMembership()
     }

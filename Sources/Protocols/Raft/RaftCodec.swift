@@ -12,6 +12,8 @@ package enum PeerMessageKind: UInt8 {
     case signal
     case diskBudget = 32
     case blockRequest, blocks
+    case snapshotRequest = 40
+    case applied, blocksUnavailable
 }
 
 extension RaftMessage: Writable {
@@ -69,7 +71,8 @@ extension RaftMessage: Writable {
         of kind: PeerMessageKind, from reader: inout ByteReader
     ) throws(DecodeError) -> RaftMessage.Body {
         switch kind {
-        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .blockRequest, .blocks:
+        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .blockRequest, .blocks,
+            .snapshotRequest, .applied, .blocksUnavailable:
             throw .malformed
         case .preVoteRequest: return .preVoteRequest(try reader.read())
         case .preVoteResponse: return .preVoteResponse(granted: try reader.flag())

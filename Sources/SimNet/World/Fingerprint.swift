@@ -133,8 +133,10 @@ extension Digest {
             combine(message.term.rawValue)
             combine(message.body)
         case .signal(_, let index): combine(index.rawValue << 8 | 96)
+        case .snapshotRequest(let index): combine(index.rawValue << 8 | 94)
+        case .applied(let index): combine(index.rawValue << 8 | 95)
         case .diskBudget(let budget): budget.digest(into: &self)
-        case .blockRequest(let names): names.digest(into: &self)
+        case .blockRequest(let names), .blocksUnavailable(let names): names.digest(into: &self)
         case .blocks(let blocks): blocks.map(\.name).digest(into: &self)
         }
     }

@@ -77,6 +77,9 @@ package enum Trace {
         case .removed: "removed"
         case .signal(let signal, _): "signal \(signal.name)"
         case .diskBudget: "disk budget"
+        case .snapshotRequest(let index): "wants a snapshot after \(index.rawValue)"
+        case .applied(let index): "has applied \(index.rawValue)"
+        case .blocksUnavailable(let names): "lacks \(names.count) blocks"
         case .blockRequest(let names): "wants \(names.count) blocks"
         case .blocks(let blocks): "\(blocks.count) blocks"
         }

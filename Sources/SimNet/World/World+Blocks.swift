@@ -85,7 +85,7 @@ package struct BlockLibrary: Sendable {
                 use(block.name, at: index)
             }
         case .use(let names, let index, _): for name in names { use(name, at: index) }
-        case .read, .scan: break
+        case .read, .scan, .free: break
         }
     }
 

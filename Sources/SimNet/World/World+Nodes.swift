@@ -308,7 +308,9 @@ extension PeerMessage {
     var isSentOncePerLink: Bool {
         switch self {
         case .hello, .assignID, .removed: true
-        case .raft, .images, .signal, .diskBudget, .blockRequest, .blocks: false
+        case .raft, .images, .signal, .diskBudget, .blockRequest, .blocks, .snapshotRequest,
+            .applied, .blocksUnavailable:
+            false
         }
     }
 }

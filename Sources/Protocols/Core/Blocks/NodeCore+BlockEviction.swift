@@ -20,6 +20,7 @@ struct NodeBlocks: Equatable, Sendable {
 
     var rewrites = BlockRewrites()
     fileprivate(set) var lap = Lap()
+    var stall: Stall?
     var loads = BlockLoads()
     var exchange = BlockExchange()
     var damage = BlockDamage()
@@ -46,6 +47,7 @@ extension NodeCore {
     package mutating func finishBlockWork(isTick: Bool) {
         guard configuration.limits.blockCacheBytes > 0 else { return }
         if isTick { resumeBlockExchange() }
+        updateStall()
         evictBlocks(isTick: isTick)
         loadBlocks()
     }

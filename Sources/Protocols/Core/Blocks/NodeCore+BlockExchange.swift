@@ -1,45 +1,180 @@
-/// The blocks that a node is getting from the leader, for a snapshot.
+/// The blocks that a node is getting from its peers for a snapshot, or reading for them.
+///
+/// A follower fetches the blocks of a manifest's chunk before Raft gets that chunk. If they do not
+/// fit, or nobody has them, it saves the snapshot without them. That frees its old log and blocks.
+/// It is then *incomplete* (`StateCondition`) until it has fetched the rest. No file records this:
+/// a node that starts is incomplete until it has found its snapshot's blocks in the packs.
 struct BlockExchange: Equatable, Sendable {
-    /// A chunk of the manifest of a leader's snapshot. Raft gets it only once the packs have all
-    /// blocks that it names, so a saved snapshot is always complete.
-    struct Fetch: Equatable, Sendable {
+    struct HeldChunk: Equatable, Sendable {
         let message: RaftMessage
         let chunk: SnapshotChunk
         let leader: NodeID
-        /// Nil until the driver has looked them up.
-        var missing: [BlockName]?
-        /// When to ask the leader, or ask it again.
-        var requestAt = Instant.zero
+        let names: [BlockName]
     }
 
+    /// The snapshot that is arriving.
+    struct Transfer: Equatable, Sendable {
+        /// The number of the first chunk after its stream.
+        var streamEnd = Int.max
+        var hasSkippedBlocks = false
+        var hasFreedBlocks = false
+    }
+
+    /// At most one: for the held chunk if there is one, and otherwise for the state.
+    fileprivate var fetch: [BlockFetch] = []
     /// At most one.
-    fileprivate var fetch: [Fetch] = []
-    /// Identifies the lookup for the newest fetch.
+    fileprivate var held: [HeldChunk] = []
+    fileprivate var transfer = Transfer()
+    /// Until then, a snapshot counts as arriving, so the blocks of the state are not worth fetching.
+    fileprivate var arrivingUntil = Instant.zero
+    /// Identifies the newest lookup.
     fileprivate var ticket: UInt64 = 0
-    /// The number of the first chunk after the stream of the snapshot that is arriving.
-    var streamEnd = Int.max
+    /// The node is incomplete, and knows that blocks are missing.
+    fileprivate var lacksBlocks = false
+    /// It has fetched blocks that the saved index of the packs may not list.
+    fileprivate var hasUnsavedBlocks = false
+    /// When an incomplete node that is out of space asks for another snapshot.
+    fileprivate var requestSnapshotAt: Instant?
+    /// The request of each peer for which a read is in progress.
+    fileprivate var readers = SortedMap<NodeID, [BlockName]>()
     fileprivate var retryAt = Instant.zero
+
+    /// The first cluster version whose members report unavailable blocks, and send snapshots on
+    /// request.
+    static let since: UInt32 = 19
+    fileprivate static let maxRequestCount = 512
 }
 
 extension NodeCore {
+    /// True while the node lacks blocks of its snapshot, and is getting them from its peers.
+    @inline(__always)
+    package var isFetchingBlocks: Bool { blocks.exchange.lacksBlocks }
+
+    /// This goes by the programs, because a node that lags does not know the cluster's version.
+    func supportsRejoin(_ peer: NodeID) -> Bool {
+        min(configuration.versions.upperBound, peering.hellos[peer]?.newestVersion ?? 0)
+            >= BlockExchange.since
+    }
+
     mutating func resumeBlockExchange() {
         guard now >= blocks.exchange.retryAt else { return }
         blocks.exchange.retryAt = now + Maintenance.period
         resumeRepairs()
-        requestMissingBlocks()
+        continueFetch()
+        requestSnapshotIfStalled()
+    }
+
+    // MARK: Serving
+
+    package mutating func onBlockRequest(_ names: [BlockName], from peer: NodeID) {
+        guard configuration.limits.blockCacheBytes > 0, !blocks.exchange.readers.contains(peer)
+        else { return }
+        blocks.exchange.readers[peer] = names
+        readBlocks(names, for: peer)
+    }
+
+    mutating func onRead(_ found: [DataBlock], damaged: [BlockName], for peer: NodeID) {
+        let requested = exchange(&blocks.exchange.readers[peer], with: nil) ?? []
+        repair(damaged, usedAt: .zero)
+        guard peering.accepts(peer) else { return }
+        guard found.isEmpty else { return emit(.send(peer, .blocks(found))) }
+        // A read stops at `maxPeerBytes`, so the blocks after damaged ones may be intact.
+        let unavailable = damaged.isEmpty ? requested : damaged
+        if supportsRejoin(peer) { emit(.send(peer, .blocksUnavailable(unavailable))) }
+    }
+
+    // MARK: Receiving a snapshot
+
+    /// True if the message is a chunk of a manifest, which Raft must not get yet.
+    @inline(__always)
+    package mutating func holdsBack(_ message: RaftMessage, from peer: NodeID) -> Bool {
+        guard case .snapshotChunk(let chunk) = message.body else { return false }
+        guard configuration.limits.blockCacheBytes > 0,
+            chunk.number >= blocks.exchange.transfer.streamEnd,
+            raft.awaits(chunk, in: message.term), let names = BlockManifest.names(in: chunk.bytes)
+        else { return false }
+        guard blocks.exchange.held.first?.message != message else { return true }
+        blocks.exchange.held = [.init(message: message, chunk: chunk, leader: peer, names: names)]
+        blocks.exchange.fetch = [BlockFetch(names, at: chunk.point.index)]
+        continueFetch()
+        return true
+    }
+
+    /// Call it before a part of a leader's snapshot goes to the driver.
+    mutating func willWrite(_ part: SnapshotPart) {
+        guard configuration.limits.blockCacheBytes > 0 else { return }
+        if part.number == 0, let first = part.chunks.first {
+            let streamEnd = BlockManifest.streamChunkCount(firstChunk: first)
+            blocks.exchange.transfer = BlockExchange.Transfer(streamEnd: streamEnd)
+        }
+        (blocks.exchange.held, blocks.exchange.fetch) = ([], [])
+        blocks.exchange.arrivingUntil = now + configuration.limits.requestTimeout
+        // Not even the snapshot's file fits beside the old blocks. They stay if the cause is another
+        // program, which would take their space too.
+        guard let usage = disk.usage, let pool = diskPool, let size = raft.incoming?.size,
+            usage.available + usage.unfinished - size < usage.logBallast / 2,
+            pool.used - DiskBudget.margin(capacity: usage.capacity) <= pool.limit,
+            raft.leader.map(supportsRejoin) == true, !blocks.exchange.transfer.hasFreedBlocks
+        else { return }
+        blocks.exchange.transfer.hasFreedBlocks = true
+        abandonSnapshot()
+        becomeIncomplete()
+        freeBlocks(before: part.point.index)
+    }
+
+    /// Also saves the index of the packs.
+    private mutating func freeBlocks(before index: LogIndex) {
+        blocks.writes.append(NodeBlocks.Write(names: []))
+        emit(.storage(.blocks(.free(before: index))))
+    }
+
+    /// Call it before a leader's snapshot is saved.
+    mutating func willSaveReceivedSnapshot() {
+        blocks.exchange.arrivingUntil = .zero
+        blocks.exchange.requestSnapshotAt = nil
+        if blocks.exchange.transfer.hasSkippedBlocks { becomeIncomplete() }
+    }
+
+    private mutating func becomeIncomplete() {
+        raft.condition.isIncomplete = true
+        guard !exchange(&blocks.exchange.lacksBlocks, with: true) else { return }
+        mark(.installedBeforeBlocks)
+        emit(.note(.fetchingBlocks))
+    }
+
+    // MARK: Answers
+
+    /// Local snapshots use ticket 0.
+    mutating func onMissing(_ names: [BlockName], ticket: UInt64) {
+        guard ticket > 0 else { return repair(names, usedAt: state.applied.index) }
+        guard ticket == blocks.exchange.fetch.first?.ticket else { return }
+        let damaged = blocks.exchange.held.first?.names.filter {
+            isDamaged($0) && !names.contains($0)
+        }
+        blocks.exchange.fetch[0].onLookup(missing: names + (damaged ?? []))
+        if blocks.exchange.held.isEmpty, !names.isEmpty { becomeIncomplete() }
+        continueFetch()
     }
 
     package mutating func onBlocks(_ received: [DataBlock]) {
+        let repaired = Set(received.map(\.name).filter(isDamaged))
+        let isFull = isOutOfSpace
         repair(with: received)
-        guard let fetch = blocks.exchange.fetch.first, let missing = fetch.missing else { return }
-        let wanted = Set(missing)
-        let fetched = received.filter { wanted.contains($0.name) }
+        guard let index = blocks.exchange.fetch.first?.index, !isFull else { return }
+        let fetched = blocks.exchange.fetch[0].accept(received)
         guard !fetched.isEmpty else { return }
         mark(.blockFetched)
-        write(fetched, usedAt: fetch.chunk.point.index, damaged: false)
-        let found = Set(fetched.map(\.name))
-        blocks.exchange.fetch[0].missing = missing.filter { !found.contains($0) }
-        blocks.exchange.fetch[0].requestAt = now
+        // Blocks of a snapshot that is already saved must survive a crash, as repairs do.
+        let isSaved = blocks.exchange.held.isEmpty
+        let new = fetched.filter { !isSaved || !repaired.contains($0.name) }
+        write(new, usedAt: index, damaged: isSaved)
+        if isSaved { blocks.exchange.hasUnsavedBlocks = true }
+        continueFetch()
+    }
+
+    package mutating func onUnavailable(_ names: [BlockName], from peer: NodeID) {
+        guard !blocks.exchange.fetch.isEmpty else { return }
+        blocks.exchange.fetch[0].onUnavailable(names, from: peer)
         continueFetch()
     }
 
@@ -48,48 +183,104 @@ extension NodeCore {
         emit(.storage(.blocks(.write(received, usedAt: index, damaged: damaged))))
     }
 
-    // MARK: Catching up
-
-    /// True if the message is a chunk of a manifest, which Raft must not get yet.
-    @inline(__always)
-    package mutating func holdsBack(_ message: RaftMessage, from peer: NodeID) -> Bool {
-        guard case .snapshotChunk(let chunk) = message.body else { return false }
-        guard configuration.limits.blockCacheBytes > 0, chunk.number >= blocks.exchange.streamEnd,
-            raft.awaits(chunk, in: message.term), let names = BlockManifest.names(in: chunk.bytes)
-        else { return false }
-        guard blocks.exchange.fetch.first?.message != message else { return true }
-        blocks.exchange.fetch = [BlockExchange.Fetch(message: message, chunk: chunk, leader: peer)]
-        blocks.exchange.ticket += 1
-        let ticket = blocks.exchange.ticket
-        emit(.storage(.blocks(.use(names, at: chunk.point.index, ticket: ticket))))
-        return true
-    }
-
-    /// Local snapshots use ticket 0.
-    mutating func onMissing(_ names: [BlockName], ticket: UInt64) {
-        guard ticket > 0 else { return repair(names, usedAt: state.applied.index) }
-        guard ticket == blocks.exchange.ticket, !blocks.exchange.fetch.isEmpty else { return }
-        blocks.exchange.fetch[0].missing = names
-        continueFetch()
-    }
+    // MARK: Fetching
 
     mutating func continueFetch() {
-        requestMissingBlocks()
-        guard blocks.exchange.fetch.first?.missing == [],
-            let fetch = blocks.exchange.fetch.popLast()
-        else { return }
-        stepRaft(.message(fetch.leader, fetch.message))
+        if let held = blocks.exchange.held.first,
+            !raft.awaits(held.chunk, in: raft.term) || !peering.accepts(held.leader)
+        {
+            (blocks.exchange.held, blocks.exchange.fetch) = ([], [])
+        }
+        if blocks.exchange.fetch.isEmpty {
+            guard raft.condition.isIncomplete, now >= blocks.exchange.arrivingUntil,
+                raft.canTakeSnapshot, restoration.isEmpty
+            else { return }
+            let names = state.services.storedBlocks.map(\.name)
+            blocks.exchange.fetch = [BlockFetch(names, at: state.applied.index)]
+        }
+        if isOutOfSpace { makeSpace() }
+        requestBlocks()
+        let (ticket, index) = (blocks.exchange.ticket + 1, blocks.exchange.fetch[0].index)
+        if let names = blocks.exchange.fetch[0].beginBatch(ticket: ticket) {
+            blocks.exchange.ticket = ticket
+            emit(.storage(.blocks(.use(names, at: index, ticket: ticket))))
+        }
+        if blocks.exchange.fetch[0].isDone { finishFetch() }
     }
 
-    private mutating func requestMissingBlocks() {
-        guard let fetch = blocks.exchange.fetch.first else { return }
-        guard raft.awaits(fetch.chunk, in: fetch.message.term), peering.accepts(fetch.leader) else {
-            return blocks.exchange.fetch = []
+    /// True if the next block does not fit. `roomForBlocks` is half of what is free.
+    private var isOutOfSpace: Bool {
+        guard let next = blocks.exchange.fetch.first?.wanted.first else { return false }
+        return blocks.writes.isEmpty && roomForBlocks <= next.length / 2
+    }
+
+    private mutating func makeSpace() {
+        if let held = blocks.exchange.held.first {
+            if supportsRejoin(held.leader) { blocks.exchange.fetch[0].skipBatch(at: now) }
+            return
         }
-        guard let missing = fetch.missing, !missing.isEmpty, fetch.requestAt <= now,
-            blocks.writes.count < 4, roomForBlocks > 0
+        let (time, timeout) = (
+            blocks.exchange.requestSnapshotAt, configuration.limits.requestTimeout
+        )
+        guard let time else {
+            blocks.exchange.requestSnapshotAt = now + timeout
+            return stepRaft(.trimLog)
+        }
+        // The data may have shrunk since the snapshot. A newer one also frees the blocks of abandoned
+        // transfers that were ahead of this one.
+        if now >= time { requestSnapshot() }
+    }
+
+    /// A node that is out of space still asks, to learn which blocks it need not wait for.
+    private mutating func requestBlocks() {
+        guard !blocks.exchange.fetch[0].wanted.isEmpty else { return }
+        let peers = peering.accepted.filter {
+            peering.hellos[$0]?.newestVersion ?? 0 >= BlockManifest.since
+        }
+        let sources = peers.filter { $0 == raft.leader } + peers.filter { $0 != raft.leader }
+        guard let source = blocks.exchange.fetch[0].chooseSource(among: sources, at: now) else {
+            if maySkipBatch { blocks.exchange.fetch[0].skipBatch(at: now) }
+            return blocks.exchange.fetch[0].beginRound()
+        }
+        let wanted = blocks.exchange.fetch[0].wanted.prefix(BlockExchange.maxRequestCount)
+        let names = wanted.prefix(bytes: roomForBlocks)
+        guard blocks.exchange.fetch[0].deadline == nil, blocks.writes.count < 4,
+            blocks.writes.isEmpty || names.totalLength <= roomForBlocks
         else { return }
-        blocks.exchange.fetch[0].requestAt = now + configuration.raft.electionLower
-        emit(.send(fetch.leader, .blockRequest(missing.prefix(bytes: roomForBlocks))))
+        blocks.exchange.fetch[0].deadline = now + configuration.raft.electionLower
+        emit(.send(source, .blockRequest(names)))
+    }
+
+    /// True if the leader lacks the rest of the batch or, without one, a majority does. To wait for
+    /// absent members could leave the cluster without a quorum, because of a single block.
+    private var maySkipBatch: Bool {
+        let asked = blocks.exchange.fetch[0].asked
+        if let held = blocks.exchange.held.first { return asked[held.leader] == true }
+        // An older program does not answer if it has none of the blocks.
+        func lacks(_ peer: NodeID) -> Bool {
+            asked[peer].map { $0 || !supportsRejoin(peer) } ?? (peer == configuration.id)
+        }
+        if let leader = raft.leader, raft.followsLiveLeader(at: now) { return lacks(leader) }
+        return raft.quorum.voters.count(where: lacks) >= raft.quorum.majority
+    }
+
+    private mutating func finishFetch() {
+        let fetch = blocks.exchange.fetch[0]
+        if let held = blocks.exchange.held.popLast() {
+            blocks.exchange.fetch = []
+            if !fetch.skipped.isEmpty { blocks.exchange.transfer.hasSkippedBlocks = true }
+            return stepRaft(.message(held.leader, held.message))
+        }
+        // The leader may have dropped the blocks with its snapshot, and be about to send a newer one.
+        if let time = fetch.skippedAt, now - time < configuration.raft.electionUpper { return }
+        if exchange(&blocks.exchange.hasUnsavedBlocks, with: false) { freeBlocks(before: .zero) }
+        guard blocks.writes.isEmpty else { return }
+        (blocks.exchange.fetch, blocks.exchange.requestSnapshotAt) = ([], nil)
+        raft.condition.isIncomplete = false
+        maintenance.scheduleResume(now)
+        if exchange(&blocks.exchange.lacksBlocks, with: false) {
+            emit(.note(.blocksFetched(unavailable: fetch.skipped.count)))
+        }
+        repair(fetch.skipped, usedAt: fetch.index)
     }
 }

@@ -147,6 +147,7 @@ extension NodeCore {
                     isLoaded = false
                 }
             }
+            if wait.waiter == .entry(state.applied.index.next), !isLoaded { onEntryStalled() }
             guard isLoaded || wait.deadline <= now else {
                 blocks.loads.stalled.append(wait)
                 continue
@@ -154,10 +155,6 @@ extension NodeCore {
             blocks.loads.waiters[wait.waiter] = nil
             woken.append((wait.waiter, isLoaded))
             if case .read(let number) = wait.waiter, isLoaded { requests.resume(read: number) }
-            if wait.waiter == .entry(state.applied.index.next), !isLoaded, restoration.isEmpty {
-                halt(.blockLost(at: state.applied.index.next))
-                return []
-            }
         }
         repair(damaged, usedAt: .zero)
         repair(absent.filter { !damaged.contains($0) }, usedAt: state.applied.index)

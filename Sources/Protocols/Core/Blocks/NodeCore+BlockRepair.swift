@@ -1,4 +1,4 @@
-/// The damaged blocks of a node, and its reads for peers.
+/// The damaged blocks of a node.
 struct BlockDamage: Equatable, Sendable {
     struct Repair: Equatable, Sendable {
         let usedAt: LogIndex
@@ -6,8 +6,6 @@ struct BlockDamage: Equatable, Sendable {
     }
 
     var repairs = OrderedMap<BlockName, Repair>()
-    /// The peers for which a read is in progress.
-    fileprivate var readers: [NodeID] = []
     /// When the scan continues; nil while the driver is at it.
     fileprivate var scanAt: Instant? = .zero
     fileprivate var hasPassFoundDamage = false
@@ -32,20 +30,7 @@ extension NodeCore {
         emit(.storage(.blocks(.scan(bytes: BlockDamage.scanBytes))))
     }
 
-    // MARK: Serving
-
-    package mutating func onBlockRequest(_ names: [BlockName], from peer: NodeID) {
-        guard configuration.limits.blockCacheBytes > 0, !blocks.damage.readers.contains(peer)
-        else { return }
-        blocks.damage.readers.append(peer)
-        readBlocks(names, for: peer)
-    }
-
-    mutating func onRead(_ found: [DataBlock], damaged: [BlockName], for peer: NodeID) {
-        blocks.damage.readers.removeAll { $0 == peer }
-        if !found.isEmpty, peering.accepts(peer) { emit(.send(peer, .blocks(found))) }
-        repair(damaged, usedAt: .zero)
-    }
+    func isDamaged(_ name: BlockName) -> Bool { blocks.damage.repairs.contains(name) }
 
     mutating func repair(with received: [DataBlock]) {
         for block in received {

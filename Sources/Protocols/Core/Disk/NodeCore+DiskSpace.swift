@@ -291,7 +291,7 @@ extension NodeCore {
         isWritingSnapshot
             || storage.purge.needsSnapshot && raft.commitIndex > raft.purgeThrough
                 && hasSpaceForSnapshot
-                && state.applied.index < raft.commitIndex
+                && state.applied.index < raft.commitIndex && raft.condition.stalledAt == nil
     }
 
     /// Replaces the whole log with a snapshot once the files take half of their room, unless that

@@ -99,6 +99,10 @@ extension Note: Writable {
             writer.write(kind: 7, last, through)
         case .snapshotTaken(let point, let bytes): writer.write(kind: 8, point, bytes)
         case .snapshotInstalled(let point, let bytes): writer.write(kind: 9, point, bytes)
+        case .awaitingSnapshot(let entry): writer.write(kind: 40, entry)
+        case .fetchingBlocks: writer.write(kind: 41)
+        case .blocksFetched(let unavailable): writer.write(kind: 42, unavailable)
+        case .entryStalled(let entry): writer.write(kind: 43, entry)
         case .slowClientDropped(let connection, let bytes):
             writer.write(kind: 10, connection, bytes)
         case .roomsTakenOver(let member, let count): writer.write(kind: 11, member, count)

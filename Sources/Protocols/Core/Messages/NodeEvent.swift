@@ -121,7 +121,7 @@ public enum HaltReason: Equatable, Sendable {
     /// The leader's snapshot is durable, but does not fit into memory beside the current state
     /// (`NodeLimits.restoreBytes`). Start the node again from its directory.
     case reloading
-    /// This entry needs a block that is damaged, and that no peer has sent in time.
+    /// No longer used: a node whose next entry needs a damaged block waits for a repair or a snapshot.
     case blockLost(at: LogIndex)
     /// The drain is complete.
     case drained
@@ -145,6 +145,14 @@ public enum Note: Equatable, Sendable {
     case snapshotTaken(SnapshotPoint, bytes: Int)
     /// A snapshot from the leader was installed.
     case snapshotInstalled(SnapshotPoint, bytes: Int)
+    /// This entry needs a damaged block. A peer has applied it, so the node will get a snapshot.
+    case awaitingSnapshot(entry: LogIndex)
+    /// This entry needs a damaged block, and no connected peer has the block or has applied the entry.
+    case entryStalled(LogIndex)
+    /// The node lacks blocks of its snapshot, and does not vote until it has fetched them.
+    case fetchingBlocks
+    /// The node votes again. The blocks that no peer could send count as damaged.
+    case blocksFetched(unavailable: Int)
     /// A client's token does not allow its request. `isRefused` is false in `watch` mode.
     case accessRefused(ConnectionID, caller: String?, needs: String, isRefused: Bool)
     /// A client requested a change to the membership or to the revocations.
@@ -232,10 +240,16 @@ public enum PeerMessage: Equatable, Sendable {
     /// A chat signal for the receiver's clients, who must not get it before the receiver has
     /// applied the log up to `after`. Sent from cluster version 13 on.
     indirect case signal(Signal, after: LogIndex)
+    /// The sender cannot go on from its state at this index. A receiver that is further answers with
+    /// `applied`, and a leader also sends a later snapshot. Sent from cluster version 19 on.
+    case snapshotRequest(after: LogIndex)
+    case applied(LogIndex)
     /// How much the sender's disk can hold. Sent from cluster version 14 on.
     indirect case diskBudget(DiskBudget)
     /// Asks for blocks. The receiver sends the first ones that its packs have, if any. Sent from
     /// cluster version 15 on.
     case blockRequest([BlockName])
+    /// The requested blocks that the sender cannot read. Sent from cluster version 19 on.
+    case blocksUnavailable([BlockName])
     case blocks([DataBlock])
 }

@@ -19,7 +19,11 @@ extension PeerMessage {
         case .assignID(let id): writer.write(kind: Kind.assignID.rawValue, id)
         case .removed: writer.write(byte: Kind.removed.rawValue)
         case .signal(let signal, let index): writer.write(kind: Kind.signal.rawValue, signal, index)
+        case .snapshotRequest(let index): writer.write(kind: Kind.snapshotRequest.rawValue, index)
+        case .applied(let index): writer.write(kind: Kind.applied.rawValue, index)
         case .diskBudget(let budget): writer.write(kind: Kind.diskBudget.rawValue, budget)
+        case .blocksUnavailable(let names):
+            writer.write(kind: Kind.blocksUnavailable.rawValue, names)
         case .blockRequest(let names): writer.write(kind: Kind.blockRequest.rawValue, names)
         case .blocks(let blocks): writer.write(kind: Kind.blocks.rawValue, blocks)
         }
@@ -37,7 +41,10 @@ extension PeerMessage {
         case .assignID: self = .assignID(try reader.read())
         case .removed: self = .removed
         case .signal: self = .signal(try reader.read(), after: try reader.read())
+        case .snapshotRequest: self = .snapshotRequest(after: try reader.read())
+        case .applied: self = .applied(try reader.read())
         case .diskBudget: self = .diskBudget(try reader.read())
+        case .blocksUnavailable: self = .blocksUnavailable(try reader.read())
         case .blockRequest: self = .blockRequest(try reader.read())
         case .blocks: self = .blocks(try reader.read())
         default: self = .raft(try RaftMessage(kind, from: &reader))

@@ -214,7 +214,9 @@ extension BlockResult {
     /// Requests of the same kind are answered in order.
     fileprivate func answers(_ request: BlockRequest) -> Bool {
         switch (self, request) {
-        case (.written, .write), (.missing, .use), (.read, .read), (.scanned, .scan): true
+        case (.written, .write), (.written, .free), (.missing, .use), (.read, .read),
+            (.scanned, .scan):
+            true
         default: false
         }
     }
