@@ -143,7 +143,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     /// state.
     private func fetchBackup(for answer: ServerMessage) {
         isBackingUp = false
-        server.queryNode(for: id, { $0.backup() }) { [self] in
+        server.awaitNode(for: id, { $0.backup(then: $1) }) { [self] in
             fetchedBackup = [$0]
             step(.answer(answer))
             fetchedBackup = []
@@ -245,6 +245,10 @@ final class ClientConnection: BaseConnection, StreamHandler {
             checksum?.add(bytes)
             sendRequest(.images(.piece(bytes, hash: sha256(bytes))))
         case .verify: step(.verified(checksum?.matches != false))
+        case .repair(let name):
+            server.awaitNode(for: id, { $0.awaitRepair(of: name, then: $1) }) {
+                self.step(.repaired($0))
+            }
         case .backlog(let bytes): server.send(.backlog(id, bytes: bytes))
         case .disconnected: disconnected()
         case .abort: stream.close()

@@ -148,10 +148,17 @@ final class ClientLoop {
         for id: ConnectionID, _ query: @escaping (LiveNode) -> Answer,
         then completion: @escaping (Answer) -> Void
     ) {
+        awaitNode(for: id, { $1(query($0)) }, then: completion)
+    }
+
+    /// Like `queryNode`, for a query that passes its result to a callback.
+    func awaitNode<Answer>(
+        for id: ConnectionID, _ query: @escaping (LiveNode, @escaping (Answer) -> Void) -> Void,
+        then completion: @escaping (Answer) -> Void
+    ) {
         onNode { node in
-            let answer = query(node)
-            node.clients.onLoop(of: id) {
-                if $0[id] != nil { completion(answer) }
+            query(node) { answer in
+                node.clients.onLoop(of: id) { if $0[id] != nil { completion(answer) } }
             }
         }
     }

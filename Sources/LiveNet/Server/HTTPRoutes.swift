@@ -34,8 +34,7 @@ extension LiveNode {
                 completion(.refuse(error))
             }
         case .backup:
-            let everything = Permission(Permission.everything, nil, isWrite: false)
-            if let problem = refusal(of: everything, by: access, from: address) {
+            if let problem = refusal(of: backupPermission, by: access, from: address) {
                 return completion(.refuse(problem))
             }
             if let reason = node.notReady, reason != .diskFull {
@@ -51,8 +50,13 @@ extension LiveNode {
         }
     }
 
+    private var backupPermission: Permission {
+        Permission(Permission.everything, nil, isWrite: false)
+    }
+
     private func requiredPermission(of route: Route) -> Permission {
-        Permission(
+        if route.declaration === NodeRoutes.confirmBackup { return backupPermission }
+        return Permission(
             Permission.node, settings.node.description, isWrite: route.declaration.method == .post)
     }
 
@@ -67,6 +71,7 @@ extension LiveNode {
     }
 
     nonisolated(unsafe) private static let routes = [
+        Route(declaration: NodeRoutes.confirmBackup) { node, _, _ in node.confirmBackup() },
         Route(declaration: NodeRoutes.greeting) { node, request, _ in node.greeting(request) },
         Route(declaration: NodeRoutes.health) { node, _, _ in node.health() },
         Route(declaration: NodeRoutes.ready) { node, _, _ in node.ready() },

@@ -47,11 +47,6 @@ extension LiveNode {
             fields)
     }
 
-    func backup() -> Backup {
-        let (storage, log) = (storage, log)
-        return withNode { storage.backup(of: &$0, log: log) }
-    }
-
     /// Stops, in order to start again from the leader's snapshot.
     func reload() {
         log.warning(

@@ -45,6 +45,7 @@ public final class LiveNode: PeerLinkOwner {
     var deferredSends: [NodeID: DeferredSends] = [:]
     /// Shows that a peer is still catching up, which can take hours with a large history.
     var blocksSent = 0
+    lazy var lastBackupTime = readLastBackupTime()
     private var explainer = FailureExplainer()
     private var trimmer = HeapTrimmer()
     private var pauses = PauseDetector()

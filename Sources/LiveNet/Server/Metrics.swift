@@ -42,6 +42,9 @@ extension LiveNode {
                 "Requests refused for lack of a valid token."),
             Metric("deliveries_total", counters.deliveries, "Chat messages handed to clients."),
             Metric("pending_requests", node.pendingCount, "Requests without an answer yet."),
+            Metric(
+                "backup_last_success_timestamp_seconds", lastBackupTime,
+                "When a complete backup was last confirmed to this node; 0 if never."),
             Metric("log_syncs_total", storage.syncs, "Syncs of files and directories."),
             Metric("log_batches_total", storage.batches, "Batches of the log that are durable."),
             Metric("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),

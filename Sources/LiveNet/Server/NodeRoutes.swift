@@ -48,6 +48,10 @@ enum NodeRoutes {
     static let backup = read(
         "node.backup", "/backup", "The state, for parley restore",
         HTTPResponseSpec(200, "all of it").with("application/octet-stream", .bytes))
+    static let confirmBackup = HTTPRoute(
+        "backup.confirm", .post, "/backup/confirm",
+        "Record in this node's metrics that a complete backup was stored", body: .ignored,
+        responses: [.ok("it is recorded", ["status": .status("confirmed")])])
 
     static let create = HTTPRoute(
         "cluster.create", .post, "/cluster/create", "Bootstrap a new cluster with only this node",

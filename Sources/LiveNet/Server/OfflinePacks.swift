@@ -1,5 +1,6 @@
 /// The packs of a data directory that no node is using, for a restore.
-public final class OfflinePacks {
+public final class OfflinePacks: BlockStore {
+    package let keepsAllBlocks = true
     private let executor: FileExecutor
     private var index = PackIndex()
     private var unwritten: [DataBlock] = []
@@ -22,11 +23,12 @@ public final class OfflinePacks {
 
     /// Nil if the block is missing or damaged.
     public func read(_ name: BlockName) -> DataBlock? {
-        index.read([name]).perform(on: DirectoryReader(path: executor.path)).blocks.first
+        unwritten.first { $0.name == name }
+            ?? index.read([name]).perform(on: DirectoryReader(path: executor.path)).blocks.first
     }
 
     /// The next start frees the block, unless a snapshot has used it by then.
-    public func add(_ block: DataBlock) throws(StorageError) {
+    public func write(_ block: DataBlock) throws(StorageError) {
         unwritten.append(block)
         unwrittenBytes += block.bytes.count
         if unwrittenBytes >= 8 << 20 { try flush() }

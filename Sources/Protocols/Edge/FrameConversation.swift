@@ -125,7 +125,8 @@ public struct FrameConversation: Equatable, Sendable {
             case .piece(let bytes): out.emit(.piece(bytes))
             case .stored: finish(nil, now, &out)
             case .refuse: finish("the image could not be stored on a majority", now, &out)
-            case .verify, .respond, .send, .abort: preconditionFailure("\(step) is for HTTP")
+            case .verify, .repair, .respond, .send, .abort:
+                preconditionFailure("\(step) is for HTTP")
             }
         }
     }

@@ -18,6 +18,8 @@ struct ImageTransfer: Equatable, Sendable {
         case respond(HTTPResponse)
         /// Refuse the request. `offset` is where the upload must resume, if that is the reason.
         case refuse(HTTPProblem, offset: UInt64?)
+        /// Get a good copy of a backup's block, then call `repaired`.
+        case repair(BlockName)
         /// Send more of the response body.
         case send([UInt8])
         /// Close the connection, because the rest of the body cannot be sent.
@@ -138,8 +140,13 @@ struct ImageTransfer: Equatable, Sendable {
 
     /// Called when the client has read everything sent so far.
     mutating func next() -> [Step] {
+        guard !isReadPending else { return [] }
         if case .backup(var sections, let head) = task {
             guard let section = sections.next() else {
+                if let name = sections.awaitedBlock {
+                    (task, isReadPending) = (.backup(sections, head: head), true)
+                    return [.repair(name)]
+                }
                 isFinished = true
                 return sections.hasFailed ? [.abort] : []
             }
@@ -148,7 +155,7 @@ struct ImageTransfer: Equatable, Sendable {
             head.body = section
             return [.respond(head)]
         }
-        guard case .download(let start, let end, _) = task, !isReadPending else { return [] }
+        guard case .download(let start, let end, _) = task else { return [] }
         isFinished = start == end
         guard !isFinished else { return [] }
         isReadPending = true
@@ -156,6 +163,13 @@ struct ImageTransfer: Equatable, Sendable {
     }
 
     // MARK: The node's replies
+
+    mutating func repaired(_ block: DataBlock?) -> [Step] {
+        guard case .backup(var sections, let head) = task, isReadPending else { return [] }
+        sections.resume(with: block)
+        (task, isReadPending) = (.backup(sections, head: head), false)
+        return next()
+    }
 
     mutating func handle(_ reply: ImageReply) -> [Step] {
         isReadPending = false

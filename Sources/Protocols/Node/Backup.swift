@@ -8,17 +8,16 @@
 /// 1 point and chunks of the snapshot    2 entries    3 an image: id, name, length; its bytes follow
 /// 4 the end: without it, the file is incomplete      5 a `DataBlock` that the snapshot refers to
 /// ```
+///
+/// Their order is 1, 2, 5, 3, 4. The end has a checksum of all headers. `BackupReader` reads a file.
 public struct Backup: Equatable, Sendable {
     private var point = SnapshotPoint.zero
     private var chunks: [[UInt8]] = []
     private var entries: [Entry] = []
     /// The blocks to write after the entries.
     fileprivate var manifest: [BlockName] = []
-    /// The blocks that were added. A streamed backup has the bytes of only those in `needed`.
-    private var blocks = OrderedMap<BlockName, DataBlock?>()
-    private var isStreamed = false
-    /// The blocks that the entries read; nil before the first block.
-    private var needed: Set<BlockName>?
+    /// The blocks that were added.
+    private var blocks = MemoryBlockStore()
     /// Set if the chunks are only on disk.
     private var stored: StoredSnapshot?
     /// Where to read the chunks and the evicted entries.
@@ -61,7 +60,7 @@ public struct Backup: Equatable, Sendable {
             var reader = ByteReader(bytes)
             guard bytes.count == Header.length, let kind = (try? reader.byte()).flatMap(Kind.init),
                 let checksum = try? reader.fixed32(), let length = try? reader.fixed64(),
-                length <= 1 << 30
+                length <= (kind == .entries ? 1 << 30 : 4 * maximumSnapshotChunk)
             else { return nil }
             self.kind = kind
             self.checksum = checksum
@@ -70,13 +69,6 @@ public struct Backup: Equatable, Sendable {
     }
 
     public init() {}
-
-    /// This backup, for a reader that stores its blocks elsewhere. Its `state` only refers to them.
-    package var streamed: Backup {
-        var backup = self
-        backup.isStreamed = true
-        return backup
-    }
 
     /// Captures what the node has applied.
     init(_ raft: Raft, through applied: LogIndex) {
@@ -90,6 +82,23 @@ public struct Backup: Equatable, Sendable {
     }
 
     // MARK: Writing
+
+    /// How long a backup waits for the repair of a block.
+    package static let repairTimeout = Interval.seconds(5)
+
+    /// This backup with its blocks in the order in which they were closed, which is the same on all
+    /// members. The next backup then mostly adds bytes at the end, and deduplicates well. In the order
+    /// of the manifest, it would differ once for every room.
+    package func orderedByAge(in state: ReplicatedState) -> Backup {
+        var rest = Set(manifest)
+        let closed = state.rooms.closedBlocks.sorted {
+            ($0.closedAt, $0.name) < ($1.closedAt, $1.name)
+        }
+        let order = closed.map(\.name) + state.services.storedBlocks.map(\.name) + manifest
+        var backup = self
+        backup.manifest = order.filter { rest.remove($0) != nil }
+        return backup
+    }
 
     public static func section(_ kind: Kind, _ body: [UInt8]) -> [UInt8] {
         var writer = ByteWriter(capacity: body.count + Header.length)
@@ -107,26 +116,36 @@ public struct Backup: Equatable, Sendable {
         private var block = 0
         /// True if the sequence has ended early, because a file is unreadable or damaged.
         public private(set) var hasFailed = false
+        /// A damaged block, at which the sequence pauses until `resume`.
+        package private(set) var awaitedBlock: BlockName?
+        private var repaired: DataBlock?
 
         fileprivate init(_ backup: Backup) { self.backup = backup }
 
         public mutating func next() -> [UInt8]? {
-            guard !hasFailed else { return nil }
+            guard !hasFailed, awaitedBlock == nil else { return nil }
             if chunk < backup.chunkCount { return nextChunk() }
             if entry < backup.entries.count { return nextEntries() }
             return block < backup.manifest.count ? nextBlock() : nil
         }
 
+        /// Continues with a good copy of `awaitedBlock`, or fails without one.
+        package mutating func resume(with copy: DataBlock?) {
+            guard let name = awaitedBlock.take() else { return }
+            (repaired, hasFailed) = (copy, copy?.name != name)
+            if hasFailed { backup.disk?.onFailure(.unreadable(file: "block \(name)")) }
+        }
+
         private mutating func nextBlock() -> [UInt8]? {
             guard let disk = backup.disk else { return nil }
-            let read = disk.index.packs.read([backup.manifest[block]])
-            block += 1
-            if let found = read.perform(on: disk.files).blocks.first {
-                return Backup.section(.block, found.encoded())
+            let name = backup.manifest[block]
+            let read = disk.index.packs.read([name])
+            guard let found = repaired.take() ?? read.perform(on: disk.files).blocks.first else {
+                awaitedBlock = name
+                return nil
             }
-            disk.onFailure(.unreadable(file: "block \(backup.manifest[block - 1])"))
-            hasFailed = true
-            return nil
+            block += 1
+            return Backup.section(.block, found.encoded())
         }
 
         private mutating func nextChunk() -> [UInt8]? {
@@ -208,23 +227,12 @@ public struct Backup: Equatable, Sendable {
         }
     }
 
-    package mutating func add(_ block: DataBlock) throws(DecodeError) {
-        if isStreamed, needed == nil {
-            // Later messages are in memory, so an entry reads no block that it would not read now.
-            let state = try snapshotState()
-            let reads = entries.lazy.flatMap { state.blocks(readBy: $0) }
-            needed = Set(reads.flatMap(\.blocks).map(\.name))
-        }
-        blocks[block.name] = .some(needed?.contains(block.name) == false ? nil : block)
-    }
+    package mutating func add(_ block: DataBlock) throws(DecodeError) { blocks.write(block) }
 
     /// The blocks that the snapshot refers to, if its chunks are in memory.
     package var blockNames: [BlockName] {
         BlockManifest.names(inChunks: chunks.count) { chunks[$0] } ?? []
     }
-
-    /// True if the snapshot refers to a block that was not added.
-    package var lacksBlocks: Bool { !blockNames.allSatisfy(blocks.contains) }
 
     /// Adds all sections of an answer to `GET /backup`.
     public mutating func add(sections bytes: [UInt8]) throws(DecodeError) {
@@ -246,41 +254,21 @@ public struct Backup: Equatable, Sendable {
         entries = durable.entries
     }
 
-    private func snapshotState() throws(DecodeError) -> ReplicatedState {
-        let snapshot = chunks.isEmpty ? nil : Snapshot(point: point, chunks: chunks)
-        let durable = DurableState(snapshot: snapshot, entries: entries)
-        guard let opened = try? FirstVersion.open(durable) else { throw .malformed }
-        var state = ReplicatedState()
-        if let snapshot = opened.snapshot {
-            state = try ReplicatedState(snapshotChunks: snapshot.chunks)
-        }
-        guard state.applied == point else { throw .malformed }
-        return state
+    var durable: DurableState {
+        DurableState(
+            snapshot: chunks.isEmpty ? nil : Snapshot(point: point, chunks: chunks),
+            entries: entries)
     }
 
-    /// The state after the last entry.
+    /// The state after the last entry, with all blocks in memory.
     public func state() throws(DecodeError) -> ReplicatedState {
-        var state = try snapshotState()
-        guard !lacksBlocks else { throw .truncated }
-        for reference in state.services.storedBlocks {
-            guard let block = blocks[reference.name] ?? nil else { continue }
-            state.services.load(block, into: reference)
-        }
-        guard isStreamed || state.services.loadAll({ _ in nil }) else {
-            throw .malformed
-        }
-        var effects: [StateEffect] = []
-        for entry in entries {
-            guard entry.index == state.applied.index.next, !entry.isEvicted else {
-                throw .malformed
-            }
-            ApplyProbe.observer?(entry.index)
-            state.apply(entry, into: &effects)
-            ApplyProbe.observer?(.zero)
-            effects.removeAll(keepingCapacity: true)
-        }
-        guard !state.founders.isEmpty else { throw .malformed }
-        if state.clusterVersion == FirstVersion.number { FirstVersion.end(&state) }
+        var store = blocks
+        guard blockNames.allSatisfy({ store.read($0) != nil }) else { throw .truncated }
+        guard var replay = try? BackupReplay(durable, cacheBytes: .max),
+            (try? replay.run(with: &store)) != nil
+        else { throw .malformed }
+        var state = replay.state
+        guard state.services.loadAll(store.read) else { throw .malformed }
         return state
     }
 }

@@ -38,7 +38,7 @@ let parley = Program(
         .init("access", AccessCommand.usage, run: AccessCommand.run),
         .init("doctor", DoctorCommand.usage, run: DoctorCommand.run),
         .init("backup", BackupCommand.usage, run: BackupCommand.run),
-        .init("restore", BackupCommand.restoreUsage, run: BackupCommand.restore),
+        .init("restore", RestoreCommand.usage, run: RestoreCommand.run),
         .init("completion", Completion.usage, run: Completion.run),
     ])
 

@@ -195,7 +195,7 @@ extension World {
                 epoch: connection.generation)
         // A timeout is legitimate, because the request's bytes may have been delayed.
         case .edge(.refused(.requestTimeout)): break
-        case .backlog, .queryNode, .edge:
+        case .backlog, .queryNode, .repair, .edge:
             fail("codec", "a well-behaved client is answered with \(effect)")
         }
     }

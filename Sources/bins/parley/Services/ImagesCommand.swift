@@ -269,7 +269,7 @@ enum ImagesCommand {
 
     /// Downloads an image in ranges, so that it need not fit in memory.
     static func download(
-        _ id: String, _ nodes: NodeClient, to consume: ([UInt8]) -> Bool
+        _ id: String, _ nodes: NodeClient, to consume: ([UInt8]) throws -> Bool
     ) throws -> DownloadResult {
         var nodes = nodes
         var offset = 0
@@ -296,12 +296,14 @@ enum ImagesCommand {
             let total = response.fields["content-range"]?.split(separator: "/").last
             length = total.flatMap { Int($0) } ?? offset
             // An empty image has no satisfiable range.
-            if response.status.code == 416, length == 0 { return consume([]) ? .complete : .failed }
+            if response.status.code == 416, length == 0 {
+                return try consume([]) ? .complete : .failed
+            }
             guard [200, 206].contains(response.status.code) else {
                 Output.error("parley: \(response.detail)")
                 return response.status == .notFound ? .notFound : .failed
             }
-            guard consume(response.body) else { return .failed }
+            guard try consume(response.body) else { return .failed }
             offset += response.body.count
             length = max(length, offset)
         }

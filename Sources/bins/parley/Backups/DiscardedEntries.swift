@@ -8,7 +8,7 @@ struct DiscardedEntries {
     private static let maximumListed = 20
 
     /// Removes the entry `first` and all later ones from the content of a data directory.
-    init(from first: UInt64, of durable: inout DurableState) throws(BackupCommand.BackupError) {
+    init(from first: UInt64, of durable: inout DurableState) throws(BackupError) {
         let start = durable.snapshot?.point.index.rawValue ?? 0
         let last = durable.entries.last?.index.rawValue ?? start
         guard first > start else {

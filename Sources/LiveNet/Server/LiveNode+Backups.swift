@@ -1,0 +1,60 @@
+import Glibc
+
+// The node's side of `GET /backup`, and the time of the last complete backup.
+extension LiveNode {
+    /// Captures what the node has applied. Sorting a million blocks takes a thread of its own.
+    func backup(then completion: @escaping (Backup) -> Void) {
+        let (storage, log) = (storage, log)
+        let (backup, state) = withNode { (storage.backup(of: &$0, log: log), $0.state) }
+        let call = BackgroundCall("backup") { backup.orderedByAge(in: state) }
+        func poll() {
+            if let ordered = call.result { completion(ordered) } else { soon(poll) }
+        }
+        poll()
+    }
+
+    /// Reads a block that a backup has found damaged, once it is repaired; nil if that takes too long.
+    func awaitRepair(of name: BlockName, then completion: @escaping (DataBlock?) -> Void) {
+        let deadline = loop.now + Backup.repairTimeout
+        func poll() {
+            readBlocks([name]) { [unowned self] found in
+                if found.isEmpty, loop.now < deadline {
+                    soon(poll)
+                } else {
+                    completion(found.first)
+                }
+            }
+        }
+        poll()
+    }
+
+    private func soon(_ work: @escaping () -> Void) {
+        let timer = Timer(loop: loop)
+        timer.start(milliseconds: 20) {
+            timer.close()
+            work()
+        }
+    }
+
+    /// An empty file, whose modification time keeps `lastBackupTime` across restarts.
+    private var lastBackupPath: String { settings.dataDirectory + "/last-backup" }
+
+    /// In seconds since 1970; 0 if no backup was confirmed to this node.
+    func readLastBackupTime() -> Int {
+        var status = stat()
+        return stat(lastBackupPath, &status) == 0 ? max(status.st_mtim.tv_sec, 0) : 0
+    }
+
+    /// Only the client knows whether a backup has all images and was stored.
+    func confirmBackup() -> HTTPResponse {
+        let time = Int(loop.wallTime.milliseconds / 1_000)
+        if exchange(&lastBackupTime, with: time) != time {
+            _ = BackgroundCall("backup") { [lastBackupPath] in
+                let file = Glibc.open(
+                    lastBackupPath, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o640)
+                if file >= 0 { Glibc.close(file) }
+            }
+        }
+        return .json { $0.field("status", "confirmed") }
+    }
+}

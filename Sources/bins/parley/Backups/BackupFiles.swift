@@ -1,0 +1,108 @@
+import Glibc
+import LiveNet
+import Protocols
+
+/// Why `parley backup` or `parley restore` has failed.
+struct BackupError: Error, CustomStringConvertible {
+    let description: String
+
+    init(_ text: String) { description = text }
+
+    /// The failure of the last system call.
+    init(at path: String) {
+        let reason = String(cString: strerror(errno))
+        description = "\(path): \(reason)"
+    }
+}
+
+/// File operations for backups and restores.
+enum BackupFiles {
+    static func write(_ bytes: [UInt8], to file: Int32, _ path: String) throws(BackupError) {
+        let isWritten = bytes.withUnsafeBytes { bytes in
+            transferAll(bytes.count) {
+                Glibc.write(file, bytes.baseAddress! + $0, bytes.count - $0)
+            }
+        }
+        guard isWritten else { throw BackupError(at: path) }
+    }
+
+    /// Nil unless all bytes can be read.
+    static func read(_ count: Int, at offset: Int, from file: Int32) -> [UInt8]? {
+        var bytes = [UInt8](repeating: 0, count: count)
+        let isRead = bytes.withUnsafeMutableBytes { bytes in
+            transferAll(count) { pread(file, bytes.baseAddress! + $0, count - $0, offset + $0) }
+        }
+        return isRead ? bytes : nil
+    }
+
+    /// Makes the name of a file durable.
+    static func syncDirectory(of path: String) throws(BackupError) {
+        let parent = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+        let directory = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        // A directory may be writable without being readable.
+        guard directory >= 0 else { return sync() }
+        defer { close(directory) }
+        // Some network file systems cannot sync a directory.
+        guard fsync(directory) == 0 || errno == EINVAL else { throw BackupError(at: parent) }
+    }
+}
+
+/// A file that gets its name only once it is complete and synced. Otherwise it is deleted.
+final class PendingFile {
+    let path: String
+    let descriptor: Int32
+
+    init(_ path: String, mode: mode_t) throws(BackupError) {
+        let descriptor = open(path + ".part", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode)
+        guard descriptor >= 0 else { throw BackupError(at: path) }
+        (self.path, self.descriptor) = (path, descriptor)
+    }
+
+    deinit {
+        close(descriptor)
+        unlink(path + ".part")
+    }
+
+    func finish() throws(BackupError) {
+        guard fsync(descriptor) == 0, rename(path + ".part", path) == 0 else {
+            throw BackupError(at: path)
+        }
+    }
+}
+
+/// The blocks of a replay whose result is not kept. The first 32 MiB stay in memory, and the rest
+/// goes to a temporary file without a name.
+final class ScratchBlocks: BlockStore {
+    let keepsAllBlocks = false
+    private var memory = MemoryBlockStore()
+    private var memoryBytes = 0
+    private var offsets: [BlockName: Int] = [:]
+    private var file: Int32 = -1
+    /// `/tmp` is often in memory.
+    private let directory = getenv("TMPDIR").map { String(cString: $0) } ?? "/var/tmp"
+
+    deinit { if file >= 0 { close(file) } }
+
+    func read(_ name: BlockName) -> DataBlock? {
+        guard let offset = offsets[name] else { return memory.read(name) }
+        return BackupFiles.read(name.length, at: offset, from: file).flatMap {
+            DataBlock(name, verifying: $0)
+        }
+    }
+
+    func write(_ block: DataBlock) throws {
+        guard memoryBytes >= 32 << 20 else {
+            memoryBytes += block.bytes.count
+            return memory.write(block)
+        }
+        let description = "a temporary file in \(directory) (TMPDIR)"
+        if file < 0 {
+            var template = Array("\(directory)/parley-XXXXXX".utf8CString)
+            file = mkstemp(&template)
+            guard file >= 0 else { throw BackupError(at: description) }
+            unlink(template)
+        }
+        offsets[block.name] = lseek(file, 0, SEEK_CUR)
+        try BackupFiles.write(block.bytes, to: file, description)
+    }
+}

@@ -1,0 +1,39 @@
+import Glibc
+import LiveNet
+import Protocols
+
+/// Writes a backup to a file or pipe, and verifies it as a restore would.
+struct BackupOutput {
+    private let file: Int32
+    /// `-` is a pipe.
+    private let path: String
+    private(set) var reader = BackupReader(store: ScratchBlocks(), hash: { sha256($0) })
+    /// The bytes before the first block. A pipe gets them as late as possible, because the download
+    /// cannot fail over once it has got anything.
+    private var heldBack: [[UInt8]] = []
+    private var length = 0
+
+    init(to file: Int32, path: String) { (self.file, self.path) = (file, path) }
+
+    mutating func add(_ bytes: [UInt8]) throws {
+        try reader.add(bytes)
+        heldBack.append(bytes)
+        guard path != "-" || reader.isPastEntries else { return }
+        for bytes in exchange(&heldBack, with: []) {
+            try BackupFiles.write(bytes, to: file, path)
+            length += bytes.count
+        }
+    }
+
+    mutating func state() throws -> ReplicatedState { try reader.state() }
+
+    /// Discards what was added after `earlier`. That fails if a pipe has got any of it.
+    mutating func rewind(to earlier: BackupOutput, because reason: String) throws {
+        let end = earlier.length
+        guard
+            length == end
+                || path != "-" && ftruncate(file, end) == 0 && lseek(file, end, SEEK_SET) == end
+        else { throw BackupError("\(reason); try again") }
+        self = earlier
+    }
+}

@@ -1,0 +1,72 @@
+import Glibc
+import LiveNet
+import Protocols
+
+/// Writes the image files of a restore.
+final class RestoredImages {
+    /// Nil if the images are only checked.
+    private let directory: String?
+    private var file: PendingFile?
+    private var hasDirectory = false
+
+    init(directory: String?) { self.directory = directory }
+
+    /// Appends a verified piece. An image whose last piece never comes leaves no file.
+    func add(to id: String, _ bytes: [UInt8], isLast: Bool) throws {
+        guard let path = path(of: id) else { return }
+        let file =
+            if let file, file.path == path { file } else { try PendingFile(path, mode: 0o666) }
+        self.file = isLast ? nil : file
+        try BackupFiles.write(bytes, to: file.descriptor, path)
+        if isLast { try file.finish() }
+    }
+
+    /// Verifies an image in a member's directory, and links or copies it. Returns false if it is
+    /// missing or damaged.
+    func copy(_ id: String, _ pieces: PieceList, from old: String) throws -> Bool {
+        // An empty image has no file.
+        guard !pieces.isEmpty else { return true }
+        let source = "\(old)/\(ImageName.internalName(of: id))"
+        let input = open(source, O_RDONLY | O_CLOEXEC)
+        guard input >= 0 else { return false }
+        defer { close(input) }
+        func piece(_ index: Int) -> [UInt8]? {
+            BackupFiles.read(
+                Int(pieces[index].length), at: Int(pieces.offset(of: index)), from: input
+            )
+            .flatMap { sha256($0) == pieces[index].hash ? $0 : nil }
+        }
+        guard pieces.indices.allSatisfy({ piece($0) != nil }) else { return false }
+        guard let path = path(of: id), link(source, path) != 0 else { return true }
+        var (found, wanted) = (stat(), stat())
+        if stat(path, &found) == 0, fstat(input, &wanted) == 0,
+            (found.st_dev, found.st_ino) == (wanted.st_dev, wanted.st_ino)
+        {
+            return true
+        }
+        for index in pieces.indices {
+            guard let bytes = piece(index) else { return false }
+            try add(to: id, bytes, isLast: index == pieces.count - 1)
+        }
+        return true
+    }
+
+    /// Makes the names of the files durable.
+    func finish() throws(BackupError) {
+        file = nil
+        if let directory, hasDirectory { try BackupFiles.syncDirectory(of: directory + "/") }
+    }
+
+    /// Creates the directory when the first image needs it.
+    private func path(of id: String) -> String? {
+        guard let directory else { return nil }
+        if !exchange(&hasDirectory, with: true) {
+            var prefix = directory.hasPrefix("/") ? "" : "."
+            for name in directory.split(separator: "/") {
+                prefix += "/\(name)"
+                mkdir(prefix, 0o750)
+            }
+        }
+        return "\(directory)/\(ImageName.internalName(of: id))"
+    }
+}
