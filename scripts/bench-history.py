@@ -1,236 +1,62 @@
 #!/usr/bin/env python3
 """Measures three nodes whose chat history or job backlog is much larger than their memory.
 
-`make bench-node PART=history` runs this. Its arguments are the directory of the programs, a
-directory for the data, and the first of 40 ports. These variables set the sizes:
+`make bench-node PART=history` runs this, with the arguments of bench_cluster.py.
+These variables set the sizes:
 
     GIGABYTES=10     of 1 KB messages in 1,000 rooms; 0 skips them
     LOAD_SECONDS=0   ends that load early; 0: never
     BACKUP=1         0 skips the backup and the restore
     ROOMS=300000     idle rooms of 20 short messages; 0 skips them
     JOBS=3000000     waiting jobs of 1 KB; 0 skips them
+    JOB_OPTIONS=     some of group,dedup,key: each job gets its own value of 16 characters
     SOURCES=0        other sources and rooms beside one that matches; `PART=sources` sets 5,000
 """
 
 import contextlib
 import itertools
-import json
 import os
 import random
 import re
 import secrets
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import time
-from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 
-PROGRAMS, WORK, BASE_PORT = Path(sys.argv[1]), Path(sys.argv[2]), int(sys.argv[3])
+from bench_cluster import (
+    BULK_SIZE,
+    PROGRAMS,
+    WORK,
+    Connection,
+    FullError,
+    Node,
+    cluster,
+    create_rooms,
+    memory,
+    phase,
+    proc,
+    replace,
+    report_size,
+    row,
+    send_operation,
+    until,
+    wait_until_applied,
+)
+
 GIGABYTES = float(os.environ.get("GIGABYTES") or 10)
 LOAD_SECONDS = float(os.environ.get("LOAD_SECONDS") or 0) or float("inf")
 BACKUP = os.environ.get("BACKUP") != "0"
 ROOMS = int(os.environ.get("ROOMS") or 300_000)
 JOBS = int(os.environ.get("JOBS") or 3_000_000)
+JOB_OPTIONS = os.environ.get("JOB_OPTIONS", "").replace(",", " ").split()
 SOURCES = int(os.environ.get("SOURCES") or 0)
 MESSAGE_BYTES = 1_000
-BULK_SIZE = 250
 SENDERS = 3
-#: The statuses of the operations that had to be sent again.
-retries: list[int] = []
-
-
-class FullError(Exception):
-    """The nodes have refused a write for 20 seconds."""
-
-
-def row(name: str, value: str) -> None:
-    print(f"  {name:<52}{value}", flush=True)
-
-
-def until(condition: Callable[[], bool], what: str, seconds: float = 600) -> None:
-    deadline = time.monotonic() + seconds
-    while True:
-        with contextlib.suppress(ConnectionError):
-            if condition():
-                return
-        if time.monotonic() > deadline:
-            sys.exit(f"timed out waiting for {what}")
-        time.sleep(0.02)
-
-
-def proc(path: str, name: str) -> int:
-    """A field of a file in /proc; 0 if it is missing, as the memory of a zombie is."""
-    match = re.search(rf"^{name}:\s*(\d+)", Path("/proc", path).read_text(), re.MULTILINE)
-    return int(match[1]) if match else 0
-
-
-class Connection:
-    """HTTP without http.client, which would need more CPU time than the nodes."""
-
-    def __init__(self, node: "Node") -> None:
-        self.socket = socket.create_connection(("127.0.0.1", node.port + 2), timeout=120)
-        self.file = self.socket.makefile("rb")
-
-    def send(self, method: str, path: str, body: bytes = b"") -> None:
-        head = f"{method} {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: {len(body)}\r\n\r\n"
-        self.socket.sendall(head.encode() + body)
-
-    def receive(self) -> tuple[int, bytes]:
-        if not (first := self.file.readline()):
-            raise ConnectionError("the node has closed the connection")
-        length = 0
-        while line := self.file.readline().strip():
-            if line.lower().startswith(b"content-length:"):
-                length = int(line[15:])
-        return int(first[9:12]), self.file.read(length)
-
-    def call(self, method: str, path: str, body: bytes = b"") -> bytes:
-        deadline = time.monotonic() + 20
-        while True:
-            self.send(method, path, body)
-            status, reply = self.receive()
-            if status < 300 or status == 409 or b"Queue is empty" in reply:
-                return reply
-            back_off([status], reply, deadline)
-
-    def bulk(self, operations: list[bytes]) -> None:
-        deadline = time.monotonic() + 20
-        while True:
-            reply = self.call("POST", "/bulk", b'{"operations":[%b]}' % b",".join(operations))
-            if reply.count(b'"status":20') == len(operations):
-                return
-            responses = zip(operations, json.loads(reply)["responses"], strict=True)
-            failed = [pair for pair in responses if pair[1]["status"] >= 300]
-            operations = [operation for operation, _ in failed]
-            back_off([response["status"] for _, response in failed], failed[0][1], deadline)
-
-
-def back_off(statuses: list[int], reply: object, deadline: float) -> None:
-    is_late = time.monotonic() > deadline
-    if is_late and 507 in statuses:
-        raise FullError(reply)
-    if is_late or not {503, 504, 507}.issuperset(statuses):
-        raise RuntimeError(f"{set(statuses)}: {reply}")
-    retries.extend(statuses)
-    time.sleep(0.02)
-
-
-class Node:
-    def __init__(self, number: int, settings: dict[str, str]) -> None:
-        self.name, self.port = f"node{number}", BASE_PORT + 10 * number
-        self.directory, self.log = WORK / self.name, WORK / f"{self.name}.log"
-        self.environment = {
-            "NODE_ID": str(number),
-            "PEERS": ",".join(f"{n}=127.0.0.1:{BASE_PORT + 10 * n}" for n in (1, 2, 3)),
-            "DATA_DIR": str(self.directory),
-            "WEBSOCKET_PORT": str(self.port + 1),
-            "PORT": str(self.port + 2),
-            "XMLRPC_PORT": str(self.port + 3),
-            "THREADS": os.environ.get("THREADS", ""),
-            "RATE_LIMIT": "0",
-            **dict.fromkeys(["BIND", "WEBSOCKET_HOST", "XMLRPC_HOST"], "127.0.0.1"),
-            **settings,
-        }
-        self.start()
-
-    def start(self) -> None:
-        with self.log.open("ab") as log:
-            program = PROGRAMS / "parley-node"
-            self.process = subprocess.Popen([program], env=self.environment, stderr=log)
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
-
-    def get(self, path: str) -> Any:
-        if self.process.poll() is not None:
-            sys.exit(f"{self.name} has exited: {self.log.read_text()[-1000:]}")
-        return json.loads(Connection(self).call("GET", path))
-
-    def is_ready(self) -> bool:
-        status = self.get("/cluster")
-        is_current = status["cluster_version"] == status["newest_version"]
-        return bool(is_current and self.get("/metrics")["ready"])
-
-    def written(self, field: str = "write_bytes") -> int:
-        return proc(f"{self.process.pid}/io", field)
-
-    def block_reads(self) -> int:
-        tasks = Path(f"/proc/{self.process.pid}/task").iterdir()
-        readers = [task for task in tasks if (task / "comm").read_text() == "blocks\n"]
-        return sum(proc(f"{task}/io", "syscr") for task in readers)
-
-    def command(self, *words: str) -> list[str]:
-        address = f"127.0.0.1:{self.port + 2}"
-        return [str(PROGRAMS / "parley"), *words, "--node", address, "--timeout", "600s"]
-
-
-@contextlib.contextmanager
-def cluster(**settings: str) -> Iterator[list[Node]]:
-    """Three new nodes, the leader first."""
-    settings["CLUSTER_KEY"] = secrets.token_hex(32)
-    nodes = [Node(number, settings) for number in (1, 2, 3)]
-    retries.clear()
-    try:
-        until(lambda: all(node.is_ready() for node in nodes), "the nodes to start", 60)
-        yield sorted(nodes, key=lambda node: node.get("/cluster")["role"] != "leader")
-    finally:
-        for node in nodes:
-            node.kill()
-        for node in nodes:
-            shutil.rmtree(node.directory, ignore_errors=True)
-
-
-def wait_until_applied(nodes: list[Node]) -> None:
-    goal = max(node.get("/cluster")["applied_index"] for node in nodes)
-    until(lambda: all(n.get("/cluster")["applied_index"] >= goal for n in nodes), "the followers")
-
-
-def memory(nodes: list[Node], field: str = "VmHWM") -> str:
-    return ", ".join(f"{proc(f'{n.process.pid}/status', field) * 1024 / 1e6:.0f}" for n in nodes)
-
-
-@contextlib.contextmanager
-def phase(name: str, nodes: list[Node]) -> Iterator[None]:
-    for node in nodes:
-        # This resets VmHWM.
-        Path(f"/proc/{node.process.pid}/clear_refs").write_text("5")
-    start = time.monotonic()
-    yield
-    wait_until_applied(nodes)
-    row(f"{name}, s", f"{time.monotonic() - start:.1f}")
-    row("  peak resident memory of each node, MB", memory(nodes))
-
-
-def report_size(node: Node) -> None:
-    metrics = node.get("/metrics")
-    sizes = f"{metrics['state_bytes'] / 1e6:.0f}, {metrics['state_disk_bytes'] / 1e6:.0f}"
-    row("  state in memory and in packs, MB", sizes)
-    row("  retries by status", str(dict(Counter(retries)) or "none"))
-
-
-def create_rooms(connections: list[Connection], numbers: range) -> list[str]:
-    """A bulk cannot create rooms, so each connection creates one. Returns their paths."""
-    bodies = [b'{"room_name":"room%d","creator_id":"ann"}' % number for number in numbers]
-    for connection, body in zip(connections, bodies, strict=False):
-        connection.send("POST", "/rooms", body)
-    paths = []
-    for connection, body in zip(connections, bodies, strict=False):
-        status, reply = connection.receive()
-        reply = reply if status == 201 else connection.call("POST", "/rooms", body)
-        paths.append(f"/rooms/{json.loads(reply)['room_id']}/messages")
-    return paths
-
-
-def send_operation(path: str, content: str) -> bytes:
-    body = f'{{"username":"ann","content":"{content}"}}'
-    return f'{{"method":"POST","path":"{path}","body":{body}}}'.encode()
 
 
 def load(nodes: list[Node]) -> dict[str, int]:
@@ -349,14 +175,7 @@ def measure_history(nodes: list[Node]) -> None:
     row("restart until ready, s", f"{time.monotonic() - start:.2f}")
     read_pages(nodes[0], counts)
     erase(nodes, counts)
-
-    follower.kill()
-    shutil.rmtree(follower.directory)
-    follower.start()
-    with phase("catch-up of the last node, emptied", nodes):
-        replace = nodes[0].command("cluster", "replace", follower.name)
-        subprocess.run(replace, check=True, stdout=subprocess.DEVNULL)
-        until(follower.is_ready, "the new member")
+    replace(nodes)
     if BACKUP:
         back_up(nodes)
 
@@ -382,12 +201,16 @@ def measure_rooms(nodes: list[Node]) -> None:
 
 def send_jobs(node: Node, count: int) -> None:
     body = f'{{"data":"{secrets.token_hex(MESSAGE_BYTES // 2)}"}}'
-    send = f'{{"method":"POST","path":"/queue/a?limit=100000000","body":{body}}}'.encode()
+
+    def send() -> bytes:
+        query = "".join(f"&{option}={secrets.token_hex(8)}" for option in JOB_OPTIONS)
+        path = f"/queue/a?limit=100000000{query}"
+        return f'{{"method":"POST","path":"{path}","body":{body}}}'.encode()
 
     def fill(sender: int) -> None:
         connection = Connection(node)
         for _ in range(sender, count // BULK_SIZE, SENDERS):
-            connection.bulk([send] * BULK_SIZE)
+            connection.bulk([send() for _ in range(BULK_SIZE)])
 
     with ThreadPoolExecutor(SENDERS) as pool:
         list(pool.map(fill, range(SENDERS)))
