@@ -45,11 +45,11 @@ expect() {
     say "  $(grep -E -m 1 -- "$2" "$work/last")"
 }
 
-# The commands that follow <!-- test: NAME --> on the page.
+# The commands that follow <!-- test: NAME --> in docs/Deployment.md, or on the page given next.
 commands() {
     awk -v marker="<!-- test: $1 -->" '
         $0 == marker { wanted = 1 }
         /^```/ && inside { exit }
         inside
-        /^```/ { inside = wanted }' docs/Deployment.md
+        /^```/ { inside = wanted }' "${2:-docs/Deployment.md}"
 }

@@ -136,3 +136,7 @@ def test_the_debian_package_has_programs_that_run(tmp_path: Path) -> None:
         assert (files / f"usr/share/man/man1/{name}.1.gz").exists()
     unit = (files / "lib/systemd/system/parley@.service").read_text()
     assert "ExecStart=/usr/bin/parley-node" in unit
+    unit = (files / "lib/systemd/system/parley-backup.service").read_text()
+    assert "ExecStart=/usr/bin/parley-backup" in unit
+    assert "BACKUP_KEEP" in run(files / "usr/bin/parley-backup", "--help")
+    assert (files / "lib/systemd/system/parley-backup.timer").exists()

@@ -26,6 +26,19 @@ tests:
           - exp_labels: {severity: ticket, instance: b}
             exp_annotations: {summary: "b runs, but does not serve. Its /ready says why."}
 
+  - name: the last backup, of which only one node knows, gets old
+    interval: 4m
+    input_series:
+      - {series: 'parley_backup_last_success_timestamp_seconds{instance="a"}', values: "0x500"}
+      - {series: 'parley_backup_last_success_timestamp_seconds{instance="b"}', values: "0x30 7200x470"}
+    alert_rule_test:
+      - {eval_time: 28h, alertname: ParleyBackupOld}
+      - eval_time: 30h
+        alertname: ParleyBackupOld
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "No backup has been completed for more than a day."}
+
   - name: a node starts again and again
     interval: 15s
     input_series:

@@ -24,6 +24,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} runs, but does not serve. Its /ready says why."
 
+      # It also fires if there has never been a backup.
+      - alert: ParleyBackupOld
+        expr: time() - max(parley_backup_last_success_timestamp_seconds) > 26 * 3600
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: No backup has been completed for more than a day.
+
       - alert: ParleyNodeRestarts
         expr: resets(parley_steps_total[1h]) > 3
         labels: {severity: ticket}

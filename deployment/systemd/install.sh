@@ -28,8 +28,8 @@ if ldd bin/parley-node bin/parley | grep -q 'not found' || [ ! -x /bin/kill ] ||
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends ca-certificates libcurl4 \
         libexpat1 libhiredis0.14 libncursesw6 libsimdjson14 libssl3 libstdc++6 libuv1 passwd procps tzdata zlib1g
 fi
-install -t /usr/local/bin bin/parley-node bin/parley
-install -D -m 644 -t /etc/systemd/system 'parley@.service'
+install -t /usr/local/bin bin/parley-node bin/parley parley-backup
+install -D -m 644 -t /etc/systemd/system 'parley@.service' parley-backup.service parley-backup.timer
 install -D -m 644 parley.bash /usr/share/bash-completion/completions/parley
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 echo "Installed."
