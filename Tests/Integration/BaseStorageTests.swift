@@ -22,6 +22,18 @@ struct BaseStorageTests {
         PersistToken(boot: boot, sequence: sequence)
     }
 
+    @Test("of many deleted files, only the four largest stay open to be freed in steps")
+    func deletedFiles() throws {
+        let executor = try FileExecutor(path: path)
+        executor.freesIncrementally = true
+        for megabytes in [9, 5, 12, 6, 11, 7, 10, 8] {
+            try executor.perform([
+                .create("a"), .truncate("a", length: megabytes << 20), .delete("a"),
+            ])
+        }
+        #expect(executor.bytesToFree == (12 + 11 + 10 + 9) << 20)
+    }
+
     @Test("the directory is created on demand, and persisted writes survive reopening")
     func persists() throws {
         let loop = Loop()

@@ -99,12 +99,16 @@ package final class FileExecutor {
             if wrote != bytes.count { throw failure("write", name) }
         case .truncate(let name, let length):
             let file = try openFile(name, 0, "open")
-            if ftruncate(file, off_t(length)) != 0 { throw failure("truncate", name) }
+            if withSpace(0, { ftruncate(file, off_t(length)) }) != 0 {
+                throw failure("truncate", name)
+            }
         case .punchHole(let name, let range): try punchHole(in: name, range)
         case .sync(let name):
             let file = try openFile(name, 0, "open")
             if fdatasync(file) != 0 { throw failure("sync", name) }
             syncs += 1
+            // The next write must not go to a pack that another program has deleted or replaced.
+            if DataFile.packNumber(name) != nil { closeFile(name) }
         case .rename(let from, let to):
             closeFile(from)
             closeFile(to)
@@ -158,14 +162,16 @@ package final class FileExecutor {
         let file = try openFile(name, 0, "open", mode: 0)
         var status = stat()
         guard fstat(file, &status) == 0 else { throw failure("write", name) }
-        let range = range.clamped(to: 0..<Int(status.st_size))
+        // The last page is freed only by a hole that covers all of it.
+        var range = range.clamped(to: 0..<Int(status.st_size) + Int(status.st_blksize))
         let mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE
-        guard !range.isEmpty,
+        guard !range.isEmpty, range.lowerBound < status.st_size,
             withSpace(0, { fallocate(file, mode, off_t(range.lowerBound), off_t(range.count)) })
                 != 0
         else { return }
         guard errno == EOPNOTSUPP else { throw failure("write", name) }
         // Without holes, the space is freed only with the whole file.
+        range = range.clamped(to: 0..<Int(status.st_size))
         let zeros = [UInt8](repeating: 0, count: min(range.count, 1 << 20))
         let isComplete = transferAll(range.count) { done in
             let count = min(range.count - done, zeros.count)
@@ -218,13 +224,18 @@ package final class FileExecutor {
     var freesIncrementally = false
 
     /// Holds a large file open across its deletion: its space is freed only when the last
-    /// descriptor is closed.
+    /// descriptor is closed. Only the largest files are held, because descriptors are limited.
     private func holdOpenIfLarge(of name: String) {
         let file = openat(directory, name, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { return }
         var status = stat()
-        if fstat(file, &status) == 0, status.st_size > Self.bytesFreedPerStep {
+        if fstat(file, &status) == 0, status.st_nlink == 1, status.st_size > Self.bytesFreedPerStep
+        {
             deleted.append((file, Int(status.st_size)))
+            deleted.sort { $0.length > $1.length }
+            if deleted.count > Self.maximumOpenFiles {
+                Glibc.close(deleted.removeLast().descriptor)
+            }
         } else {
             Glibc.close(file)
         }
@@ -293,6 +304,7 @@ package final class FileExecutor {
             closeFile(name)
         }
         let mode = mode ?? O_APPEND
+        let flags = DataFile.packNumber(name) == nil ? flags : flags | O_CREAT
         let descriptor = withSpace(0) {
             openat(directory, name, O_WRONLY | O_CLOEXEC | mode | flags, 0o640)
         }

@@ -191,6 +191,9 @@ public final class LiveNode: PeerLinkOwner {
                     : "the end of the log is damaged and is cut; unless the machine lost power, it was never"
                         + " acknowledged", directory)
         }
+        if opened.packIndexFault != nil {
+            log.warning("the index of the packs was damaged and is rebuilt", directory)
+        }
     }
 
     private func attach() {

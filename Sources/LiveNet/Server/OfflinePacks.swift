@@ -38,7 +38,8 @@ public final class OfflinePacks: BlockStore {
     public func close() throws(StorageError) {
         defer { executor.close() }
         try flush()
-        do { try executor.perform(index.willSave(snapshot: .zero)) } catch { throw .failed(error) }
+        guard let file = index.willSave(snapshot: .zero) else { return }
+        do { try executor.perform(Array(file)) } catch { throw .failed(error) }
     }
 
     private func flush() throws(StorageError) {

@@ -14,6 +14,7 @@ public struct OpenedStorage {
     public let isNew: Bool
     /// See `StorageResult.compacted`.
     public let compactedThrough: LogIndex
+    public let packIndexFault: PackIndex.Fault?
 }
 
 /// The data directory: makes log writes and snapshots durable and reports their completion.
@@ -27,6 +28,8 @@ public struct OpenedStorage {
 /// `onPersisted` gets the highest token of a batch, which covers all lower ones. The first error is
 /// final: `onFailure` is called once, and nothing becomes durable after it.
 public final class Storage {
+    private typealias BlockCompletion = ([DataBlock], [BlockName]) -> Void
+
     /// A batch accepts no more writes once it has reached this many bytes.
     private static let batchLimit = 8 << 20
 
@@ -44,7 +47,7 @@ public final class Storage {
     /// One completion for each unfinished read, oldest first.
     private var readCompletions: [(StoredRead.Content) -> Void] = []
     /// The same for reads of blocks; nil for those of a `StorageRequest`.
-    private var blockCompletions: [(([DataBlock], [BlockName]) -> Void)?] = []
+    private var blockCompletions: [BlockCompletion?] = []
     private var backups: [PinnedFiles.Reference] = []
     private var failure: StorageFailure?
     private var isClosed = false
@@ -118,7 +121,7 @@ public final class Storage {
         return OpenedStorage(
             storage: storage, durable: recovered.durable, identity: recovered.identity,
             tornTail: recovered.tornTail, isNew: isNew,
-            compactedThrough: recovered.compactedThrough)
+            compactedThrough: recovered.compactedThrough, packIndexFault: recovered.packIndexFault)
     }
 
     /// Reads the state in the directory at `path`, whatever its node ID, without modifying its
@@ -238,7 +241,8 @@ public final class Storage {
         perform(writer.plan(request))
     }
 
-    private func perform(_ work: [StorageWork]) {
+    /// `reader` gets the blocks of a read instead of the node.
+    private func perform(_ work: [StorageWork], for reader: BlockCompletion? = nil) {
         for item in work where !isClosed {
             switch item {
             case .job(let job):
@@ -249,8 +253,10 @@ public final class Storage {
                 readCompletions.append { [unowned self] in onResult?(.entries($0.entries)) }
                 thread.perform(read)
             case .readBlocks(let read):
-                blockCompletions.append(nil)
+                blockCompletions.append(reader)
                 blockReader.perform(read)
+            case .deliver(.blocks(.read(let found, let damaged, _))) where reader != nil:
+                reader?(found, damaged)
             case .deliver(let result): onResult?(result)
             case .snapshotSaved(let token): onSnapshotSaved?(token)
             }
@@ -389,13 +395,7 @@ public final class Storage {
         for _ in 0..<report.backgroundJobs { perform(writer.finished(completions.removeFirst())) }
         for content in report.reads where !isClosed { readCompletions.removeFirst()(content) }
         for content in blockReader.takeResults() where !isClosed {
-            if let completion = blockCompletions.removeFirst(),
-                case .read(let found, let damaged, _) = writer.result(of: content)
-            {
-                completion(found, damaged)
-            } else {
-                perform(writer.finished(content))
-            }
+            perform(writer.finished(content), for: blockCompletions.removeFirst())
         }
         if report.logJobs > 0 {
             precondition(report.logJobs == 1, "only one batch may be in flight")

@@ -3,30 +3,58 @@ public struct BlockRead: Sendable {
     /// What a read has found.
     public struct Content: Sendable {
         public fileprivate(set) var blocks: [DataBlock] = []
+        fileprivate(set) var failures: [Source] = []
+        fileprivate(set) var sizes: [PackSurvey.Size] = []
+        fileprivate let read: BlockRead
+
         /// The blocks that are unreadable, or fail their checksum.
-        public fileprivate(set) var failed: [BlockName] = []
-        fileprivate let purpose: Purpose
+        public var failed: [BlockName] { failures.map(\.name) }
     }
 
-    fileprivate enum Purpose: Sendable {
+    struct Source: Equatable, Sendable {
+        let name: BlockName
+        let location: PackIndex.Location
+
+        var range: Range<Int> { Int(location.offset)..<Int(location.offset) + name.length }
+    }
+
+    enum Purpose: Sendable {
         case read(for: NodeID?)
         case scan(isLast: Bool)
+        case survey(suspect: UInt32?, maySave: Bool)
     }
 
-    fileprivate let sources: [(name: BlockName, location: PackIndex.Location)]
-    fileprivate let purpose: Purpose
+    let sources: [Source]
+    let purpose: Purpose
+    /// Blocks that are verified, but not returned.
+    var checked: [Source] = []
+    /// The packs to measure.
+    var sizes: [PackSurvey.Size] = []
 
     public func perform(on files: some FileSource) -> Content {
-        var content = Content(purpose: purpose)
-        for (name, location) in sources {
-            let bytes = files.read(DataFile.packName(location.pack), location.range(of: name))
-            if let block = bytes.flatMap({ DataBlock(name, verifying: $0) }) {
-                content.blocks.append(block)
+        var content = Content(read: self)
+        for (position, source) in (sources + checked).enumerated() {
+            let bytes = files.read(DataFile.packName(source.location.pack), source.range)
+            if let block = bytes.flatMap({ DataBlock(source.name, verifying: $0) }) {
+                if position < sources.count { content.blocks.append(block) }
             } else {
-                content.failed.append(name)
+                content.failures.append(source)
             }
         }
+        for var size in sizes {
+            let file = DataFile.packName(size.pack)
+            (size.length, size.allocated) = (
+                files.length(of: file) ?? 0, files.allocatedBytes(of: file)
+            )
+            content.sizes.append(size)
+        }
         return content
+    }
+}
+
+extension BlockRead.Source {
+    init(_ entry: Pack.Entry, in pack: UInt32) {
+        self.init(name: entry.name, location: PackIndex.Location(pack: pack, offset: entry.offset))
     }
 }
 
@@ -35,61 +63,44 @@ extension PackIndex {
     package func read(_ names: [BlockName], for peer: NodeID? = nil) -> BlockRead {
         let maxBytes = peer == nil ? .max : BlockRequest.maxPeerBytes
         let present = names.lazy.filter(locations.contains).prefix(bytes: maxBytes)
-        let sources = present.compactMap { name in locations[name].map { (name, $0) } }
-        return BlockRead(sources: sources, purpose: .read(for: peer))
+        return BlockRead(sources: present.compactMap(source), purpose: .read(for: peer))
     }
-}
 
-/// What a driver must do for a `BlockRequest`.
-public enum BlockWork: Sendable {
-    /// Perform the operations, which may be none, in order with those of snapshots. Then deliver the
-    /// result.
-    case write([FileOperation], BlockResult)
-    /// Perform the read, and deliver what `LogWriter.result(of:)` returns.
-    case read(BlockRead)
+    fileprivate func source(of name: BlockName) -> BlockRead.Source? {
+        (survey.moving[name] ?? locations[name]).map { BlockRead.Source(name: name, location: $0) }
+    }
+
+    /// False if the block has been freed, moved or repaired since its read was planned.
+    func isCurrent(_ planned: BlockRead.Source) -> Bool { source(of: planned.name) == planned }
 }
 
 extension LogWriter {
-    public mutating func perform(_ request: BlockRequest) -> BlockWork {
-        switch request {
-        case .write(let blocks, let index, let damaged):
-            return .write(files.packs.write(blocks, usedAt: index, damaged: damaged), .written)
-        case .use(let names, let index, let ticket):
-            return .write([], .missing(files.packs.use(names, at: index), ticket: ticket))
-        case .read(let names, let peer): return .read(files.packs.read(names, for: peer))
-        case .free(let index):
-            let holes = files.packs.free(before: index)
-            return .write(files.packs.willSave(snapshot: .zero) + holes, .written)
-        case .scan(let bytes):
-            let locations = files.packs.locations
-            let rest = lastScanned.map(locations.elements) ?? locations.makeIterator()
-            let start = lastScanned
-            let names = rest.lazy.map(\.key).filter { $0 != start }
-                .prefix(BlockRequest.maxScanCount).prefix(bytes: bytes)
-            lastScanned = names.last == locations.lastKey ? nil : names.last
-            let sources = files.packs.read(names).sources.filter { !$0.location.isReplaced }
-            return .read(BlockRead(sources: sources, purpose: .scan(isLast: lastScanned == nil)))
+    mutating func planScan(bytes: Int) -> BlockRead {
+        let locations = files.packs.locations
+        let rest = lastScanned.map(locations.elements) ?? locations.makeIterator()
+        let start = lastScanned
+        let names = rest.lazy.map(\.key).filter { $0 != start }
+            .prefix(bytes > 0 ? BlockRequest.maxScanCount : 0).prefix(bytes: bytes)
+        lastScanned = names.last == locations.lastKey ? nil : names.last
+        return BlockRead(
+            sources: [], purpose: .scan(isLast: lastScanned == nil),
+            checked: names.compactMap(files.packs.source))
+    }
+
+    /// The work that follows a read of blocks. A block that was freed meanwhile is not damaged, and
+    /// one that has moved is read again.
+    public mutating func finished(_ content: BlockRead.Content) -> [StorageWork] {
+        let damaged = content.failures.filter(files.packs.isCurrent).map(\.name)
+        switch content.read.purpose {
+        case .read(let peer):
+            guard content.failed.count(where: files.packs.contains) == damaged.count else {
+                return [.readBlocks(files.packs.read(content.read.sources.map(\.name), for: peer))]
+            }
+            return [.deliver(.blocks(.read(content.blocks, damaged: damaged, for: peer)))]
+        case .scan(let isLast):
+            return [.deliver(.blocks(.scanned(damaged: damaged, isLast: isLast)))]
+        case .survey(let suspect, let maySave):
+            return finishSurvey(content, suspect: suspect, maySave: maySave)
         }
-    }
-
-    /// The answer to the request of a read. A block that was freed meanwhile is not damaged.
-    public func result(of content: BlockRead.Content) -> BlockResult {
-        let damaged = content.failed.filter(files.packs.locations.contains)
-        switch content.purpose {
-        case .read(let peer): return .read(content.blocks, damaged: damaged, for: peer)
-        case .scan(let isLast): return .scanned(damaged: damaged, isLast: isLast)
-        }
-    }
-
-    /// The operations that must precede those of `save`. `finish` includes them.
-    package mutating func willSave(_ snapshot: Snapshot) -> [FileOperation] {
-        files.packs.willSave(snapshot: snapshot.point.index)
-    }
-
-    /// The operations that free the blocks which only deleted snapshots use. Call it after `compact`.
-    /// `pinned` is the index of the oldest snapshot that a backup is still reading.
-    public mutating func freeBlocks(pinned: LogIndex? = nil) -> [FileOperation] {
-        guard let oldest = snapshots.first else { return [] }
-        return files.packs.free(before: min(oldest, pinned ?? oldest))
     }
 }

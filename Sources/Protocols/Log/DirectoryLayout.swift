@@ -23,7 +23,8 @@ public enum DataFile: Equatable, Sendable {
             DataFile.temporaryName(DataFile.syncMarkName),
             DataFile.temporaryName(PackIndex.fileName):
             self = .temporary
-        case _ where name == PackIndex.fileName || DataFile.packNumber(name) != nil: self = .blocks
+        case _ where PackIndex.fileNames.contains(name) || DataFile.packNumber(name) != nil:
+            self = .blocks
         case _ where name.hasPrefix("log-"):
             self = DataFile.number(inHex: name.dropFirst(4)).map { .log($0) } ?? .other
         case _ where name.hasPrefix("snapshot-"):

@@ -98,6 +98,7 @@ public struct RecoveryResult: Equatable, Sendable {
     public var tornTail: Bool
     /// See `StorageResult.compacted`.
     public var compactedThrough = LogIndex.zero
+    public var packIndexFault: PackIndex.Fault?
     /// The current boot.
     public var boot: Boot { identity.boot }
 }
@@ -162,8 +163,16 @@ extension DataDirectory {
         }
         var result = try recovery.readLog(content)
         var packs = PackIndex(packLimit: 2 * segmentLimit)
-        result.operations += try packs.recover(
-            names: names, snapshot: snapshot?.point.index ?? .zero, read: read)
+        let chunks = snapshot?.chunks ?? []
+        let (operations, fault) = try packs.recover(
+            names: names, snapshot: snapshot?.point.index ?? .zero,
+            manifest: BlockManifest.names(inChunks: chunks.count) { chunks[$0] }, read: read)
+        // The operator may still have the file, whereas starting would free the only copies.
+        if case .lost(let reason) = fault, lostTail == .refuse {
+            throw .corrupt(file: PackIndex.fileName, offset: 0, reason: reason)
+        }
+        result.operations += operations
+        result.packIndexFault = fault
         result.writer.files.packs = packs
         return result
     }

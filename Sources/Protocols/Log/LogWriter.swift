@@ -198,10 +198,10 @@ public struct LogWriter: Equatable, Sendable {
 
     /// The operations that save a snapshot whose parts are all written. Call `saved` when they
     /// complete.
-    public mutating func finish(_ snapshot: Snapshot) -> [FileOperation] {
+    package mutating func finish(_ snapshot: Snapshot) -> [FileOperation] {
         let file = unfinished.remove(at: position(of: snapshot.stored?.source))
         files.add(file.layout)
-        return willSave(snapshot) + file.finish(snapshot)
+        return file.finish(snapshot)
     }
 
     /// The operations that delete an unfinished snapshot.

@@ -1,52 +1,60 @@
 /// Where each `DataBlock` is in the pack files of a data directory (decision 0040).
 ///
 /// ## Overview
-/// A pack is a concatenation of blocks. Blocks never move: a dead one becomes a hole, and a pack
-/// without live blocks is deleted. The file `blocks` is replaced before each snapshot gets its name:
-///
-/// ```
-/// file  = FileHeader("PARLEYBL"): index of the newest snapshot 8, entries 8, their CRC-32C 4;
-///         entry, entry, ...
-/// entry = BlockName 16, pack 4, offset 4, index of the last use 8, is replaced 1
-/// ```
+/// A pack is a concatenation of blocks. A dead block becomes a hole, and a pack without live blocks
+/// is deleted. `PackIndexFile` stores the index, and `PackSurvey` compares it with the files.
 ///
 /// ## Function
-/// A block is dead once its last use is before the oldest snapshot that is kept. The file may still
-/// list it then. Blocks that the file does not list are in no snapshot, so recovery removes both.
+/// A block is dead once its last use is before the oldest snapshot that is kept, unless a backup
+/// needs it. A block that is repaired or moved gets a new copy. The old one is dead once the index
+/// has been saved, because until then recovery would look for the block there.
+///
+/// The index describes the files as they will be once all planned operations are performed.
 public struct PackIndex: Equatable, Sendable {
     struct Location: Equatable, Sendable {
         let pack: UInt32
         let offset: UInt32
-        var lastUse: LogIndex
-        /// A damaged copy that only waits to be freed, under a made-up name.
-        var isReplaced = false
-
-        func range(of name: BlockName) -> Range<Int> { Int(offset)..<Int(offset) + name.length }
     }
 
+    /// The current copy of each block.
     private(set) var locations = OrderedMap<BlockName, Location>()
+    var packs = OrderedMap<UInt32, Pack>()
+    var survey = PackSurvey()
     /// The pack that is being filled. Each boot begins a new one.
-    private var open: UInt32?
+    var open: UInt32?
     private var openLength = 0
-    private var lastPack: UInt32 = 0
-    private var hasFile = false
+    var lastPack: UInt32 = 0
+    var hasFile = false
     /// The index of the newest snapshot, which may not be durable yet.
-    private var snapshot = LogIndex.zero
+    var snapshot = LogIndex.zero
+    /// How often the index has been saved in this boot.
+    private var saves = 0
+    /// A block has been repaired or moved since then.
+    private(set) var hasUnsavedCopies = false
     /// The size at which a pack accepts no more blocks.
-    private let packLimit: Int
-
-    package static let fileName = "blocks"
-    private static let magic: StaticString = "PARLEYBL"
-    private static let fieldBytes = 20
+    let packLimit: Int
 
     package init(packLimit: Int = 2 * LogWriter.defaultSegmentLimit) {
         self.packLimit = min(packLimit, 1 << 30)
     }
 
     package var isEmpty: Bool { locations.isEmpty }
+    package var count: Int { locations.count }
     package var names: [BlockName] { locations.map(\.key) }
+    package func contains(_ name: BlockName) -> Bool { locations.contains(name) }
 
-    // MARK: Changes
+    /// Every copy of every block, including those that wait to be freed.
+    package var copies: [(name: BlockName, file: String, range: Range<Int>)] {
+        packs.flatMap { number, pack in
+            let file = DataFile.packName(number)
+            return pack.entries.map { ($0.name, file, $0.range) }
+        }
+    }
+
+    /// About how many entries one step visits: 65,536 with packs of the default size.
+    var entriesPerStep: Int { max(packLimit / 512, 64) }
+
+    // MARK: Writing
 
     /// The operations that make the blocks durable. See `BlockRequest.write`.
     package mutating func write(
@@ -56,159 +64,128 @@ public struct PackIndex: Equatable, Sendable {
         var bytes: [UInt8] = []
         func flush() {
             guard let open, !bytes.isEmpty else { return }
+            // The blocks must get their offsets even if another program has changed the file.
             let file = DataFile.packName(open)
+            operations.append(.truncate(file, length: openLength - bytes.count))
             operations += [.append(file, exchange(&bytes, with: [])), .sync(file)]
         }
-        for block in blocks {
-            var lastUse = index
-            if var old = locations[block.name] {
-                lastUse = max(old.lastUse, index)
-                guard damaged else {
-                    locations.update(block.name) { $0.lastUse = lastUse }
-                    continue
-                }
-                // The file still points at the damaged copy, so it is freed with a later snapshot.
-                let key = ~(UInt64(old.pack) << 32 | UInt64(old.offset))
-                old.isReplaced = true
-                locations[BlockName(key: key, like: block.name)] = old
-            }
+        for block in blocks where damaged || !use(block.name, at: index) {
             // Without the file, recovery could not tell new packs from ones whose index is lost.
-            if !hasFile { operations += saveOperations() }
-            if open == nil || openLength >= packLimit {
+            if !hasFile { operations += save() }
+            let count = open.flatMap { packs.read($0) { $0.entries.count } }
+            if count ?? .max >= Pack.maxEntries || openLength >= packLimit {
                 flush()
                 lastPack += 1
                 (open, openLength) = (lastPack, 0)
-                operations += [.create(DataFile.packName(lastPack)), .syncDirectory]
+                operations.append(.create(DataFile.packName(lastPack)))
             }
-            locations[block.name] = Location(
-                pack: lastPack, offset: UInt32(openLength), lastUse: lastUse)
+            if bytes.isEmpty, let last = packs[lastPack]?.entries.last {
+                survey.probes.append(BlockRead.Source(last, in: lastPack))
+            }
+            let old = damaged ? replace(block.name) : nil
+            let entry = Pack.Entry(
+                name: block.name, firstUse: damaged ? old?.firstUse ?? .zero : index,
+                lastUse: max(old?.lastUse ?? index, index), offset: UInt32(openLength))
+            add(entry, to: lastPack)
+            if damaged { hasUnsavedCopies = true }
             openLength += block.bytes.count
             bytes += block.bytes
             // A log write may have to wait for one operation, so keep them short.
             if bytes.count >= 1 << 20 { flush() }
         }
         flush()
-        return operations
+        // Also for an old pack, which the driver creates again if it was deleted.
+        return operations.isEmpty ? [] : operations + [.syncDirectory]
+    }
+
+    mutating func add(_ entry: Pack.Entry, to pack: UInt32) {
+        if !packs.contains(pack) { packs[pack] = Pack() }
+        packs.update(pack) { $0.append(entry) }
+        if !entry.isReplaced { locations[entry.name] = Location(pack: pack, offset: entry.offset) }
+    }
+
+    /// Gives up the current copy of a block, and returns it.
+    private mutating func replace(_ name: BlockName) -> Pack.Entry? {
+        guard let location = locations.removeValue(forKey: name) else { return nil }
+        return packs.update(location.pack) { [saves] pack in
+            let position = pack.position(of: location.offset)
+            (pack.entries[position].isReplaced, pack.replacedAt) = (true, saves)
+            return pack.entries[position]
+        }
     }
 
     /// Records that a snapshot refers to the blocks. Returns those that no pack has.
     mutating func use(_ names: [BlockName], at index: LogIndex) -> [BlockName] {
-        names.filter { locations.update($0) { $0.lastUse = max($0.lastUse, index) } == nil }
+        names.filter { !use($0, at: index) }
     }
 
-    /// The operations that must precede the renaming of a snapshot.
-    package mutating func willSave(snapshot index: LogIndex) -> [FileOperation] {
+    private mutating func use(_ name: BlockName, at index: LogIndex) -> Bool {
+        guard let location = locations[name] else { return false }
+        packs.update(location.pack) { pack in
+            let position = pack.position(of: location.offset)
+            pack.entries[position].firstUse = min(pack.entries[position].firstUse, index)
+            pack.entries[position].lastUse = max(pack.entries[position].lastUse, index)
+        }
+        return true
+    }
+
+    // MARK: Saving
+
+    /// The operations that must precede the renaming of a snapshot; nil if there were never packs.
+    package mutating func willSave(snapshot index: LogIndex) -> PackIndexFile? {
         snapshot = max(snapshot, index)
-        return hasFile ? saveOperations() : []
+        return hasFile ? save() : nil
     }
 
-    /// The operations that free the blocks whose last use is before a durable snapshot.
-    mutating func free(before index: LogIndex) -> [FileOperation] {
-        var dead: [(pack: UInt32, range: Range<Int>)] = []
-        for (name, location) in locations where location.lastUse < index {
-            dead.append((location.pack, location.range(of: name)))
-        }
-        guard !dead.isEmpty else { return [] }
-        // Building a new map is faster than removing many entries.
-        for (name, location) in exchange(&locations, with: OrderedMap())
-        where location.lastUse >= index {
-            locations[name] = location
-        }
-        dead.sort { ($0.pack, $0.range.lowerBound) < ($1.pack, $1.range.lowerBound) }
-        let live = packs
-        var operations: [FileOperation] = []
-        var holeStart: Int?
-        for (position, (pack, range)) in dead.enumerated() {
-            let next = position + 1 < dead.count ? dead[position + 1] : nil
-            let start = exchange(&holeStart, with: nil) ?? range.lowerBound
-            if next?.pack == pack, next?.range.lowerBound == range.upperBound {
-                holeStart = start
-                continue
+    mutating func save() -> PackIndexFile {
+        (hasFile, hasUnsavedCopies) = (true, false)
+        saves += 1
+        return PackIndexFile(packs, snapshot: snapshot)
+    }
+
+    // MARK: Freeing
+
+    /// Forgets the blocks whose last use is before `index`, although a durable snapshot may name
+    /// them. They can be freed once the index is saved.
+    mutating func abandon(before index: LogIndex, pinned: [LogIndex]) {
+        guard index > .zero else { return }
+        for (_, pack) in packs {
+            for entry in pack.entries
+            where entry.lastUse < index && !entry.isReplaced && !entry.isUsed(byAnyOf: pinned) {
+                _ = replace(entry.name)
+                survey.moving[entry.name] = nil
             }
-            let (file, isLive) = (DataFile.packName(pack), live.contains(pack))
-            if isLive { operations.append(.punchHole(file, start..<range.upperBound)) }
-            if next?.pack != pack { operations.append(isLive ? .sync(file) : .delete(file)) }
         }
-        if let open, !live.contains(open) { self.open = nil }
-        return operations + [.syncDirectory]
     }
 
-    /// The packs that have blocks.
-    private var packs: Set<UInt32> { Set(locations.lazy.map(\.value.pack)) }
-
-    // MARK: The file
-
-    private mutating func saveOperations() -> [FileOperation] {
-        hasFile = true
-        var entries = ByteWriter(capacity: 33 * locations.count)
-        for (name, location) in locations {
-            name.write(to: &entries)
-            entries.write(fixed64: UInt64(location.offset) << 32 | UInt64(location.pack))
-            entries.write(fixed64: location.lastUse.rawValue)
-            entries.write(location.isReplaced)
+    /// The operations that free the dead blocks, given the oldest durable snapshot that is kept and
+    /// those of backups. After about `work` entries, it returns the pack with which to continue.
+    mutating func free(
+        before index: LogIndex, pinned: [LogIndex] = [], from first: UInt32 = 0, work: Int = .max
+    ) -> (operations: [FileOperation], next: UInt32?) {
+        var (operations, left, next) = ([FileOperation](), work, UInt32?.none)
+        for case (let number, var pack) in packs.elements(from: first) {
+            guard left > 0 else {
+                next = number
+                break
+            }
+            let isSaved = pack.replacedAt < saves
+            let (dead, holes) = pack.remove {
+                ($0.lastUse < index || $0.isReplaced && isSaved && !survey.moving.contains($0.name))
+                    && !$0.isUsed(byAnyOf: pinned)
+            }
+            left -= pack.entries.count + 8 * dead.count
+            guard !dead.isEmpty else { continue }
+            for entry in dead where !entry.isReplaced {
+                (locations[entry.name], survey.moving[entry.name]) = (nil, nil)
+            }
+            packs[number] = pack.entries.isEmpty ? nil : pack
+            if pack.entries.isEmpty {
+                operations.append(.delete(DataFile.packName(number)))
+            } else {
+                operations += Pack.punch(holes, in: number)
+            }
         }
-        var fields = ByteWriter(capacity: Self.fieldBytes)
-        fields.write(fixed64: snapshot.rawValue)
-        fields.write(fixed64: UInt64(locations.count))
-        fields.write(fixed32: CRC32C.checksum(entries.bytes))
-        let content = FileHeader.seal(Self.magic, fields.bytes) + entries.bytes
-        return DataFile.replaceOperations(Self.fileName, content)
-    }
-
-    private mutating func decode(_ bytes: [UInt8]) throws {
-        var fields = try FileHeader.open(Self.magic, bytes, fieldBytes: Self.fieldBytes)
-        snapshot = LogIndex(try fields.fixed64())
-        let (count, checksum) = (try fields.fixed64(), try fields.fixed32())
-        let body = FileHeader.overhead + Self.fieldBytes..<bytes.count
-        guard CRC32C.extend(0, bytes, in: body) == checksum else { throw DecodeError.malformed }
-        var entries = ByteReader(bytes, in: body)
-        for _ in 0..<count {
-            let name = try BlockName(from: &entries)
-            let (pack, offset) = (try entries.fixed32(), try entries.fixed32())
-            let lastUse = LogIndex(try entries.fixed64())
-            locations[name] = Location(
-                pack: pack, offset: offset, lastUse: lastUse, isReplaced: try entries.flag())
-            lastPack = max(lastPack, pack)
-        }
-        try entries.finish()
-    }
-
-    /// Reads the index of a directory whose newest snapshot is at `index`. Returns the operations
-    /// that remove all other bytes from its packs. A lost pack comes back empty, so that the scan
-    /// finds its blocks damaged.
-    package mutating func recover(
-        names: [String], snapshot index: LogIndex, read: (String) -> [UInt8]?
-    ) throws(RecoveryError) -> [FileOperation] {
-        let existing = names.compactMap(DataFile.packNumber).sorted()
-        hasFile = names.contains(Self.fileName)
-        guard hasFile else {
-            snapshot = index
-            if existing.isEmpty { return [] }
-            throw .corrupt(file: Self.fileName, offset: 0, reason: .missing)
-        }
-        guard let bytes = read(Self.fileName) else { throw .unreadable(file: Self.fileName) }
-        guard (try? decode(bytes)) != nil else {
-            throw .corrupt(file: Self.fileName, offset: 0, reason: .malformed)
-        }
-        guard snapshot >= index else {
-            throw .corrupt(file: Self.fileName, offset: 0, reason: .outdated)
-        }
-        let (listed, present) = (packs, Set(existing))
-        var operations = Array(listed.subtracting(present)).sorted().map {
-            FileOperation.create(DataFile.packName($0))
-        }
-        // Only the last pack can have grown since the file was written.
-        let ends = locations.filter { $0.value.pack == lastPack }.map {
-            $1.range(of: $0).upperBound
-        }
-        if let end = ends.max() {
-            let file = DataFile.packName(lastPack)
-            operations += [.punchHole(file, end..<Int(UInt32.max)), .sync(file)]
-        }
-        for pack in existing where !listed.contains(pack) {
-            operations.append(.delete(DataFile.packName(pack)))
-        }
-        lastPack = max(lastPack, existing.last ?? 0)
-        return operations + free(before: index) + [.syncDirectory]
+        return (operations.isEmpty ? [] : operations + [.syncDirectory], next)
     }
 }

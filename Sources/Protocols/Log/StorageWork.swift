@@ -16,6 +16,7 @@ public enum StorageWork: Sendable {
 /// File operations that run beside those of the log. There may be none.
 ///
 /// Large files are encoded as the operations are requested, on the thread that performs them.
+/// The driver creates a pack that is missing, and `truncate` extends one that is too short.
 public struct StorageJob: Sequence, IteratorProtocol, Sendable {
     public enum Kind: Sendable {
         case write
@@ -30,18 +31,29 @@ public struct StorageJob: Sequence, IteratorProtocol, Sendable {
         case nothing
         case result(StorageResult)
         case saved(Snapshot, PersistToken)
+        case free(fromPack: UInt32)
+        case read(BlockRead)
+        case surveyed(BlockResult)
     }
 
     public let kind: Kind
     public let completion: Completion
+    // The parts of the job, in order.
+    private var index: PackIndexFile?
     private var operations: ArraySlice<FileOperation>
     fileprivate var snapshot: SnapshotOperations?
 
-    init(_ kind: Kind, _ operations: [FileOperation], then completion: Completion = .nothing) {
+    init(
+        _ kind: Kind, index: PackIndexFile? = nil, _ operations: [FileOperation],
+        then completion: Completion = .nothing
+    ) {
         (self.kind, self.operations, self.completion) = (kind, operations[...], completion)
+        self.index = index
     }
 
-    public mutating func next() -> FileOperation? { operations.popFirst() ?? snapshot?.next() }
+    public mutating func next() -> FileOperation? {
+        index?.next() ?? operations.popFirst() ?? snapshot?.next()
+    }
 }
 
 extension LogWriter {
@@ -58,20 +70,39 @@ extension LogWriter {
         case .discardSnapshot(let source): return [.job(StorageJob(.write, discard(source)))]
         case .closeSegment: return [.deliver(.segmentClosed(highest: closeSegment()))]
         case .compact(let index, let kept): return remove(compact(through: index, keeping: kept))
-        case .blocks(let request):
-            switch perform(request) {
-            case .write(let operations, let result):
-                return [.job(StorageJob(.write, operations, then: .result(.blocks(result))))]
-            case .read(let read): return [.readBlocks(read)]
-            }
+        case .blocks(let request): return [plan(request)]
+        }
+    }
+
+    private mutating func plan(_ request: BlockRequest) -> StorageWork {
+        let written = StorageJob.Completion.result(.blocks(.written))
+        switch request {
+        case .write(let blocks, let index, let damaged):
+            let operations = files.packs.write(blocks, usedAt: index, damaged: damaged)
+            return .job(StorageJob(.write, operations, then: written))
+        case .use(let names, let index, let ticket):
+            let result = BlockResult.missing(files.packs.use(names, at: index), ticket: ticket)
+            return .job(StorageJob(.write, [], then: .result(.blocks(result))))
+        case .read(let names, let peer): return .readBlocks(files.packs.read(names, for: peer))
+        case .scan(let bytes): return .readBlocks(planScan(bytes: bytes))
+        case .survey(let room):
+            // A backup would keep the old copies, so a move would only take more space.
+            let read = files.packs.planSurvey(room: room, mayMove: pins.snapshots.isEmpty)
+            return .job(StorageJob(.write, [], then: .read(read)))
+        case .free(let index):
+            files.packs.abandon(before: index, pinned: pins.snapshots)
+            let saved = files.packs.willSave(snapshot: .zero)
+            let freed = files.packs.free(before: .zero, pinned: pins.snapshots)
+            return .job(StorageJob(.write, index: saved, freed.operations, then: written))
         }
     }
 
     /// The work that makes a snapshot durable. The index of the packs is saved first, so that
     /// recovery finds every block of a snapshot that has its final name.
     public mutating func plan(saving snapshot: Snapshot, _ token: PersistToken) -> [StorageWork] {
-        let operations = snapshot.stored == nil ? willSave(snapshot) : finish(snapshot)
-        var job = StorageJob(.snapshot, operations, then: .saved(snapshot, token))
+        let index = files.packs.willSave(snapshot: snapshot.point.index)
+        let operations = snapshot.stored == nil ? [] : finish(snapshot)
+        var job = StorageJob(.snapshot, index: index, operations, then: .saved(snapshot, token))
         if snapshot.stored == nil { job.snapshot = save(snapshot) }
         return [.job(job)]
     }
@@ -84,17 +115,24 @@ extension LogWriter {
         case .saved(let snapshot, let token):
             saved(snapshot)
             return [.snapshotSaved(token)]
+        case .free(let pack): return remove([], fromPack: pack)
+        case .read(let read): return [.readBlocks(read)]
+        case .surveyed(let result):
+            files.packs.survey.moving.removeAll()
+            return remove([]) + [.deliver(.blocks(result))]
         }
     }
 
-    /// The work that follows a read of blocks.
-    public mutating func finished(_ content: BlockRead.Content) -> [StorageWork] {
-        [.deliver(.blocks(result(of: content)))]
-    }
-
-    /// Deletes the files and frees the blocks that neither the node nor a backup needs.
-    mutating func remove(_ compaction: [FileOperation]) -> [StorageWork] {
-        let operations = pins.postponing(compaction) + freeBlocks(pinned: pins.snapshots.min())
-        return operations.isEmpty ? [] : [.job(StorageJob(.removal, operations))]
+    /// Deletes the files and frees the blocks that neither the node nor a backup needs. A large index
+    /// takes several jobs, so that no step is long.
+    mutating func remove(_ compaction: [FileOperation], fromPack first: UInt32 = 0) -> [StorageWork]
+    {
+        let (holes, next) = files.packs.free(
+            before: snapshots.first ?? .zero, pinned: pins.snapshots, from: first,
+            work: files.packs.entriesPerStep)
+        let operations = pins.postponing(compaction) + holes
+        guard !operations.isEmpty || next != nil else { return [] }
+        let completion = next.map(StorageJob.Completion.free) ?? .nothing
+        return [.job(StorageJob(.removal, operations, then: completion))]
     }
 }

@@ -1,4 +1,4 @@
-/// Work on the pack files of a node with `NodeLimits.blockCacheBytes`. `LogWriter.perform` plans it.
+/// Work on the pack files of a node with `NodeLimits.blockCacheBytes`. `LogWriter` plans it.
 ///
 /// A block stays on disk for as long as a snapshot at or before its last use is kept.
 public enum BlockRequest: Equatable, Sendable {
@@ -10,9 +10,13 @@ public enum BlockRequest: Equatable, Sendable {
     /// Read these blocks, then deliver `read`. For a peer, read only `maxPeerBytes` of them.
     case read([BlockName], for: NodeID?)
     /// Verify about this many bytes after those of the last scan, then deliver `scanned`.
+    /// With 0, the next scan begins with the first block.
     case scan(bytes: Int)
+    /// Compare the sizes of the next packs with their index, and reclaim dead space by writing at
+    /// most `room` bytes. Then deliver `surveyed`. Surveys also make repairs survive a restart.
+    case survey(room: Int)
     /// Free the blocks whose last use is before this index, even if a kept snapshot names them, and
-    /// save the index of the packs. Then deliver `written`.
+    /// make all others survive a restart. Then deliver `written`. Backups keep their blocks.
     case free(before: LogIndex)
 
     /// The size of the blocks in one message. Heartbeats may have to wait behind it.
@@ -31,6 +35,9 @@ public enum BlockResult: Equatable, Sendable {
     case read([DataBlock], damaged: [BlockName], for: NodeID?)
     /// `isLast` is true if the next scan begins with the first block again.
     case scanned(damaged: [BlockName], isLast: Bool)
+    /// `damaged` has the blocks of missing and truncated packs. `deadBytes` is the space in all packs
+    /// that belongs to no block.
+    case surveyed(damaged: [BlockName], deadBytes: Int)
 }
 
 extension BlockRequest: Writable {
@@ -42,6 +49,7 @@ extension BlockRequest: Writable {
         case .use(let names, let index, let ticket): writer.write(kind: 2, names, index, ticket)
         case .read(let names, let peer): writer.write(kind: 3, names, peer)
         case .scan(let bytes): writer.write(kind: 4, bytes)
+        case .survey(let room): writer.write(kind: 8, room)
         case .free(let index): writer.write(kind: 9, index)
         }
     }
@@ -54,6 +62,7 @@ extension BlockResult: Wire {
         case .missing(let names, let ticket): writer.write(kind: 2, names, ticket)
         case .read(let blocks, let damaged, let peer): writer.write(kind: 3, blocks, damaged, peer)
         case .scanned(let damaged, let isLast): writer.write(kind: 4, damaged, isLast)
+        case .surveyed(let damaged, let deadBytes): writer.write(kind: 8, damaged, deadBytes)
         }
     }
 
@@ -63,6 +72,7 @@ extension BlockResult: Wire {
         case 2: self = try reader.read(Self.missing)
         case 3: self = try reader.read(Self.read)
         case 4: self = try reader.read(Self.scanned)
+        case 8: self = try reader.read(Self.surveyed)
         default: throw .malformed
         }
     }

@@ -15,7 +15,7 @@ public struct SnapshotWriter: Sendable {
 
     /// Blocks of at least this size are shared by reference. Smaller ones are copied, because each
     /// chunk has an overhead.
-    static let minSharedBytes = 8 << 10
+    static let minSharedBytes = BlockManifest.minSharedBytes
     /// A shared byte counts as a sixteenth of the work of a copied one.
     static let sharedWorkDivisor = 16
 
@@ -87,7 +87,7 @@ public struct SnapshotReader: Sendable {
     /// The work for the shared blocks and for the stream before the window.
     private var earlierWork = 0
 
-    package static let formatVersion: UInt8 = 6
+    package static let formatVersion = BlockManifest.streamVersion
 
     package init(_ chunks: [[UInt8]]) throws(DecodeError) {
         var chunks = chunks

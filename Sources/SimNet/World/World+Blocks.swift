@@ -15,7 +15,11 @@ extension World {
             fail(World.blocks, "\(id) lacks the block \(name) of its snapshot")
         }
         guard !disk.packs.contains(where: hosts[host].packs.files.contains) else { return }
-        var strayBytes = -readable.reduce(0) { $0 + $1.bytes.count { $0 != 0 } }
+        var strayBytes = 0
+        for copy in packs.copies {
+            let bytes = DiskFiles(disk: disk).read(copy.file, copy.range) ?? []
+            strayBytes -= DataBlock(copy.name, verifying: bytes)?.bytes.count { $0 != 0 } ?? 0
+        }
         for name in disk.packs {
             let count = disk.read(name)?.count { $0 != 0 } ?? 0
             if count == 0 { fail(World.blocks, "\(id) keeps \(name), which has no blocks") }
@@ -40,7 +44,7 @@ extension World {
         let snapshot = try? Snapshot(
             decoding: disk.read(file) ?? [], file: file, incarnation: writer.incarnation)
         checkPacks(host, of: writer, snapshot: snapshot)
-        for name in writer.files.packs.names {
+        for name in writer.files.packs.copies.map(\.name) {
             guard let uses = checkers.blocks.uses(of: name, by: hosts[host].id),
                 uses.upperBound < hosts[host].storage.oldestKeptSnapshot,
                 pinned.map(uses.contains) != true
@@ -79,13 +83,15 @@ package struct BlockLibrary: Sendable {
             }
         }
         switch request {
-        case .write(let written, let index, _):
+        case .write(let written, let index, let damaged):
             for block in written {
+                // Any earlier snapshot may name a block that was lost.
+                if damaged { use(block.name, at: .zero) }
                 add(block)
                 use(block.name, at: index)
             }
         case .use(let names, let index, _): for name in names { use(name, at: index) }
-        case .read, .scan, .free: break
+        case .read, .scan, .survey, .free: break
         }
     }
 

@@ -145,7 +145,8 @@ extension World {
         switch hosts[host].storage.completed.removeFirst() {
         case .result(let result):
             switch result {
-            case .blocks(.read(_, let damaged, _)), .blocks(.scanned(let damaged, _)):
+            case .blocks(.read(_, let damaged, _)), .blocks(.scanned(let damaged, _)),
+                .blocks(.surveyed(let damaged, _)):
                 onUnreadable(damaged, host)
             default: break
             }

@@ -11,19 +11,19 @@ private func blockNames(_ numbers: [UInt8]) -> [BlockName] {
     numbers.map { numberedBlock($0).name }
 }
 
-/// A data directory whose packs take two blocks each.
+/// A data directory whose packs take two numbered blocks each, unless `segmentLimit` is larger.
 private struct PackDirectory: FileSource {
     var disk = Disk()
     var writer: LogWriter
     /// Everything that was performed since the log was written.
     private(set) var operations: [FileOperation] = []
 
-    init() throws {
+    init(segmentLimit: Int = 1_024) throws {
         var disk = Disk()
         for step in DataDirectory.format(incarnation: Incarnation(1), node: NodeID(1)) {
             disk.perform(step)
         }
-        let recovered = try Self.recover(disk)
+        let recovered = try Self.recover(disk, segmentLimit: segmentLimit)
         (self.disk, self.writer) = (disk, recovered.writer)
         perform(recovered.operations)
         let entries = (1...20 as ClosedRange<UInt64>).map { logEntry($0) }
@@ -35,9 +35,12 @@ private struct PackDirectory: FileSource {
         operations = []
     }
 
-    static func recover(_ disk: Disk) throws -> RecoveryResult {
+    static func recover(_ disk: Disk, segmentLimit: Int = 1_024, lostTail: LostTailPolicy = .accept)
+        throws -> RecoveryResult
+    {
         let recovered = try DataDirectory.recover(
-            names: disk.listing, segmentLimit: 1_024, lostTail: .accept, read: { disk.read($0) })
+            names: disk.listing, segmentLimit: segmentLimit, lostTail: lostTail,
+            read: { disk.read($0) })
         return try #require(recovered)
     }
 
@@ -47,6 +50,9 @@ private struct PackDirectory: FileSource {
         guard let bytes = disk.read(name), range.upperBound <= bytes.count else { return nil }
         return Array(bytes[range])
     }
+
+    /// As on a file system without holes.
+    func allocatedBytes(of name: String) -> Int? { length(of: name) }
 
     var packs: [String] { disk.listing.filter { DataFile.packNumber($0) != nil }.sorted() }
 
@@ -62,32 +68,66 @@ private struct PackDirectory: FileSource {
         operations += steps
     }
 
+    /// Performs the work and all that follows from it. Returns the result for the node.
     @discardableResult
-    mutating func request(_ request: BlockRequest) -> BlockResult {
-        switch writer.perform(request) {
-        case .write(let steps, let result):
-            perform(steps)
-            return result
-        case .read(let planned): return writer.result(of: planned.perform(on: self))
+    mutating func run(_ work: [StorageWork]) -> BlockResult? {
+        var (queue, result) = (work[...], BlockResult?.none)
+        while let item = queue.popFirst() {
+            switch item {
+            case .job(let job):
+                perform(Array(job))
+                queue += writer.finished(job.completion)
+            case .readBlocks(let read): queue += writer.finished(read.perform(on: self))
+            case .deliver(.blocks(let delivered)): result = delivered
+            case .deliver, .readEntries, .snapshotSaved: break
+            }
         }
+        return result
+    }
+
+    @discardableResult
+    mutating func request(_ request: BlockRequest) -> BlockResult? {
+        run(writer.plan(.blocks(request)))
+    }
+
+    /// Surveys until all findings are handled. Returns the numbers of the damaged blocks.
+    @discardableResult
+    mutating func survey(room: Int = .max) -> Set<UInt8> {
+        var numbers = Set<UInt8>()
+        for _ in 0..<6 {
+            guard case .surveyed(let damaged, _) = request(.survey(room: room)) else { continue }
+            numbers.formUnion(damaged.map { UInt8($0.key) })
+        }
+        return numbers
+    }
+
+    @discardableResult
+    mutating func restart() throws -> RecoveryResult {
+        let recovered = try Self.recover(disk, segmentLimit: writer.segmentLimit)
+        writer = recovered.writer
+        perform(recovered.operations)
+        return recovered
+    }
+
+    mutating func flip(_ offset: Int, of file: String) {
+        var bytes = disk.read(file) ?? []
+        bytes[offset] ^= 1 << (offset % 8)
+        perform([.overwrite(file, bytes)])
     }
 
     /// Writes the blocks, and saves a snapshot that refers to them.
     mutating func save(_ numbers: [UInt8], at index: UInt64) {
         request(.write(numbers.map(numberedBlock), usedAt: LogIndex(index - 1), damaged: false))
         request(.use(blockNames(numbers), at: LogIndex(index), ticket: 0))
-        let snapshot = logSnapshot(index)
-        let steps = writer.willSave(snapshot)
-        perform(steps + Array(writer.save(snapshot)))
-        writer.saved(snapshot.point.index)
+        var stream = SnapshotWriter()
+        stream.stream.bytes = [BlockManifest.streamVersion] + [UInt8](repeating: 0, count: 8)
+        for name in blockNames(numbers) { stream.refer(to: name) }
+        let snapshot = Snapshot(point: logSnapshot(index).point, chunks: stream.finish())
+        run(writer.plan(saving: snapshot, PersistToken(boot: Boot(1), sequence: index)))
     }
 
     /// Deletes the older snapshots, and frees their blocks.
-    mutating func free(pinned: LogIndex? = nil) {
-        let deletions = writer.compact(through: .zero)
-        let holes = writer.freeBlocks(pinned: pinned)
-        perform(deletions + holes)
-    }
+    mutating func free() { run(writer.plan(.compact(through: .zero, keeping: []))) }
 
     mutating func expectReadable(_ numbers: [UInt8]) {
         let result = request(.read(blockNames(numbers), for: nil))
@@ -120,15 +160,68 @@ struct PackTests {
         directory.expectReadable([2])
     }
 
-    @Test("a snapshot that a backup has pinned keeps its blocks")
+    @Test("a hole includes the neighbors that died earlier, so that their shared pages are freed")
+    func adjacentHoles() throws {
+        var directory = try PackDirectory(segmentLimit: 8_192)
+        directory.save([1, 2, 3, 4, 5], at: 5)
+        directory.save([1, 3, 5], at: 10)
+        directory.free()
+        directory.save([1, 5], at: 20)
+        directory.free()
+        #expect(directory.operations.contains(.punchHole(DataFile.packName(1), 1_024..<4_096)))
+    }
+
+    @Test("many blocks are freed in several jobs")
+    func freedInSlices() throws {
+        var directory = try PackDirectory()
+        directory.save(Array(1...40), at: 10)
+        directory.save([39], at: 20)
+        let work = directory.writer.plan(.compact(through: .zero, keeping: []))
+        #expect(directory.writer.files.packs.count == 32)
+        directory.run(work)
+        #expect(directory.traces == [39])
+    }
+
+    @Test("a backup keeps the blocks of its snapshot, and no later ones")
     func pinnedSnapshot() throws {
         var directory = try PackDirectory()
         directory.save([1, 2], at: 10)
+        let pin = directory.writer.pin(snapshot: LogIndex(10), through: LogIndex(12))
+        directory.save([2, 3], at: 15)
         directory.save([2], at: 20)
-        directory.free(pinned: LogIndex(10))
-        directory.expectReadable([1, 2])
         directory.free()
+        #expect(directory.traces == [1, 2])
+        directory.run(directory.writer.release(pin))
         #expect(directory.traces == [2])
+    }
+
+    @Test("slow backups keep at most two outdated snapshots, until their downloads end")
+    func pinLimit() throws {
+        var directory = try PackDirectory()
+        var pins: [BackupPin] = []
+        directory.save([1], at: 5)
+        for index in [5, 10] as [UInt64] {
+            pins.append(directory.writer.pin(snapshot: LogIndex(index), through: LogIndex(index)))
+            #expect(directory.writer.admitsBackup)
+            directory.save([1], at: index + 5)
+            directory.free()
+        }
+        #expect(!directory.writer.admitsBackup)
+        directory.run(directory.writer.release(pins[0]))
+        #expect(directory.writer.admitsBackup)
+        let snapshots = directory.disk.listing.filter { $0.hasPrefix("snapshot") }.sorted()
+        #expect(snapshots == [10, 15].map { DataFile.snapshotName(LogIndex($0)) })
+    }
+
+    @Test("blocks that a kept snapshot names can be freed, and are missing after a restart")
+    func freedEarly() throws {
+        var directory = try PackDirectory()
+        directory.save([1, 2], at: 10)
+        directory.request(.write([2, 3].map(numberedBlock), usedAt: LogIndex(20), damaged: false))
+        #expect(directory.request(.free(before: LogIndex(20))) == .written)
+        #expect(directory.traces == [2, 3])
+        try directory.restart()
+        #expect(directory.writer.files.packs.names == blockNames([2, 3]))
     }
 
     @Test("after a power loss, the packs have the blocks of the newest snapshot and no dead ones")
@@ -162,29 +255,6 @@ struct PackTests {
         }
     }
 
-    @Test("a missing, damaged or outdated index is refused")
-    func invalidIndex() throws {
-        let file = PackIndex.fileName
-        var directory = try PackDirectory()
-        directory.save([1], at: 10)
-        let outdated = try #require(directory.disk.read(file))
-        directory.save([1, 2], at: 20)
-        var damaged = try #require(directory.disk.read(file))
-        damaged[damaged.count - 1] ^= 1
-        let cases: [(Damage, [FileOperation])] = [
-            (.missing, [.delete(file)]), (.malformed, [.overwrite(file, damaged)]),
-            (.outdated, [.create(file), .append(file, outdated)]),
-        ]
-        for (reason, steps) in cases {
-            var copy = directory
-            copy.perform(steps)
-            let disk = copy.disk
-            #expect(throws: RecoveryError.corrupt(file: file, offset: 0, reason: reason)) {
-                _ = try PackDirectory.recover(disk)
-            }
-        }
-    }
-
     @Test("a read and a scan report a damaged block, and its replacement is served")
     func damagedBlock() throws {
         var directory = try PackDirectory()
@@ -210,145 +280,145 @@ struct PackTests {
     }
 }
 
-/// A state with one room, which loads blocks for a command as a node does.
-private struct EvictingReplica {
-    var driver: StateDriver
-    private let session: SessionID
-    private var number: UInt64 = 0
-    private var packs: [BlockName: DataBlock] = [:]
-
-    init() {
-        var limits = StateLimits()
-        limits.historyBlockBytes = 300
-        var driver = StateDriver(limits: limits)
-        driver.setClusterVersion(BlockManifest.since)
-        session = driver.openNode()
-        self.driver = driver
-        var create = RoomCommand(.create(description: "", users: nil), by: "ann")
-        (create.requester.role, create.origin.id) = (.moderator, roomID(1))
-        apply(.room("tea", create))
-    }
-
-    var messages: [ChatMessage] {
-        driver.state.room(roomID(1))?.history.page(HistoryRange()).messages ?? []
-    }
-
-    mutating func run(_ action: RoomCommand.Action) {
-        var command = RoomCommand(action, by: "ann")
-        command.requester.role = .user
-        command.origin.id = UniqueID(high: 5, low: number)
-        apply(.room(roomID(1).description, command))
-    }
-
-    private mutating func apply(_ message: ServiceMessage) {
-        for reference in driver.state.blocks(readBy: message) {
-            guard let block = packs[reference.name] else { continue }
-            driver.state.services.chat.rooms.load(block, into: reference)
+@Suite("The index of the packs")
+struct PackIndexFileTests {
+    @Test("damage to any byte of one file costs nothing, and to both at most one block")
+    func flippedByte() throws {
+        var start = try PackDirectory()
+        start.save([1, 2, 3], at: 10)
+        let content = try #require(start.disk.read(PackIndex.fileName))
+        for offset in content.indices {
+            for files in PackIndex.fileNames.map({ [$0] }) + [PackIndex.fileNames] {
+                var directory = start
+                for file in files { directory.flip(offset, of: file) }
+                try directory.restart()
+                let kept = directory.writer.files.packs.names.map { UInt8($0.key) }
+                #expect(kept.count >= 4 - files.count && directory.traces == Set(kept))
+                directory.expectReadable(kept)
+                #expect(Set(PackIndex.fileNames.map(directory.disk.read)).count == 1)
+                #expect(try directory.restart().packIndexFault == nil)
+            }
         }
-        number += 1
-        driver.run(session, number, .service(message), below: number)
     }
 
-    /// Evicts all blocks but those that have grown since their eviction.
-    mutating func evict() {
-        var sweep = BlockSweep()
-        let found = driver.state.services.chat.rooms.sweep(&sweep, maxBytes: .max) { _, _ in true }
-        for item in found.written {
-            packs[item.block.name] = item.block
-            driver.state.services.chat.rooms.evict(item.reference)
+    @Test(
+        "a lost index is refused only if its copy is lost too, and there are no peers",
+        arguments: [Damage.missing, .header, .outdated])
+    func lostIndex(reason: Damage) throws {
+        var directory = try PackDirectory()
+        directory.save([1], at: 10)
+        let outdated = try #require(directory.disk.read(PackIndex.fileName))
+        directory.save([1, 2], at: 20)
+        func lose(_ file: String) -> [FileOperation] {
+            reason == .missing
+                ? [.delete(file)]
+                : [.create(file), .append(file, reason == .outdated ? outdated : [])]
         }
-        for reference in found.evictable { driver.state.services.chat.rooms.evict(reference) }
+        directory.perform(lose(PackIndex.fileName))
+        #expect(try directory.restart().packIndexFault == .repaired)
+        directory.expectReadable([1, 2])
+
+        directory.perform(PackIndex.fileNames.flatMap(lose))
+        let disk = directory.disk
+        #expect(throws: RecoveryError.corrupt(file: PackIndex.fileName, offset: 0, reason: reason))
+        {
+            _ = try PackDirectory.recover(disk, lostTail: .refuse)
+        }
+        #expect(try directory.restart().packIndexFault == .lost(reason))
+        #expect(directory.traces == (reason == .outdated ? [1] : []))
     }
 
-    mutating func restoreFromSnapshot() throws {
-        let old = driver.state
-        driver.state = try ReplicatedState(snapshotChunks: old.snapshotChunks(), limits: old.limits)
-    }
-
-    mutating func loadAll() -> Bool {
-        let stored = packs
-        return driver.state.services.chat.rooms.loadAll { stored[$0] }
+    @Test("a large index is written in parts")
+    func largeIndex() throws {
+        var directory = try PackDirectory(segmentLimit: 1 << 20)
+        let blocks = (0..<9_000).map { DataBlock(key: $0, bytes: [1]) }
+        directory.request(.write(blocks, usedAt: LogIndex(10), damaged: false))
+        directory.save([], at: 10)
+        #expect(directory.packs.count == 2)
+        #expect(try directory.restart().packIndexFault == nil)
+        #expect(directory.writer.files.packs.names == blocks.map(\.name))
     }
 }
 
-@Suite("Chat history in packs")
-struct EvictedHistoryTests {
-    @Test("eviction changes neither the digest nor the messages", arguments: [false, true])
-    func sameResults(throughSnapshots: Bool) throws {
-        var (resident, evicting) = (EvictingReplica(), EvictingReplica())
-        for round in 1...8 as ClosedRange<UInt64> {
-            var actions: [RoomCommand.Action] = (1...3).map {
-                .publish(content: "message \($0) of \(round)", data: nil, clientMessageID: nil)
-            }
-            actions.append(.edit(sequence: 2 * round, MessageEdit(content: "edit \(round)")))
-            if round == 8 { actions.append(.deleteMessage(sequence: 1)) }
-            for action in actions {
-                resident.run(action)
-                evicting.run(action)
-                #expect(evicting.driver.state.rollingDigest == resident.driver.state.rollingDigest)
-            }
-            evicting.evict()
-            if throughSnapshots { try evicting.restoreFromSnapshot() }
-            #expect(evicting.driver.state.byteCount < resident.driver.state.byteCount)
-        }
-        let isComplete = evicting.loadAll()
-        try #require(isComplete)
-        #expect(resident.messages.count == 24)
-        #expect(resident.driver.state.erasureCount == 9)
-        #expect(evicting.messages == resident.messages)
+@Suite("The survey of the packs")
+struct PackSurveyTests {
+    private static let first = DataFile.packName(1)
+    private static let accidents: [([FileOperation], Set<UInt8>)] = [
+        ([.truncate(first, length: 1_500)], [2, 3]), ([.delete(first)], [1, 2, 3]),
+        ([.create(first), .append(first, [UInt8](repeating: 99, count: 9_000))], [1, 2, 3]),
+    ]
+
+    /// One pack in which two of eight blocks are alive.
+    private func sparseDirectory() throws -> PackDirectory {
+        var directory = try PackDirectory(segmentLimit: 8_192)
+        directory.save(Array(1...8), at: 10)
+        directory.save([2, 6], at: 20)
+        directory.free()
+        return directory
     }
 
-    @Test("seeded runs pass, and evict, load, fetch and repair blocks")
-    func seededRuns() throws {
-        var scenario = try Scenario.parse(
-            """
-            clients all
-            focus chat
-            snapshot-log 1024
-            trailing 0
-            log-tail 1024
-            block-cache 512
-            block-idle 1ms
-            6.000 crash node1 for 3s
-            11.000 crash node2 for 3s
-            16.000 crash node3 for 2s
-            """)
-        var statistics = Statistics()
-        for seed in 0..<8 as Range<UInt64> {
-            scenario.seed = seed
-            var world = scenario.world()
-            let result = world.run()
-            #expect(result.verdict == .held, "seed \(seed)")
-            statistics.add(result.statistics)
-        }
-        for mark in [Mark.blockEvicted, .blockLoaded, .blockFetched, .blockRepaired] {
-            #expect(statistics.marks[Int(mark.rawValue)] > 0, "\(mark) was never hit")
-        }
+    @Test("damage to the open pack is reported, and spares later writes", arguments: 0..<3)
+    func damagedOpenPack(accident: Int) throws {
+        let (operations, lost) = Self.accidents[accident]
+        var directory = try PackDirectory(segmentLimit: 8_192)
+        directory.save([1, 2, 3], at: 10)
+        directory.perform(operations)
+        directory.save([1, 2, 3, 4], at: 20)
+        directory.expectReadable([4])
+        #expect(directory.survey() == lost)
     }
 
-    @Test("a restarted node purges only if an erasure is not compacted", arguments: [false, true])
-    func purgeAfterStart(isCompacted: Bool) throws {
-        var replica = EvictingReplica()
-        replica.run(.publish(content: "hunter2", data: nil, clientMessageID: nil))
-        replica.run(.deleteMessage(sequence: 1))
-        let (old, id) = (replica.driver.state, NodeID(1))
-        let state = old.restoredAsNewCluster(by: [id], images: [])
-        var configuration = NodeConfiguration(
-            id: id, members: [id], incarnation: old.newIncarnation(of: id), boot: Boot(1), seed: 1)
-        configuration.supportAllVersions()
-        configuration.limits.logTailBytes = 1 << 20
-        configuration.limits.erasureDelay = .seconds(60)
-        let durable = DurableState(
-            hardState: HardState(term: state.applied.term),
-            snapshot: Snapshot(point: state.applied, chunks: state.snapshotChunks()))
-        var started = try Node(configuration, durable: durable, now: .zero)
-        let erasure = started.state.rooms.lastErasure
-        try #require(erasure > LogIndex.zero)
-        let index = isCompacted ? erasure : erasure.previous
-        var out = Outbox<NodeEffect>()
-        started.step(.storage(.compacted(through: index)), at: .zero, into: &out)
-        started.step(.tick, at: .zero, into: &out)
-        let purges = out.effects.contains(NodeEffect.storage(.closeSegment))
-        #expect(purges != isCompacted)
+    @Test(
+        "a short or missing pack is reported, and its repair survives a restart", arguments: 0..<2)
+    func shortPack(accident: Int) throws {
+        let (operations, lost) = Self.accidents[accident]
+        var directory = try PackDirectory(segmentLimit: 1_536)
+        directory.save([1, 2, 3, 4], at: 10)
+        directory.perform(operations)
+        #expect(directory.survey() == lost)
+        directory.request(.write(lost.sorted().map(numberedBlock), usedAt: .zero, damaged: true))
+        #expect(directory.survey() == [])
+        #expect(directory.writer.files.packs.copies.count == 4)
+        try directory.restart()
+        directory.expectReadable([1, 2, 3, 4])
+    }
+
+    @Test("holes are punched again after a copy, and what stays dead is reported")
+    func copiedPack() throws {
+        var directory = try sparseDirectory()
+        try directory.restart()
+        let count = directory.operations.count
+        directory.survey(room: 0)
+        let hole = FileOperation.punchHole(Self.first, 2_048..<5_120)
+        #expect(directory.operations[count...].count { $0 == hole } == 1)
+        #expect(directory.request(.survey(room: 0)) == .surveyed(damaged: [], deadBytes: 6_144))
+    }
+
+    @Test("the blocks of a sparse pack move, and a read that was planned before finds them")
+    func movedBlocks() throws {
+        var directory = try sparseDirectory()
+        let read = directory.writer.plan(.blocks(.read(blockNames([2]), for: nil)))
+        directory.survey()
+        #expect(directory.packs.map(directory.length) == [2_048])
+        #expect(directory.run(read) == .read([numberedBlock(2)], damaged: [], for: nil))
+    }
+
+    @Test("a power loss during a move leaves exactly one copy of each block")
+    func interruptedMove() throws {
+        let start = try sparseDirectory()
+        var (complete, prng) = (start, Prng(seed: 1))
+        complete.survey()
+        let move = complete.operations.dropFirst(start.operations.count)
+        for count in 0...move.count {
+            for loss in [Loss.unsynced, .nothing, .power, .power] {
+                var directory = start
+                directory.perform(Array(move.prefix(count)))
+                _ = directory.disk.crash(loss, from: &prng)
+                try directory.restart()
+                directory.expectReadable([2, 6])
+                let bytes = directory.packs.flatMap { directory.disk.read($0) ?? [] }
+                #expect(bytes.count { $0 != 0 } == 2_048, "after \(count) operations")
+            }
+        }
     }
 }

@@ -295,6 +295,7 @@ struct RecordingTests {
             .storage(.compacted(through: LogIndex(4))), .storage(.blocks(.written)),
             .storage(.blocks(.read([PeerCodecTests.block], damaged: [], for: node(2)))),
             .storage(.blocks(.missing([PeerCodecTests.block.name], ticket: 7))),
+            .storage(.blocks(.surveyed(damaged: [PeerCodecTests.block.name], deadBytes: 7))),
             .storage(.blocks(.scanned(damaged: [PeerCodecTests.block.name], isLast: true))),
             .storage(
                 .entries([

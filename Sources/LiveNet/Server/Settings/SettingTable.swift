@@ -33,7 +33,8 @@ extension Setting {
             "peer_nodes", "node2:http://host:port,...", "the members, by their XML-RPC addresses"),
         .init("config_file", "config.json", "a file with peers and any of these settings"),
         .init("data_dir", "directory", "where the node keeps its data (data/nodeN)"),
-        .init("accept_loss", "1", "for one start: accept the loss of the log's damaged end"),
+        .init(
+            "accept_loss", "1", "for one start: accept the loss of the log's end or the pack index"),
         .init("cluster_key", "64 hex digits", "the key that all members share"),
         .init(
             "encryption_key", "64 hex digits",

@@ -21,6 +21,7 @@ struct NodeBlocks: Equatable, Sendable {
     var rewrites = BlockRewrites()
     fileprivate(set) var lap = Lap()
     var stall: Stall?
+    var survey = BlockSurvey()
     var loads = BlockLoads()
     var exchange = BlockExchange()
     var damage = BlockDamage()
@@ -49,6 +50,7 @@ extension NodeCore {
         if isTick { resumeBlockExchange() }
         updateStall()
         evictBlocks(isTick: isTick)
+        if isTick { surveyBlocksIfDue() }
         loadBlocks()
     }
 
@@ -65,6 +67,7 @@ extension NodeCore {
         case .read(let found, let damaged, nil): return onLoaded(found, damaged: damaged)
         case .read(let found, let damaged, let peer?): onRead(found, damaged: damaged, for: peer)
         case .scanned(let damaged, let isLast): onScanned(damaged: damaged, isLast: isLast)
+        case .surveyed(let damaged, let bytes): onSurveyed(damaged: damaged, deadBytes: bytes)
         }
         return []
     }

@@ -60,7 +60,8 @@ private struct DiskLimits: Equatable, Sendable {
 extension NodeCore {
     // MARK: Measurements
 
-    package mutating func onDiskUsage(_ usage: DiskUsage) {
+    package mutating func onDiskUsage(_ measured: DiskUsage) {
+        let usage = blocks.survey.excludingDeadSpace(measured)
         let stored = usage.holdsImages ? state.images.storedLength : 0
         var budget = DiskBudget(
             capacity: usage.capacity,

@@ -186,14 +186,14 @@ extension FlightNode {
         // Their last uses are not known, so they stay until the log has grown past all snapshots.
         let indexes = drafts.map(\.point.index) + snapshots.map(\.snapshot.point.index)
         let lastUse = indexes.reduce(writtenLog.lastIndex, max)
-        if case .write(let operations, _) = writer.perform(
-            .write(blocks, usedAt: lastUse, damaged: false))
-        {
-            perform(operations)
-        }
+        var work = writer.plan(.blocks(.write(blocks, usedAt: lastUse, damaged: false)))
         for snapshot in olderSnapshots + [snapshot].compactMap({ $0 }) {
-            perform(writer.willSave(snapshot) + Array(writer.save(snapshot)))
-            writer.saved(snapshot)
+            let whole = Snapshot(point: snapshot.point, chunks: snapshot.chunks)
+            work += writer.plan(saving: whole, PersistToken(boot: configuration.boot, sequence: 0))
+        }
+        for case .job(let job) in work {
+            perform(Array(job))
+            _ = writer.finished(job.completion)
         }
         for draft in drafts { perform(writer.write(draft)) }
         // The entries before the snapshot are included, because the node may read them.
@@ -214,9 +214,8 @@ extension BlockResult {
     /// Requests of the same kind are answered in order.
     fileprivate func answers(_ request: BlockRequest) -> Bool {
         switch (self, request) {
-        case (.written, .write), (.written, .free), (.missing, .use), (.read, .read),
-            (.scanned, .scan):
-            true
+        case (.written, .write), (.missing, .use), (.read, .read), (.scanned, .scan): true
+        case (.written, .free), (.surveyed, .survey): true
         default: false
         }
     }

@@ -4,12 +4,16 @@
 package enum BlockManifest {
     /// The first cluster version whose snapshots may have one.
     package static let since: UInt32 = 15
-    static let namesPerChunk = (SnapshotWriter.minSharedBytes - 1) / BlockName.encodedSize
+    /// The first byte of a snapshot's stream.
+    package static let streamVersion: UInt8 = 6
+    /// The size of the smallest shared block. Chunks of the manifest are smaller.
+    package static let minSharedBytes = 8 << 10
+    package static let namesPerChunk = (minSharedBytes - 1) / BlockName.encodedSize
 
     /// The number of chunks of the stream, given the first one.
     package static func streamChunkCount(firstChunk: [UInt8]) -> Int {
         var header = ByteReader(firstChunk)
-        guard (try? header.byte()) == SnapshotReader.formatVersion,
+        guard (try? header.byte()) == streamVersion,
             let length = try? header.fixed64(), length > 0
         else { return .max }
         return Int((length - 1) / UInt64(maximumSnapshotChunk)) + 1
@@ -17,7 +21,7 @@ package enum BlockManifest {
 
     /// The names in a chunk that follows the stream; nil if it is not part of the manifest.
     package static func names(in chunk: [UInt8]) -> [BlockName]? {
-        guard (1..<SnapshotWriter.minSharedBytes).contains(chunk.count) else { return nil }
+        guard (1..<minSharedBytes).contains(chunk.count) else { return nil }
         var (reader, names) = (ByteReader(chunk), [BlockName]())
         while !reader.isAtEnd {
             guard let name = try? BlockName(from: &reader) else { return nil }

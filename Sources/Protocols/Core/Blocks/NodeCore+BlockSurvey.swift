@@ -1,0 +1,32 @@
+/// The periodic comparison of the pack files with their index; see `BlockRequest.survey`.
+struct BlockSurvey: Equatable, Sendable {
+    /// When the survey continues; nil while the driver is at it.
+    fileprivate var dueAt: Instant? = .zero
+    /// The space in the packs that belongs to no block, and that no snapshot would free.
+    fileprivate var deadBytes = 0
+
+    fileprivate static let interval = Interval.seconds(1)
+
+    /// The measurement, with dead space counted as if another program had taken it.
+    func excludingDeadSpace(_ measured: DiskUsage) -> DiskUsage {
+        var usage = measured
+        usage.files = max(usage.files - deadBytes, 0)
+        return usage
+    }
+}
+
+extension NodeCore {
+    mutating func surveyBlocksIfDue() {
+        guard let time = blocks.survey.dueAt, time <= now,
+            state.services.blockSizes.stored > 0 || blocks.survey.deadBytes > 0
+        else { return }
+        blocks.survey.dueAt = nil
+        emit(.storage(.blocks(.survey(room: max(roomForBlocks, 0)))))
+    }
+
+    mutating func onSurveyed(damaged: [BlockName], deadBytes: Int) {
+        blocks.survey.dueAt = now + BlockSurvey.interval
+        blocks.survey.deadBytes = min(max(deadBytes, 0), DiskUsage.maxBytes)
+        repair(damaged, usedAt: .zero)
+    }
+}

@@ -1,0 +1,146 @@
+import Protocols
+import SimNet
+import Testing
+
+/// A state with one room, which loads blocks for a command as a node does.
+private struct EvictingReplica {
+    var driver: StateDriver
+    private let session: SessionID
+    private var number: UInt64 = 0
+    private var packs: [BlockName: DataBlock] = [:]
+
+    init() {
+        var limits = StateLimits()
+        limits.historyBlockBytes = 300
+        var driver = StateDriver(limits: limits)
+        driver.setClusterVersion(BlockManifest.since)
+        session = driver.openNode()
+        self.driver = driver
+        var create = RoomCommand(.create(description: "", users: nil), by: "ann")
+        (create.requester.role, create.origin.id) = (.moderator, roomID(1))
+        apply(.room("tea", create))
+    }
+
+    var messages: [ChatMessage] {
+        driver.state.room(roomID(1))?.history.page(HistoryRange()).messages ?? []
+    }
+
+    mutating func run(_ action: RoomCommand.Action) {
+        var command = RoomCommand(action, by: "ann")
+        command.requester.role = .user
+        command.origin.id = UniqueID(high: 5, low: number)
+        apply(.room(roomID(1).description, command))
+    }
+
+    private mutating func apply(_ message: ServiceMessage) {
+        for reference in driver.state.blocks(readBy: message) {
+            guard let block = packs[reference.name] else { continue }
+            driver.state.services.chat.rooms.load(block, into: reference)
+        }
+        number += 1
+        driver.run(session, number, .service(message), below: number)
+    }
+
+    /// Evicts all blocks but those that have grown since their eviction.
+    mutating func evict() {
+        var sweep = BlockSweep()
+        let found = driver.state.services.chat.rooms.sweep(&sweep, maxBytes: .max) { _, _ in true }
+        for item in found.written {
+            packs[item.block.name] = item.block
+            driver.state.services.chat.rooms.evict(item.reference)
+        }
+        for reference in found.evictable { driver.state.services.chat.rooms.evict(reference) }
+    }
+
+    mutating func restoreFromSnapshot() throws {
+        let old = driver.state
+        driver.state = try ReplicatedState(snapshotChunks: old.snapshotChunks(), limits: old.limits)
+    }
+
+    mutating func loadAll() -> Bool {
+        let stored = packs
+        return driver.state.services.chat.rooms.loadAll { stored[$0] }
+    }
+}
+
+@Suite("Chat history in packs")
+struct EvictedHistoryTests {
+    @Test("eviction changes neither the digest nor the messages", arguments: [false, true])
+    func sameResults(throughSnapshots: Bool) throws {
+        var (resident, evicting) = (EvictingReplica(), EvictingReplica())
+        for round in 1...8 as ClosedRange<UInt64> {
+            var actions: [RoomCommand.Action] = (1...3).map {
+                .publish(content: "message \($0) of \(round)", data: nil, clientMessageID: nil)
+            }
+            actions.append(.edit(sequence: 2 * round, MessageEdit(content: "edit \(round)")))
+            if round == 8 { actions.append(.deleteMessage(sequence: 1)) }
+            for action in actions {
+                resident.run(action)
+                evicting.run(action)
+                #expect(evicting.driver.state.rollingDigest == resident.driver.state.rollingDigest)
+            }
+            evicting.evict()
+            if throughSnapshots { try evicting.restoreFromSnapshot() }
+            #expect(evicting.driver.state.byteCount < resident.driver.state.byteCount)
+        }
+        let isComplete = evicting.loadAll()
+        try #require(isComplete)
+        #expect(resident.messages.count == 24)
+        #expect(resident.driver.state.erasureCount == 9)
+        #expect(evicting.messages == resident.messages)
+    }
+
+    @Test("seeded runs pass, and evict, load, fetch and repair blocks")
+    func seededRuns() throws {
+        var scenario = try Scenario.parse(
+            """
+            clients all
+            focus chat
+            snapshot-log 1024
+            trailing 0
+            log-tail 1024
+            block-cache 512
+            block-idle 1ms
+            6.000 crash node1 for 3s
+            11.000 crash node2 for 3s
+            16.000 crash node3 for 2s
+            """)
+        var statistics = Statistics()
+        for seed in 0..<8 as Range<UInt64> {
+            scenario.seed = seed
+            var world = scenario.world()
+            let result = world.run()
+            #expect(result.verdict == .held, "seed \(seed)")
+            statistics.add(result.statistics)
+        }
+        for mark in [Mark.blockEvicted, .blockLoaded, .blockFetched, .blockRepaired] {
+            #expect(statistics.marks[Int(mark.rawValue)] > 0, "\(mark) was never hit")
+        }
+    }
+
+    @Test("a restarted node purges only if an erasure is not compacted", arguments: [false, true])
+    func purgeAfterStart(isCompacted: Bool) throws {
+        var replica = EvictingReplica()
+        replica.run(.publish(content: "hunter2", data: nil, clientMessageID: nil))
+        replica.run(.deleteMessage(sequence: 1))
+        let (old, id) = (replica.driver.state, NodeID(1))
+        let state = old.restoredAsNewCluster(by: [id], images: [])
+        var configuration = NodeConfiguration(
+            id: id, members: [id], incarnation: old.newIncarnation(of: id), boot: Boot(1), seed: 1)
+        configuration.supportAllVersions()
+        configuration.limits.logTailBytes = 1 << 20
+        configuration.limits.erasureDelay = .seconds(60)
+        let durable = DurableState(
+            hardState: HardState(term: state.applied.term),
+            snapshot: Snapshot(point: state.applied, chunks: state.snapshotChunks()))
+        var started = try Node(configuration, durable: durable, now: .zero)
+        let erasure = started.state.rooms.lastErasure
+        try #require(erasure > LogIndex.zero)
+        let index = isCompacted ? erasure : erasure.previous
+        var out = Outbox<NodeEffect>()
+        started.step(.storage(.compacted(through: index)), at: .zero, into: &out)
+        started.step(.tick, at: .zero, into: &out)
+        let purges = out.effects.contains(NodeEffect.storage(.closeSegment))
+        #expect(purges != isCompacted)
+    }
+}
