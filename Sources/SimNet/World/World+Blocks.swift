@@ -9,7 +9,7 @@ extension World {
         let (id, disk, packs) = (hosts[host].id, environment.hosts[host].disk, writer.files.packs)
         let readable = packs.read(packs.names).perform(on: DiskFiles(disk: disk)).blocks
         let present = Set(readable.map(\.name))
-        let chunks = snapshot?.chunks ?? []
+        let chunks = hosts[host].packs.isIncomplete ? [] : snapshot?.chunks ?? []
         for name in BlockManifest.names(inChunks: chunks.count, { chunks[$0] }) ?? []
         where !present.contains(name) && !hosts[host].packs.struck.contains(name) {
             fail(World.blocks, "\(id) lacks the block \(name) of its snapshot")

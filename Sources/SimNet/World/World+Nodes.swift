@@ -113,6 +113,9 @@ extension World {
         switch effect {
         case .send(let peer, let message):
             let other = Int(peer.number) - 1
+            if hosts[host].packs.isIncomplete, case .raft(let message) = message {
+                checkAbstention(message, host)
+            }
             // Messages to an earlier directory of the host are lost.
             if !hosts.indices.contains(other) || hosts[other].id == peer {
                 if !defersUntilRead(message, host, other) { send(message, host, other) }
@@ -157,6 +160,8 @@ extension World {
             if hosts[host].isTailDamaged { hosts[host].isDamaged = false }
             hosts[host].isTailDamaged = false
             disturb()
+        case .note(.fetchingBlocks): onFetchingBlocks(host)
+        case .note(.blocksFetched(let count)): onBlocksFetched(unavailable: count, host)
         case .note: break
         case .halt(let reason): return reason
         }

@@ -8,6 +8,8 @@ struct DamagedPacks: Sendable {
     var noticed: [BlockName] = []
     /// The packs that may hold bytes of no block.
     var files: [String] = []
+    /// The node has said that it lacks blocks of its snapshot, in this boot or an earlier one.
+    var isIncomplete = false
 }
 
 extension Disk {
