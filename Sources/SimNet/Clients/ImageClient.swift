@@ -8,6 +8,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     /// What a client must know about its run.
     package struct Settings: Equatable, Sendable {
         package var speaksHTTP = false
+        /// Some removals travel in a batch or a bulk.
+        package var packsRemovals = false
         /// Other clients upload too, and may continue or remove this one's shared images.
         package var hasRivals = false
         /// The maximum number of tasks before faults stop.
@@ -167,13 +169,21 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         switch phase {
         case .creating: send(.image(current.id, .make(drawProperties())))
         case .queryingOffset: send(.images(.state, current.id))
-        case .removing: send(.image(current.id, .remove))
+        case .removing: send(drawRemoval())
         case .sending(let append): continueAppend(append)
         case .reading(let range):
             send(.read(id: current.id, offset: range.lowerBound, count: UInt64(range.count)))
         case .probing(let probe): out.emit(.request(probe.request))
         case .idle: preconditionFailure("a task has a request")
         }
+    }
+
+    private mutating func drawRemoval() -> ServiceMessage {
+        let removal = ServiceMessage.image(current.id, .remove)
+        guard settings.packsRemovals, !isQuiescing else { return removal }
+        return prng.pick([
+            removal, ServiceMessage(Batch([removal])), ServiceMessage(Bulk([.message(removal)])),
+        ])
     }
 
     private mutating func send(_ message: ServiceMessage) {
@@ -235,6 +245,9 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
             onReply(reply, toReadOf: range)
         // A late reply to an append that the client has discarded.
         case (_, .images): break
+        case (.removing, .answered(let answer)) where answer.service != Images.number:
+            guard let part = answer.firstResult else { return onRefusal() }
+            onMessage(.answered(part))
         case (_, .answered(let answer)) where sentAt != nil && answer.key == current.id:
             refusalCount = 0
             onAnswer(answer.answer(of: Images.self))
@@ -319,5 +332,17 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
 
     mutating func reportUnexpected(_ what: Any) {
         if unexpectedAnswer == nil { unexpectedAnswer = "\(what) in \(phase) of \(current.id)" }
+    }
+}
+
+extension ServiceMessage {
+    /// The answer to the only command of a batch or bulk; nil if it was refused.
+    fileprivate var firstResult: ServiceMessage? {
+        switch (batchAnswer, bulkAnswer) {
+        case (.done(let answers)?, _): answers.first
+        case (.stopped(_, let answer)?, _): answer
+        case (_, .results(let results)?): results.items.first?.message
+        default: nil
+        }
     }
 }

@@ -84,6 +84,8 @@ public struct WorkloadOptions: Equatable, Sendable {
     package var isIrregular = false
     /// Whether the cluster remembers an idempotency key until the end of the run.
     package var keysOutlastRun = false
+    /// Whether no other client has its caller, so that it may use the same idempotency keys.
+    package var isSoleCaller = false
     /// How much the client tries to store. Unless this is 0, it drops a request that finds the
     /// cluster full, because it may be the only one that can make room.
     package var fillBytes = 0
@@ -121,6 +123,11 @@ public struct WorkloadOptions: Equatable, Sendable {
     package func invalidKey(_ prng: inout Prng) -> String {
         let long = String(repeating: "n", count: RequestRules.maxNameBytes + 1)
         return prng.pick(["", long, keys[0] + "\u{1F}", keys[0] + "\u{7F}"])
+    }
+
+    /// A time that the wall clocks show during the run, or soon after it.
+    package func timeInRun(_ prng: inout Prng) -> WallTime {
+        WallTime(milliseconds: 1_750_000_000_000 + Int64(prng.below(70_000)) * timeScale)
     }
 
     /// A random duration for a request. One in ten is six times as long.

@@ -2,67 +2,89 @@
 extension Workload {
     /// An operator who revokes tokens and, with `hasGreedyCaller`, a greedy and a modest caller.
     static func callers(
-        from first: Int, _ load: Load, _ nodes: [NodeID], _ seed: UInt64
+        from first: Int, _ run: Options, _ nodes: [NodeID], _ seed: UInt64
     ) -> [SimClient] {
         var clients: [SimClient] = []
         func add(
-            _ user: String, _ service: UInt8, _ workload: (some ServiceWorkload).Type,
-            think: Interval,
-            usesSession: Bool = false, otherKeys: [String] = []
+            _ user: String, _ simulation: ServiceSimulation, think: Interval,
+            adjust: (inout WorkloadOptions) -> Void = { _ in }
         ) {
-            var options = WorkloadOptions()
-            options.user = user
-            options.keys = [user] + otherKeys
-            options.thinkTime = think * load.stretch
-            options.usesSession = usesSession
-            options.maxOperations = load.operations
-            if user == SimUsers.greedyUser { options.fillBytes = .max }
-            let number = first + clients.count
-            let simulation = ServiceSimulation(service, workload)
-            clients.append(
-                .service(
-                    ServiceClient(
-                        simulation, id: ClientID(number), nodes: nodes, options: options,
-                        prng: Stream.client(number).prng(seed))))
+            let added = client(first + clients.count, simulation, think: think, run, nodes, seed) {
+                ($0.user, $0.keys, $0.usesSession, $0.isIrregular) = (user, [user], false, false)
+                adjust(&$0)
+            }
+            clients.append(added)
         }
-        if load.hasGreedyCaller {
-            add(SimUsers.greedyUser, Queues.number, GreedyWorkload.self, think: .milliseconds(60))
-            add(SimUsers.modestUser, Locks.number, LockWorkload.self, think: .milliseconds(600))
+        if run.load.hasGreedyCaller {
+            let greedy = ServiceSimulation(Queues.number, GreedyWorkload.self)
+            // Its two connections often lead to different nodes.
+            for _ in 0..<2 {
+                add(SimUsers.greedyUser, greedy, think: .milliseconds(250)) {
+                    ($0.fillBytes, $0.isSoleCaller) = (Options.greedyStateBytes, false)
+                }
+            }
+            let modest = ServiceSimulation(Locks.number, LockWorkload.self)
+            add(SimUsers.modestUser, modest, think: .milliseconds(600))
         }
-        // With a session, no revocation can take effect after the command that lifts it.
-        add(
-            "operator", Revocations.number, RevocationWorkload.self, think: .seconds(1),
-            usesSession: true, otherKeys: load.combinesRequests ? ["user0", "user3", "user5"] : [])
-        return Array(clients.prefix(max(0, maxClients - first)))
+        let revoking = ServiceSimulation(Revocations.number, RevocationWorkload.self)
+        add("operator", revoking, think: .seconds(1)) {
+            // With a session, no revocation can take effect after the command that lifts it.
+            ($0.usesSession, $0.keysOutlastRun) = (true, false)
+            if run.load.combinesRequests { $0.keys += ["user0", "user3", "user5", "application"] }
+            if run.load.usesSources { $0.keys += workers }
+        }
+        return clients
     }
 }
 
-/// Sends large queue messages that nobody receives, and purges them when the faults have stopped.
+/// Stores large values and jobs that nobody receives, and removes them when the faults have stopped.
 struct GreedyWorkload: ServiceWorkload {
     private let options: WorkloadOptions
+    private let id: ClientID
+    private var planned: [ServiceMessage] = []
+    /// The keys that may have a value.
+    private var keys: [String] = []
+    private var wasFull = false
     private(set) var isSatisfied = false
 
-    init(_ options: WorkloadOptions, _ id: ClientID) { self.options = options }
+    init(_ options: WorkloadOptions, _ id: ClientID) { (self.options, self.id) = (options, id) }
+
+    var plannedCount: Int { planned.count }
 
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
-        guard !isQuiescing else { return .queue(options.keys[0], .purge) }
-        let padding = String(
-            decoding: [UInt8](repeating: UInt8(ascii: "x"), count: prng.int(in: 24_000..<48_000)),
-            as: UTF8.self)
-        let body = "{\"data\":\"\(operation) \(padding)\"}"
-        return .queue(options.keys[0], .send(NewMessage(Array(body.utf8))))
+        if planned.isEmpty, isQuiescing {
+            guard !keys.isEmpty else { return .queue(options.keys[0], .purge) }
+            planned = keys.prefix(100).map { .cache($0, .remove(ifVersion: nil)) }
+        } else if planned.isEmpty {
+            // In a full state, each part may fit into the caller's share although the whole does not.
+            let count = prng.pick([1, 1, 1, 3, wasFull ? 12 : 5])
+            let bytes = wasFull && count > 1 ? prng.pick([1_000, 8_000]) : 36_000
+            planned = (0..<count).map { write(operation + $0, bytes: bytes, &prng) }
+        }
+        return planned.removeFirst()
     }
+
+    /// Jobs leave memory once they are evicted, so most writes are values.
+    private mutating func write(_ number: Int, bytes: Int, _ prng: inout Prng) -> ServiceMessage {
+        let body = options.message("\(id.rawValue).\(number)".padded(toAbout: bytes, &prng))
+        if prng.chance(1, in: 8) { return .queue(options.keys[0], .send(NewMessage(body))) }
+        let key = "\(options.keys[0]) \(id.rawValue).\(number % 200)"
+        if !keys.contains(key) { keys.append(key) }
+        return .cache(key, .put(body, ifVersion: nil, life: nil))
+    }
+
+    mutating func foundClusterFull() { wasFull = true }
 
     mutating func accept(
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
+        if case .remove? = request.command(to: Cache.self) { keys.removeAll { $0 == request.key } }
         switch answer.answer(of: Queues.self) {
-        case .sent?: return true
-        case .purged?:
-            isSatisfied = true
-            return true
-        default: return false
+        case .sent?: break
+        case .purged?: isSatisfied = true
+        default: return answer.answer(of: Cache.self) != nil
         }
+        return true
     }
 }
 
@@ -114,10 +136,12 @@ extension Options {
 
     /// Sometimes adds a greedy caller, and resets the limits that would reject its large messages.
     mutating func drawGreedyCaller(from prng: inout Prng) {
-        guard load.tokens, !bytes, !upgrades, load.stretch == 1, prng.chance(1, in: 4) else {
+        guard load.tokens, load.stretch == 1, prng.chance(1, in: 7) else {
             return
         }
         load.hasGreedyCaller = true
+        // Much older clusters have no reserve.
+        if upgrades { upgradesFrom = NodeConfiguration.newestVersion - 1 }
         limits.pendingBytes = NodeLimits().pendingBytes
         raft.uncommittedBytes = RaftConfiguration().uncommittedBytes
         undersizedStateBytes = 0

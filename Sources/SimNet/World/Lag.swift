@@ -14,9 +14,10 @@ extension Plan {
         return stride(from: period, to: chaos, by: Int(period)).map { ballast in
             let before = period * Int64(prng.int(in: 10..<60)) / 100
             let lasting = Interval.milliseconds(before + Int64(prng.int(in: 40..<250)))
+            // A stream of bytes loses entries only if its connection is closed.
             return PlannedFault(
                 at: .milliseconds(ballast - before),
-                .oneWay(Load.busyHost, incoming: true, noticed: false, lasting: lasting))
+                .oneWay(Load.busyHost, incoming: true, noticed: options.bytes, lasting: lasting))
         }
     }
 }

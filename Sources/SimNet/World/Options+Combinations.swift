@@ -3,18 +3,29 @@ extension Options {
     mutating func drawCombinations(from prng: inout Prng) {
         guard mix != .clusters else { return }
         if !load.changesMembers, prng.chance(1, in: 4) { drawHotSpot(from: &prng) }
-        // Old clusters have no bulks.
-        load.combinesRequests = !upgrades && prng.chance(load.hasHotSpot ? 7 : 4, in: 8)
-        // A stream of bytes would deliver the entries late instead of losing them.
-        guard [.swarm, .network, .members].contains(mix), nodes > 1, !bytes, !load.hasGreedyCaller,
-            prng.chance(1, in: load.hasHotSpot ? 2 : 10)
-        else { return }
-        drawLag(from: &prng)
+        load.combinesRequests = prng.chance(load.hasHotSpot ? 7 : 4, in: 8)
+        if upgrades { drawUpgrade(from: &prng) }
+        guard [.swarm, .network, .members, .bytes].contains(mix), nodes > 1 else { return }
+        if prng.chance(1, in: load.hasHotSpot ? 2 : 10) {
+            drawLag(from: &prng)
+        } else if mix != .network, prng.chance(1, in: 10) {
+            load.replacementAt = .milliseconds(Int64(prng.int(in: 4_000..<12_000)))
+        }
     }
 
-    /// In a quarter of the runs that have all kinds of clients.
+    /// Most real upgrades start from the previous release, and new commands then meet its data.
+    private mutating func drawUpgrade(from prng: inout Prng) {
+        if prng.chance(1, in: 2) { upgradesFrom = NodeConfiguration.newestVersion - 1 }
+        guard prng.chance(1, in: 2) else { return }
+        rolloutAt = .milliseconds(Int64(prng.int(in: 3_000..<12_000))) * load.stretch
+    }
+
+    /// In a quarter of the runs that have rooms or queues, and more often if the state gets full.
     mutating func drawSources(from prng: inout Prng) {
-        guard mix != .clusters, load.focus.isEmpty, prng.chance(1, in: 4) else { return }
+        let related: [ClientKind] = [.chat, .guests, .service(Queues.number)]
+        guard mix != .clusters, load.focus.isEmpty || load.focus.contains(where: related.contains),
+            prng.chance(1, in: load.hasGreedyCaller ? 2 : 4)
+        else { return }
         (load.usesSources, load.hasChatUpdates) = (true, true)
     }
 
@@ -64,11 +75,16 @@ extension Options {
 extension World {
     /// The host that a client reaches when it dials `host`, as if through a skewed load balancer.
     ///
-    /// A hot spot draws most clients to one node, where their commands share entries. If that node
-    /// lags, half of them must be elsewhere, to make the changes that it misses.
+    /// A hot spot draws most clients to one node, where their commands share entries, and so does a
+    /// learner. If that node lags, half of them must be elsewhere, to make the changes that it
+    /// misses.
     mutating func route(_ client: Int, dialing host: Int) -> Int {
         let lags = options.load.lagPeriod > .zero
-        guard lags || options.load.hasHotSpot, phase == .chaos, client >= options.load.scripted
+        let isLearner =
+            options.load.replacementAt > .zero
+            && nodes[Load.busyHost].learners.contains(hosts[Load.busyHost].id)
+        guard lags || isLearner || options.load.hasHotSpot, phase == .chaos,
+            client >= options.load.scripted
         else { return host }
         let elsewhere = host == Load.busyHost ? hosts.count - 1 : host
         if clients[client].user == BallastWorkload.user { return elsewhere }

@@ -25,7 +25,7 @@ extension Options {
         faults.cut = cut
         faults.meanIntervals = meanIntervals
         // Few runs have more, and a fault for an absent client is lost.
-        faults.clients = Workload.maxClients / 2
+        faults.clients = 16
         faults.drawsCore = mix != .calm
         faults.carriesBytes = bytes
         faults.keepsPageCache = true
@@ -37,9 +37,10 @@ extension Plan {
     /// Draws the faults of a seed's run, without those before `after`.
     package static func draw(_ options: Options, seed: UInt64, after: Interval = .zero) -> Plan {
         var plan = draw(options.faultOptions, seed: seed, after: after)
-        plan.faults += (lags(options, seed: seed) + outage(options, seed: seed)).filter {
-            $0.at >= after
-        }
+        let scripted =
+            lags(options, seed: seed) + outage(options, seed: seed) + rollout(options)
+            + replacement(options)
+        plan.faults += scripted.filter { $0.at >= after }
         plan.sortByTime()
         return plan
     }

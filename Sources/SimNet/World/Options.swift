@@ -72,6 +72,8 @@ public struct Load: Equatable, Sendable {
     package var combinesRequests = false
     /// How often `busyHost` falls behind and needs a snapshot; zero for never.
     package var lagPeriod = Interval.zero
+    /// When `busyHost` loses its disk and then serves clients as a learner; zero for never.
+    package var replacementAt = Interval.zero
     static let busyHost = 0
     /// Some clients use services over HTTP, and images are uploaded over it. Only with `bytes`.
     public var speaksHTTP = false
@@ -115,6 +117,10 @@ public struct Options: Equatable, Sendable {
     public var shortHistoryAge = Interval.zero
     /// All nodes begin with the same older version and are upgraded one by one.
     public var upgrades = false
+    /// That version; 0 derives one from the seed.
+    var upgradesFrom: UInt32 = 0
+    /// From then on, every node that starts has the new version; zero for when the faults stop.
+    package var rolloutAt = Interval.zero
     /// Byte mode: peers and clients use the real codecs.
     public var bytes = false
     /// The size at which the log starts a new segment file.
@@ -548,7 +554,7 @@ extension Options: CustomStringConvertible {
         }
         add("work-per-entry", "slice", "work-unit", "caller-work")
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag")
-        add("archive", "stream", "backlog-jobs", "fill")
+        add("archive", "stream", "backlog-jobs", "fill", "replacement", "upgrades-from", "rollout")
         add("capacity", "large-disk", "page", "outage", "ends-full", "backups")
         for fault in Fault.allCases where self[fault] > .zero {
             parts.append("\(fault)=\(self[fault].milliseconds)ms")

@@ -14,19 +14,14 @@ extension Workload {
         ]
         kinds += (0..<4).map { ("fill\($0)", load.fillBytes / 4, values) }
         return zip(first..., kinds.filter { $0.bytes > 0 }).map { number, kind in
-            var prng = Stream.client(number).prng(seed)
             let think = Interval.milliseconds(kind.simulation.service == Cache.number ? 800 : 200)
-            var options = workloadOptions(think * load.stretch, load, &prng)
-            (options.tag, options.keys) = (kind.name, ["\(kind.name) 0", "\(kind.name) 1"])
-            (options.fillBytes, options.editsEveryMessage) = (kind.bytes, kind.name == "bot")
-            // As one caller, they share a work budget and a part of the reserve.
-            options.user = run.limits.callerConnections == 0 ? "application" : kind.name
-            options.keysOutlastRun = run.keysOutlastRun
-            options.speaksHTTP = load.speaksHTTP && !options.usesSession
-            return .service(
-                ServiceClient(
-                    kind.simulation.packing, id: ClientID(number), nodes: nodes, options: options,
-                    prng: prng.split()))
+            return client(number, kind.simulation, think: think, run, nodes, seed) { options in
+                (options.tag, options.keys) = (kind.name, ["\(kind.name) 0", "\(kind.name) 1"])
+                (options.fillBytes, options.editsEveryMessage) = (kind.bytes, kind.name == "bot")
+                // As one caller, they share a work budget and a part of the reserve.
+                options.user = run.limits.callerConnections == 0 ? "application" : kind.name
+                options.isSoleCaller = false
+            }
         }
     }
 }

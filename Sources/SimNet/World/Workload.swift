@@ -30,6 +30,7 @@ public enum Workload {
         for _ in 0..<uploaders where (!options.bytes || speaksHTTP) && options.load.stretch == 1 {
             var settings = ImageClient.Settings(options.limits, options.state)
             settings.speaksHTTP = speaksHTTP
+            settings.packsRemovals = options.load.combinesRequests
             settings.hasRivals = uploaders > 1
             settings.maxTasks = options.load.operations
             clients.append(
@@ -39,29 +40,51 @@ public enum Workload {
                         prng: Stream.client(clients.count).prng(seed))))
         }
         if options.load.tokens {
-            clients += callers(from: clients.count, options.load, nodes, seed)
+            clients += callers(from: clients.count, options, nodes, seed)
         }
-        if options.load.lagPeriod > .zero, clients.count < maxClients {
+        if options.load.lagPeriod > .zero {
             clients.append(BallastWorkload.client(clients.count, options.load, nodes, prng.split()))
         }
         if options.load.usesSources {
-            clients += sourceAndKeyClients(from: clients.count, options.load, nodes, seed)
+            clients += sourceAndKeyClients(from: clients.count, options, nodes, seed, &prng)
+        }
+        if options.load.replacementAt > .zero {
+            clients += serviceSimulations.filter { $0.service == Members.number }.map {
+                client(clients.count, $0, think: .milliseconds(300), options, nodes, seed) { _ in }
+            }
         }
         return clients + applications(from: clients.count, options, nodes, seed)
     }
 
-    /// Two clients of each of the two workloads, as far as `maxClients` allows.
+    /// A further client of a service, whose drawn options `adjust` may change.
+    static func client(
+        _ number: Int, _ simulation: ServiceSimulation, think: Interval, _ run: Options,
+        _ nodes: [NodeID], _ seed: UInt64, adjust: (inout WorkloadOptions) -> Void
+    ) -> SimClient {
+        var prng = Stream.client(number).prng(seed)
+        var options = workloadOptions(think * run.load.stretch, run.load, &prng)
+        options.keysOutlastRun = run.keysOutlastRun
+        adjust(&options)
+        options.speaksHTTP = run.load.speaksHTTP && simulation.speaksHTTP && !options.usesSession
+        let packs = run.load.combinesRequests || options.fillBytes > 0
+        return .service(
+            ServiceClient(
+                packs ? simulation.packing : simulation, id: ClientID(number), nodes: nodes,
+                options: options, prng: prng.split()))
+    }
+
+    static let workers = (0..<4).map { "worker\($0)" }
+
+    /// Two clients each of two of the three workloads.
     private static func sourceAndKeyClients(
-        from first: Int, _ load: Load, _ nodes: [NodeID], _ seed: UInt64
+        from first: Int, _ run: Options, _ nodes: [NodeID], _ seed: UInt64, _ prng: inout Prng
     ) -> [SimClient] {
-        let simulations = sourceAndKeySimulations(combining: load.combinesRequests)
-        return zip(first..<max(first, maxClients), simulations + simulations).map { number, kind in
-            var prng = Stream.client(number).prng(seed)
-            var options = workloadOptions(.milliseconds(400) * load.stretch, load, &prng)
-            options.speaksHTTP = load.speaksHTTP && !options.usesSession
-            return .service(
-                ServiceClient(
-                    kind, id: ClientID(number), nodes: nodes, options: options, prng: prng.split()))
+        var kinds = sourceAndKeySimulations
+        kinds.remove(at: prng.pick([0, 1, 1, 2]))
+        return workers.enumerated().map { index, user in
+            client(first + index, kinds[index % 2], think: .milliseconds(400), run, nodes, seed) {
+                $0.user = user
+            }
         }
     }
 
@@ -141,7 +164,7 @@ public enum Workload {
     static let maxCrowd = 1_000
 
     /// The maximum number of drawn clients, not counting a crowd.
-    public static let maxClients = 32
+    public static let maxClients = 40
 
     /// The clients of a seed, for these nodes.
     public static func draw(prng: inout Prng, nodes: [NodeID]) -> [SimClient] {
@@ -238,11 +261,12 @@ public enum Workload {
         return kinds
     }
 
-    static func workloadOptions(_ think: Interval, _ load: Load, _ prng: inout Prng)
+    private static func workloadOptions(_ think: Interval, _ load: Load, _ prng: inout Prng)
         -> WorkloadOptions
     {
         var options = WorkloadOptions()
         options.timeScale = load.stretch
+        options.isSoleCaller = load.tokens
         options.maxOperations = load.operations
         options.thinkTime = drawThinkTime(think, &prng)
         if load.hasBursts { options.burstPeriod = think }

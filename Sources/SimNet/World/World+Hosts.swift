@@ -22,8 +22,10 @@ extension World: Driver {
         hosts[host].lastWall = WallTime(milliseconds: .min)
         hosts[host].pauses = PauseDetector()
         hosts[host].nextWriteFault = nil
+        let isRollingOut = options.rolloutAt > .zero && now >= options.rolloutAt.nanoseconds
         if options.upgrades,
-            phase == .settling || environment.hosts[host].tickStream.chance(1, in: 3)
+            phase == .settling || isRollingOut
+                || environment.hosts[host].tickStream.chance(1, in: 3)
         {
             hosts[host].version = NodeConfiguration.newestVersion
         }

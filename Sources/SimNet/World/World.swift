@@ -211,6 +211,7 @@ public struct World: Sendable {
 
     /// The version of all members before the first upgrade: any but the newest.
     private var firstVersion: UInt32 {
+        guard options.upgradesFrom == 0 else { return options.upgradesFrom }
         let older = NodeConfiguration.newestVersion - NodeConfiguration.oldestVersion
         return NodeConfiguration.oldestVersion + UInt32(seed % UInt64(older))
     }

@@ -24,6 +24,9 @@ struct PairGap: Sendable {
     private static let schedule = "queue.kind16"
     private static let batches: [Circumstance] = [.inBatch, .withKey, .inBatchInBulk, .rolledBack]
     private static let envelopes = batches + [.inBulk, .afterSibling, .beforeSibling]
+    private static let company: [Circumstance] = [
+        .inBatchInBulk, .rolledBack, .afterSibling, .beforeSibling,
+    ]
     private static let snapshots = named("inSnapshot")
     private static let waiters: [Circumstance] = [
         .withWaiter, .withSeveralWaiters, .inSnapshotWithWaiter,
@@ -36,7 +39,10 @@ struct PairGap: Sendable {
     private static let impossible = [
         PairGap(
             reason: "only nodes create it",
-            rows: ["runSchedule", "+firstRun", schedule + "+creator"]),
+            rows: [
+                "runSchedule", "runSource", "releaseJobs", "putSource+creator", "putSource+group",
+                "+moderated", "+firstRun", schedule + "+creator",
+            ]),
         PairGap(
             reason: "only queries can be watched", except: [".query"], circumstances: [.asWatch]),
         PairGap(
@@ -59,8 +65,18 @@ struct PairGap: Sendable {
             rows: [
                 "send", "receive", "revive", "purge", "configure", schedule, "schedule",
                 "query.state",
-                "query.list", "query.settings",
+                "query.list", "query.settings", "Source", "query.source", "Named", "query.named",
             ], circumstances: named("job")),
+        PairGap(
+            reason: "must be sent without other commands",
+            rows: ["room.create", "room.deleteRoom", "member."], circumstances: company),
+        PairGap(
+            reason: "bulks refuse it",
+            rows: ["room.create", "room.deleteRoom", "member.", "revocation.", "image."],
+            except: ["image.remove"], circumstances: [.inBulk]),
+        PairGap(
+            reason: "clients watch a room, not a query", rows: ["room.query"],
+            circumstances: [.asWatch]),
         PairGap(reason: "lookups do not find a canceled job", circumstances: [.jobCanceled]),
         PairGap(
             reason: "names no existing room", rows: [".create", "Rooms", "query.rooms", "listen"],
@@ -68,10 +84,6 @@ struct PairGap: Sendable {
     ]
 
     private static let notGenerated = [
-        PairGap(reason: "simulated backends send signals without data", rows: ["postSignal+data"]),
-        PairGap(
-            reason: "simulated backends create and delete one room at a time",
-            rows: ["room.create", "room.deleteRoom"], circumstances: envelopes + [.inBurst]),
         PairGap(
             reason: "simulated uploaders have no sessions, watches or bursts",
             rows: ["image.", "transfer."],
@@ -81,11 +93,10 @@ struct PairGap: Sendable {
             circumstances: [.alone, .withWatcher, .inSnapshotWithWatcher, .inBurst]),
         PairGap(
             reason: "simulated operators and uploaders send one command at a time",
-            rows: ["member.", "revocation.", "image."], circumstances: envelopes),
+            rows: ["member.", "revocation.", "image."], except: ["image.remove"],
+            circumstances: envelopes),
         PairGap(
-            reason: "simulated backends do not watch queries", rows: ["room.query"],
-            circumstances: [.asWatch]),
-        PairGap(
-            reason: "a node is a learner only until it has caught up", circumstances: [.atLearner]),
+            reason: "simulated uploaders remove one image at a time, without a key",
+            rows: ["image.remove"], circumstances: company + [.withKey]),
     ]
 }

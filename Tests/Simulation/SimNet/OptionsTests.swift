@@ -70,11 +70,34 @@ struct OptionsTests {
         #expect(kinds.count { $0 > 5 } > kinds.count / 5)
     }
 
+    @Test("half of the upgrades start from the previous release")
+    func upgrades() {
+        let all = Self.drawn.filter(\.upgrades)
+        let recent = all.count { $0.upgradesFrom == NodeConfiguration.newestVersion - 1 }
+        #expect((40...60).contains(recent * 100 / all.count))
+    }
+
+    @Test("every further kind of client meets lag, learners, upgrades and real codecs")
+    func combinations() {
+        let clients: [(Load) -> Bool] = [
+            { $0.hasGreedyCaller }, { $0.usesSources }, { $0.combinesRequests },
+            { $0.archiveBytes > 0 }, { $0.streamBytes > 0 }, { $0.backlogBytes > 0 },
+        ]
+        for isPresent in clients {
+            let runs = Self.drawn.filter { isPresent($0.load) }
+            #expect(runs.contains { $0.load.lagPeriod > .zero })
+            #expect(runs.contains { $0.load.replacementAt > .zero })
+            #expect(runs.contains { $0.upgrades })
+            #expect(runs.contains { $0.bytes })
+        }
+    }
+
     @Test("each kind of client has seeds of its own", arguments: ClientKind.allCases)
     func focus(kind: ClientKind) throws {
         var options = try #require(Self.drawn.first { $0.load.focus == [kind] })
-        options.load.tokens = false
-        options.load.lagPeriod = .zero
+        options.load = Load()
+        options.load.focus = [kind]
+        options.load.speaksHTTP = options.bytes
         let clients = Workload.draw(options, seed: 1)
         #expect(clients.count >= 2)
         for client in clients {

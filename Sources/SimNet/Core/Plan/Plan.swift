@@ -224,4 +224,10 @@ public struct MessageRule: Equatable, Sendable {
     public var count: Int?
     /// How long it applies; nil until the faults stop.
     package var lasting: Interval?
+
+    package static func delay(
+        _ kind: MessageKind, from host: Int, by delay: Interval, lasting: Interval
+    ) -> MessageRule {
+        MessageRule(effect: .delay(delay), kind: kind, from: host, lasting: lasting)
+    }
 }

@@ -13,7 +13,7 @@ package struct BulkHistory: Sendable {
 
     /// The operations of each request in flight.
     private var requests: [OperationID: [Operation]] = [:]
-    /// The open operations with a key.
+    /// The open operations with a key, by client and key.
     private var keyed: [String: Operation] = [:]
     /// Far above the numbers that clients use.
     private var lastNumber = 1 << 40
@@ -43,7 +43,7 @@ package struct BulkHistory: Sendable {
                 return nil
             }
             var observations = isBulk ? [observation] : []
-            let operations = request.operations.map { begin($0, &observations) }
+            let operations = request.operations.map { begin($0, of: client, &observations) }
             requests[OperationID(client: client, operation: number)] = operations
             return observations
         case .returned(let number, let answer):
@@ -68,14 +68,15 @@ package struct BulkHistory: Sendable {
     }
 
     private mutating func begin(
-        _ message: ServiceMessage, _ observations: inout [Observation]
+        _ message: ServiceMessage, of client: ClientID, _ observations: inout [Observation]
     ) -> Operation {
         let batch = message.batch
-        if let key = batch?.key, let open = keyed[key] { return open }
+        let key = batch?.key.map { "\(client.rawValue) \($0)" }
+        if let key, let open = keyed[key] { return open }
         lastNumber += 1
         let isSingle = batch?.key != nil && batch?.commands.count == 1
         let command = isSingle ? batch?.commands.first(where: Self.unwrapsKey) : nil
-        let operation = Operation(number: lastNumber, key: batch?.key, isUnwrapped: command != nil)
+        let operation = Operation(number: lastNumber, key: key, isUnwrapped: command != nil)
         if let key = operation.key { keyed[key] = operation }
         observations.append(.invoked(operation: operation.number, command ?? message))
         return operation

@@ -8,6 +8,7 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
     private let tag: String
     /// How many requests `base` has made. It derives unique values from this number.
     private var drawn = 0
+    private var usedKeys = 0
 
     init(_ options: WorkloadOptions, _ id: ClientID) {
         base = Base(options, id)
@@ -16,16 +17,23 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
     }
 
     var isSatisfied: Bool { base.isSatisfied }
+    var hasFollowUp: Bool { base.hasFollowUp }
 
     // MARK: Requests
 
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
         drawn += 1
         let first = base.next(drawn, isQuiescing: isQuiescing, &prng)
+        guard Bulk.accepts(first) else {
+            // Creating or deleting a room can have a batch to itself, which is how it gets a key.
+            guard !isQuiescing, first.roomCommand != nil, prng.chance(1, in: 3) else {
+                return first
+            }
+            return ServiceMessage(Batch([first], key: drawKey(&prng)))
+        }
         guard first.isPackable else { return first }
         if base.plannedCount > 0 { return planned(after: first, isQuiescing: isQuiescing, &prng) }
-        // Simulated HTTP clients cannot express every operation of a batch.
-        guard !isQuiescing, !options.speaksHTTP, prng.chance(2, in: 5) else { return first }
+        guard !isQuiescing, prng.chance(2, in: 5) else { return first }
         // A workload that plans its requests would repeat them if it got no answers.
         var parts = options.fillBytes > 0 ? [first] : draw(after: first, &prng)[...]
         if !first.isQuery, prng.chance(1, in: 2) { return batch(parts, &prng) }
@@ -78,13 +86,19 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
         return parts
     }
 
-    private func batch(_ parts: ArraySlice<ServiceMessage>, _ prng: inout Prng) -> ServiceMessage {
+    private mutating func batch(_ parts: ArraySlice<ServiceMessage>, _ prng: inout Prng)
+        -> ServiceMessage
+    {
         var commands = Array(parts)
         if prng.chance(1, in: 3) { commands.append(.failingWrite(options.value(tag))) }
+        return ServiceMessage(Batch(commands, key: drawKey(&prng)))
+    }
+
+    private mutating func drawKey(_ prng: inout Prng) -> String? {
         // Checkers cannot tell a repetition after the key has expired from a bug.
-        let hasKey = options.keysOutlastRun && prng.chance(1, in: 4)
-        let key = hasKey ? "\(tag)+\(drawn).\(parts.startIndex)" : nil
-        return ServiceMessage(Batch(commands, key: key))
+        guard options.keysOutlastRun, prng.chance(1, in: 3) else { return nil }
+        usedKeys += 1
+        return "\(options.isSoleCaller ? "" : tag)+\(usedKeys)"
     }
 
     // MARK: Answers

@@ -6,9 +6,6 @@ struct KeyWorkload: ServiceWorkload {
     private var work: [QueueReceipt] = []
     private(set) var isSatisfied = false
 
-    /// About when the wall clocks of a run start.
-    private static let start: Int64 = 1_750_000_000_000
-
     init(_ options: WorkloadOptions, _ id: ClientID) { self.options = options }
 
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
@@ -45,9 +42,7 @@ struct KeyWorkload: ServiceWorkload {
         switch prng.below(10) {
         case 0: message.delay = RequestRules.jobDelays.upperBound
         case 1: message.delay = options.randomDuration(1..<2_000, &prng)
-        case 2, 3:
-            let offset = Int64(prng.below(70_000)) * options.timeScale
-            message.at = WallTime(milliseconds: Self.start + offset)
+        case 2, 3: message.at = options.timeInRun(&prng)
         default: break
         }
         return message

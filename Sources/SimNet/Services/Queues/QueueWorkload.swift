@@ -232,6 +232,7 @@ struct QueueWorkload: ServiceWorkload {
         case (.send, .sent(let id, _)):
             remember(id, queue)
             if queue == finalQueue { hasSent = true }
+        case (.send(let message), .replaced(let id, _)) where message.replaces: remember(id, queue)
         case (.send(let message), .full(let count)): return count >= message.limit
         case (.receive(let receive), .received(let messages)):
             for message in messages {

@@ -1,16 +1,10 @@
-/// The workloads for sources and for jobs with names. The reference model knows neither, so they are
-/// not among `serviceSimulations`.
-package func sourceAndKeySimulations(combining: Bool) -> [ServiceSimulation] {
-    func simulation<Workload: ServiceWorkload>(_: Workload.Type) -> ServiceSimulation {
-        func with(_ workload: (some ServiceWorkload).Type) -> ServiceSimulation {
-            ServiceSimulation(Queues.number, minVersion: Queues.sourcesSince, workload) {
-                SourceChecker()
-            }
-        }
-        return combining ? with(PackingWorkload<Workload>.self) : with(Workload.self)
-    }
-    return [simulation(SourceWorkload.self), simulation(KeyWorkload.self)]
-}
+/// The workloads for sources and for jobs with names. They need chat clients beside them, so they
+/// are not among `serviceSimulations`.
+package let sourceAndKeySimulations = [
+    ServiceSimulation(Queues.number, minVersion: Queues.sourcesSince, SourceWorkload.self),
+    ServiceSimulation(Queues.number, minVersion: Queues.sourcesSince, KeyWorkload.self),
+    ServiceSimulation(Queues.number, minVersion: Queues.sourcesSince, MixedQueueWorkload.self),
+]
 
 /// Subscribes a queue to all rooms, and works on its jobs. It often gives that source a small limit,
 /// so that events are skipped. Other sources come and go.

@@ -227,7 +227,8 @@ struct RoomWorkload: ServiceWorkload {
         default:
             let target: Signal.Target =
                 prng.chance(1, in: 2) ? .room(room.creation.id) : .user(prng.pick(options.keys))
-            return ServiceMessage(Signal(to: target, from: user ?? tag, name: name))
+            let data = prng.pick([nil, options.message(name)])
+            return ServiceMessage(Signal(to: target, from: user ?? tag, name: name, data: data))
         }
         return .room(room.creation.id.description, query: ChatQuery(subject, by: user))
     }

@@ -23,7 +23,7 @@ extension World {
         options.undersizedStateBytes = 0
         options.undersizedRoomLimit = 0
         options.undersizedMemberLimit = 0
-        options.upgrades = false
+        (options.upgrades, options.rolloutAt, options.load.replacementAt) = (false, .zero, .zero)
         options.segmentBytes = LogWriter.defaultSegmentLimit
         // The new clients do not know the older messages, so they use other rooms.
         options.load.rooms = "future"
