@@ -2,8 +2,8 @@
 """Measures a node that has the packs and the index of GIGABYTES=100 of blocks.
 
 `make bench-node PART=packs` runs this, with the arguments of bench_cluster.py, and exits with 1 if
-a goal is missed. The packs are sparse files of zeros. The node surveys, scans, saves and frees their
-blocks like any others, but its state does not refer to them.
+a goal is missed. The packs are sparse files of zeros. The node surveys, scans, saves and frees
+their blocks like any others, but its state does not refer to them.
 """
 
 import functools
@@ -46,7 +46,7 @@ def crc32c(data: bytes | bytearray) -> int:
 def add_packs(directory: Path) -> Path:
     """Extends the index (see PackIndexFile.swift), and returns the last pack.
 
-    The next snapshot frees every second pack, including that one, and one block in 64 of the others.
+    The next snapshot frees every second pack, including that one, and one in 64 other blocks.
     """
     old = (directory / "blocks").read_bytes()
     [snapshot] = struct.unpack_from("<Q", old, 16)

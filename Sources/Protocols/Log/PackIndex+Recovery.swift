@@ -28,14 +28,14 @@ extension PackIndex {
             guard content.isIntact, let saved = content.snapshot, saved >= index else { continue }
             (snapshot, hasFile) = (saved, true)
             load(content.entries) { _, _ in true }
-            // The file has no first uses, and only this snapshot can still be backed up.
-            _ = use(manifest() ?? [], at: index)
             // The other file goes first, because it may point at copies that are about to be freed.
             let stale = files.filter { $0.bytes != bytes }.map { FileOperation.delete($0.name) }
             var operations = stale + [.syncDirectory] + match(existing)
             // Only the last pack can have grown since the file was written.
             if let (number, pack) = packs.last { operations += Pack.punch([pack.tail], in: number) }
             operations += free(before: index).operations + [.syncDirectory]
+            // The file has no first uses, and only this snapshot can still be backed up.
+            _ = use(manifest() ?? [], at: index)
             if files.count - stale.count < Self.fileNames.count { operations += save() }
             return (operations, name == Self.fileName ? nil : .repaired)
         }
