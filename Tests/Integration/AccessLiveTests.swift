@@ -49,6 +49,7 @@ extension Live {
                 ("POST", "/lock/a"), ("POST", "/queue/a"), ("POST", "/batch"),
                 ("POST", "/cluster/create"), ("POST", "/cluster/transfer"), ("POST", "/images"),
                 ("GET", "/images"), ("GET", "/access/revoked"), ("GET", "/nothing"),
+                ("GET", "/blocks"), ("POST", "/blocks/verify"), ("POST", "/blocks/give-up"),
             ]
             for (method, path) in closed {
                 #expect(try status(method, path) == 401, "\(method) \(path)")

@@ -161,6 +161,28 @@ tests:
             exp_annotations: {summary: The pool state is nearly exhausted. web/ann holds the most.}
       - {eval_time: 7m, alertname: ParleyPoolNearlyExhausted}
 
+  - name: one node repairs a block at once, and another has two that are later given up
+    interval: 1m
+    input_series:
+      - {series: 'parley_block_repairs_total{instance="a"}', values: "0 1x70"}
+      - {series: 'parley_damaged_blocks{instance="b"}', values: "2x5 0x65"}
+      - {series: 'parley_unrecoverable_blocks{instance="b"}', values: "2x5 0x65"}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ParleyDamagedBlocks
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations: {summary: a has found damaged history or jobs on its disk.}
+          - exp_labels: {severity: ticket, instance: b}
+            exp_annotations: {summary: b has found damaged history or jobs on its disk.}
+      - eval_time: 4m
+        alertname: ParleyUnrecoverableBlocks
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: No member has a good copy of 2 blocks of history or jobs.}
+      - {eval_time: 8m, alertname: ParleyUnrecoverableBlocks}
+      - {eval_time: 65m, alertname: ParleyDamagedBlocks}
+
   - name: dead letters in a queue that is shown, later in one that is not, then none
     interval: 1m
     input_series:

@@ -96,6 +96,21 @@ groups:
 
       # Every node reports the same dead letters. The second term covers queues that are omitted from the per-queue
       # metric because there are too many.
+      # A repair usually ends between two scrapes, but the disk still needs attention.
+      - alert: ParleyDamagedBlocks
+        expr: parley_damaged_blocks > 0 or increase(parley_block_repairs_total[1h]) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged history or jobs on its disk."
+
+      - alert: ParleyUnrecoverableBlocks
+        expr: max(parley_unrecoverable_blocks) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "No member has a good copy of {{ $value }} blocks of history or jobs."
+
       - alert: ParleyDeadLetters
         expr: >-
           max by (queue) (parley_queue_dead_letters) > 0

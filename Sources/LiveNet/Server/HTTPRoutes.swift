@@ -80,6 +80,11 @@ extension LiveNode {
         Route(declaration: NodeRoutes.transfer) { node, _, fields in
             node.transfer(to: fields[NodeRoutes.successor])
         },
+        Route(declaration: BlockRoutes.list) { node, _, _ in node.blockReport() },
+        Route(declaration: BlockRoutes.verify) { node, _, _ in node.verifyBlocks() },
+        Route(declaration: BlockRoutes.giveUp) { node, _, fields in
+            node.giveUpBlock(named: fields[BlockRoutes.name])
+        },
         Route(declaration: NodeRoutes.metrics) { node, request, _ in node.metrics(request) },
         Route(declaration: NodeRoutes.description) { node, _, _ in node.description() },
         Route(declaration: NodeRoutes.file) { node, request, _ in node.file(request) },

@@ -33,7 +33,7 @@ extension LiveNode {
             writeClusterNote(note)
         case .awaitingSnapshot, .entryStalled, .fetchingBlocks, .blocksFetched,
             .entriesLost, .snapshotTaken, .snapshotInstalled, .repaired, .diskStalled,
-            .diskRecovered, .blockDamaged, .blockRepaired:
+            .diskRecovered, .blockDamaged, .blockUnrecoverable, .blockRepaired:
             writeStorageNote(note)
         case .slowClientDropped(let connection, let bytes):
             log.warning(
@@ -177,6 +177,10 @@ extension LiveNode {
                 .error,
                 "a block of chat history or jobs is damaged: asking the other members; check the disk",
                 ["block": "\(name)", "data_dir": .text(settings.dataDirectory)], count: "blocks")
+        case .blockUnrecoverable(let name):
+            logRateLimited(
+                .error, "a block is damaged on all members: see parley blocks list",
+                ["block": "\(name)"], count: "blocks")
         case .blockRepaired(let name):
             logRateLimited(.info, "block repaired", ["block": "\(name)"], count: "blocks")
         case .diskStalled where isWaitingForSpace:

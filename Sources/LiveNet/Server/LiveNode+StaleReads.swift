@@ -44,10 +44,10 @@ extension LiveNode {
 
     /// Reads blocks without loading them into the node's state. The node repairs damaged ones.
     func readBlocks(_ names: [BlockName], then completion: @escaping ([DataBlock]) -> Void) {
-        storage.read(names) { [unowned self] found, damaged in
-            if !damaged.isEmpty {
-                step(.storage(.blocks(.read([], damaged: damaged, for: settings.node))))
-            }
+        storage.read(names) { [unowned self] found, _ in
+            let readable = Set(found.map(\.name))
+            let missing = names.filter { !readable.contains($0) }
+            if !missing.isEmpty { step(.storage(.blocks(.missing(missing, ticket: 0)))) }
             completion(found)
         }
     }

@@ -52,13 +52,6 @@ extension LiveNode {
             Metric("disk_free_bytes", diskFreeBytes, "Free space for the data directory."),
             Metric("state_bytes", node.state.byteCount, "An estimate of the state in memory."),
             Metric(
-                "state_disk_bytes", node.state.services.blockSizes.stored,
-                "Chat history and jobs in packs."),
-            Metric("block_loads_total", counters[.blockLoaded], "Steps that loaded from packs."),
-            Metric(
-                "block_repairs_total", counters[.blockRepaired],
-                "Steps that replaced a damaged block with a peer's."),
-            Metric(
                 "state_limit_bytes", settings.limits.stateBytes,
                 "The state size at which writes are refused."),
             Metric("ready", node.isReady ? 1 : 0, "1 while the node serves."),
@@ -81,7 +74,25 @@ extension LiveNode {
                 "dead_letters", node.state.services.state(of: Queues.self)?.deadCount ?? 0,
                 "The dead letters of all queues."),
             Metric("memory_bytes", Self.residentBytes, "Resident memory of the process."),
-        ] + redisMetrics + legacyMetrics
+        ] + blockMetrics + redisMetrics + legacyMetrics
+    }
+
+    private var blockMetrics: [Metric] {
+        [
+            Metric(
+                "state_disk_bytes", node.state.services.blockSizes.stored,
+                "Chat history and jobs in packs."),
+            Metric("block_loads_total", counters[.blockLoaded], "Steps that loaded from packs."),
+            Metric(
+                "block_repairs_total", counters[.blockRepaired],
+                "Steps that replaced a damaged block with a peer's."),
+            Metric(
+                "damaged_blocks", node.core.damagedBlockCount,
+                "Blocks that this node knows to be damaged in its packs."),
+            Metric(
+                "unrecoverable_blocks", node.core.unrecoverableBlockCount,
+                "Damaged blocks of which no member has a good copy."),
+        ]
     }
 
     /// Legacy names of the same metrics, for existing dashboards.

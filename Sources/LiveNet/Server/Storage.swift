@@ -40,6 +40,7 @@ public final class Storage {
     /// Nil unless the directory was opened with `managesSpace`.
     let diskMonitor: DiskMonitor?
     private var writer: LogWriter
+    var blockCount: Int { writer.files.packs.count }
     private var pendingWrites: [(write: LogWrite, token: PersistToken)] = []
     private var inFlight: (end: LogPosition, token: PersistToken)?
     /// One completion for each unfinished background job of the storage thread, oldest first.

@@ -26,6 +26,7 @@ extension NodeCore {
     package mutating func propose(_ number: UInt64, as rest: Operation? = nil) {
         guard let pending = requests.commands[number] else { return }
         guard raft.leader != nil, let session else { return requests.postpone(number) }
+        guard !awaitsBlocks(for: pending, number: number) else { return }
         if let numbering = pending.numbering {
             // The client's session may not be applied here yet. A client must not use a node's
             // session, or another caller's.

@@ -86,8 +86,6 @@ extension NodeCore {
         emit(.storage(request))
         if case .compact(_, let kept) = request {
             onCompaction(keeping: kept)
-            // A repair must not bring back erased text that is being freed.
-            blocks.damage.repairs.removeAll()
             (disk.deletingUntil, disk.isSnapshotOptional) = (now + .seconds(1), false)
         }
         guard case .writeSnapshot = request,

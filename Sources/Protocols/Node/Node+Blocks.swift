@@ -21,8 +21,15 @@ extension Node {
     }
 
     mutating func onBlocks(_ result: BlockResult) {
-        for case (.delivery(let room, let connection), let isLoaded) in core.onBlocks(result) {
-            agents.first.resumeDelivery(of: room, to: connection, isLoaded: isLoaded, &core)
+        for (waiter, isLoaded) in core.onBlocks(result) {
+            switch waiter {
+            case .delivery(let room, let connection):
+                agents.first.resumeDelivery(of: room, to: connection, isLoaded: isLoaded, &core)
+            case .read(let number): if !isLoaded { abandonRead(number) }
+            case .command(let number): if !isLoaded { abandon(number) }
+            // These look again by themselves.
+            case .entry, .outbox, .call, .sweep: break
+            }
         }
     }
 

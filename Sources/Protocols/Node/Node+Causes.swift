@@ -38,6 +38,12 @@ extension Node {
             return core.callers.isThrottled(access, rate: rate, burst: 2 * rate, core.now)
                 ? "The caller's request rate exceeds CALLER_RATE_LIMIT; nothing was done, try again in a second"
                 : nil
+        case .unavailable where core.damagedBlockCount > 0:
+            var core = core
+            guard case .service(let message, _) = request,
+                core.needsDamagedBlock(RequestInfo(message))
+            else { return nil }
+            return "This needs stored data that is damaged; nothing was done, ask the operator"
         case .roomLimit where core.state.rooms.table.count < limits.roomLimit:
             return "The caller has used up its share of ROOM_LIMIT; nothing was done, delete a room"
         case .stateFull where core.state.byteCount >= limits.stateBytes:

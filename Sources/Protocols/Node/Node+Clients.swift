@@ -136,6 +136,7 @@ extension Node {
             core.mark(.diskLimitHit)
             return error
         }
+        if core.needsDamagedBlock(info) { return .unavailable }
         if !info.changedBlocks.isEmpty, !core.admitsRewrite(info), !isAnswered(info.idempotencyKey)
         {
             return .overloaded

@@ -68,7 +68,9 @@ public struct Node: Machine {
         switch event {
         case .tick: onTick()
         case .peerUp(let peer): core.emit(.send(peer, .hello(core.peering.hello)))
-        case .peerDown(let peer): core.peering.forget(peer)
+        case .peerDown(let peer):
+            core.peering.forget(peer)
+            core.forgetRepairReplies(of: peer)
         case .peer(let peer, .hello(let hello)): core.onHello(hello, from: peer)
         case .peer(let peer, .raft(let message)):
             core.failureDetector.recordContact(from: peer, at: core.now)
@@ -94,6 +96,10 @@ public struct Node: Machine {
             if core.peering.accepts(peer) { core.onBlockRequest(names, from: peer) }
         case .peer(let peer, .blocks(let blocks)):
             if core.peering.accepts(peer) { core.onBlocks(blocks) }
+        case .peer(let peer, .repairRequest(let request)):
+            if core.peering.accepts(peer) { core.onRepairRequest(request, from: peer) }
+        case .peer(let peer, .repairReply(let reply)):
+            if core.peering.accepts(peer) { core.onRepairReply(reply, from: peer) }
         case .peer(let peer, _): if core.peering.accepts(peer) { agents.onEvent(event, &core) }
         case .persisted(let token): core.stepRaft(.persisted(token))
         case .snapshotSaved(let token): core.stepRaft(.snapshotSaved(token))
@@ -111,6 +117,8 @@ public struct Node: Machine {
         case .drain: onDrain()
         case .transfer(let target): core.stepRaft(.transfer(target))
         case .found: core.maintenance.mustBootstrap = core.peering.founders.isEmpty
+        case .verifyBlocks: core.verifyBlocks()
+        case .giveUpBlocks(let names): core.giveUpBlocks(names)
         // Agents handle all other events.
         default: agents.onEvent(event, &core)
         }
@@ -147,6 +155,7 @@ public struct Node: Machine {
         {
             core.propose(number)
         }
+        core.releasePreloaded()
         answerReads()
     }
 

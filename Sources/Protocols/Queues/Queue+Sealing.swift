@@ -1,17 +1,31 @@
 /// The blocks of the `PayloadStore` that hold a queue's payloads.
 struct QueueBlocks: Sendable {
-    /// How many payloads each block has left. Derived from the messages.
-    private(set) var uses = OrderedMap<UInt64, Int>()
+    struct Use: Sendable {
+        /// How many payloads the block has left.
+        var count = 0
+        /// These include the numbers of all jobs whose body, or result, is in the block. They are
+        /// narrower after a snapshot is restored, so no result may depend on their bounds.
+        var bodies: ClosedRange<UInt64>?
+        var results: ClosedRange<UInt64>?
+    }
+
+    /// Derived from the messages.
+    private(set) var uses = OrderedMap<UInt64, Use>()
     /// The blocks that have lost their last payload during the current change.
     var unused: [UInt64] = []
     /// The blocks that an answer of the current change refers to, and for how long.
     var kept: [(block: UInt64, until: ClusterTime)] = []
 
-    mutating func count(_ span: PayloadSpan, _ change: Int) {
+    mutating func count(_ span: PayloadSpan, of job: UInt64, isResult: Bool, _ change: Int) {
+        func extend(_ range: inout ClosedRange<UInt64>?) {
+            range = min(range?.lowerBound ?? job, job)...max(range?.upperBound ?? job, job)
+        }
         for block in span.blocks {
-            let count = (uses[block] ?? 0) + change
-            uses[block] = count > 0 ? count : nil
-            if count == 0 { unused.append(block) }
+            var use = uses[block] ?? Use()
+            use.count += change
+            if isResult { extend(&use.results) } else { extend(&use.bodies) }
+            uses[block] = use.count > 0 ? use : nil
+            if use.count == 0 { unused.append(block) }
         }
     }
 
@@ -40,10 +54,14 @@ extension Queue {
             unsealed[number] = sign > 0 ? Nothing() : nil
         }
         if let span = message.body.span {
-            blocks.update(default: QueueBlocks()) { $0.count(span, sign) }
+            blocks.update(default: QueueBlocks()) {
+                $0.count(span, of: number, isResult: false, sign)
+            }
         }
         if let span = message.result?.span {
-            blocks.update(default: QueueBlocks()) { $0.count(span, sign) }
+            blocks.update(default: QueueBlocks()) {
+                $0.count(span, of: number, isResult: true, sign)
+            }
         }
     }
 

@@ -86,6 +86,11 @@ extension Queues {
         return reader.blocks
     }
 
+    /// The other jobs of a receive would otherwise use up their attempts with the damaged ones.
+    public static func mayOmitPayloads(from answer: ServiceMessage) -> Bool {
+        if case .received? = answer.answer(of: Queues.self) { true } else { false }
+    }
+
     /// Nil if the answer is complete.
     private func finalize(_ answer: ServiceMessage, _ reader: inout PayloadReader) -> QueueAnswer? {
         switch answer.answer(of: Queues.self) {

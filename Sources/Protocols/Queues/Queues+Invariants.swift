@@ -55,15 +55,17 @@ extension Queue {
     /// Returns the number of blocks that the queue uses.
     fileprivate func checkPayloads(_ check: inout Invariants, in store: PayloadStore) -> Int {
         var (used, count, bytes) = (QueueBlocks(), 0, 0)
-        for (_, message) in [messages, finished].joined() {
-            if let span = message.body.span { used.count(span, 1) }
-            if let span = message.result?.span { used.count(span, 1) }
+        for (number, message) in [messages, finished].joined() {
+            if let span = message.body.span { used.count(span, of: number, isResult: false, 1) }
+            if let span = message.result?.span { used.count(span, of: number, isResult: true, 1) }
             count += min(message.unsealedBytes, 1)
             bytes += message.unsealedBytes
         }
         check("inline payloads can be sealed", unsealed.count == count && unsealedBytes == bytes)
+        let uses = blocks.read { $0.uses } ?? OrderedMap()
         check(
-            "a block's payloads are counted", blocks.read { $0.uses } ?? OrderedMap() == used.uses)
+            "a block's payloads are counted",
+            uses.elementsEqual(used.uses) { $0.key == $1.key && $0.value.count == $1.value.count })
         check("a payload keeps its block", used.uses.allSatisfy { store.blocks.contains($0.key) })
         return used.uses.count
     }

@@ -19,6 +19,8 @@ public struct Queues: Service {
     public private(set) var byWallTime = OrderedMap<Pair<WallTime, TextKey>, Nothing>()
     /// The sealed bodies and results of all queues.
     public var payloads = PayloadStore()
+    /// The queues that use any of its blocks.
+    var sealedQueues = OrderedMap<TextKey, Nothing>()
     /// The next expiry of each queue.
     var expiries = TimerHeap<ClusterTime, TextKey>()
     /// The last number assigned to a message, a delivery, a waiting client, a place in a group or
@@ -190,6 +192,7 @@ public struct Queues: Service {
         let (result, expiry, isEmpty) = table.update(name, default: Queue()) { queue in
             let (before, dead) = (size(&queue), queue.index.dead.count)
             let (items, time) = (queue.itemCount, queue.index.firstWallTime?.first)
+            let hadBlocks = queue.blocks.read { _ in true } != nil
             let result = change(&queue)
             if case let newTime = queue.index.firstWallTime?.first, newTime != time {
                 if let time { byWallTime[Pair(time, name)] = nil }
@@ -198,6 +201,9 @@ public struct Queues: Service {
             if queue.blocks.read({ !$0.unused.isEmpty || !$0.kept.isEmpty }) == true {
                 queue.blocks.update(default: QueueBlocks()) { payloads.settle(&$0) }
                 if queue.blocks.read({ $0.uses.isEmpty }) == true { queue.blocks.removeValue() }
+            }
+            if hadBlocks != (queue.blocks.read { _ in true } != nil) {
+                sealedQueues[name] = hadBlocks ? nil : Nothing()
             }
             snapshotExcess += (queue.itemCount - items) * (name.text.utf8.count + 96)
             let after = size(&queue)

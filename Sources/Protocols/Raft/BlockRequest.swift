@@ -29,7 +29,8 @@ public enum BlockRequest: Equatable, Sendable {
 public enum BlockResult: Equatable, Sendable {
     /// The oldest unanswered write is durable.
     case written
-    /// The packs lack these of the blocks that a snapshot uses.
+    /// The packs lack these of the blocks that a snapshot uses. With ticket 0, a driver also reports
+    /// the blocks that it could not read for itself, such as for a backup.
     case missing([BlockName], ticket: UInt64)
     /// A block that is in neither list is not in the packs.
     case read([DataBlock], damaged: [BlockName], for: NodeID?)

@@ -14,6 +14,8 @@ package enum PeerMessageKind: UInt8 {
     case blockRequest, blocks
     case snapshotRequest = 40
     case applied, blocksUnavailable
+    case repairRequest = 50
+    case repairReply
 }
 
 extension RaftMessage: Writable {
@@ -71,7 +73,8 @@ extension RaftMessage: Writable {
         of kind: PeerMessageKind, from reader: inout ByteReader
     ) throws(DecodeError) -> RaftMessage.Body {
         switch kind {
-        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .blockRequest, .blocks,
+        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .blockRequest,
+            .repairRequest, .repairReply, .blocks,
             .snapshotRequest, .applied, .blocksUnavailable:
             throw .malformed
         case .preVoteRequest: return .preVoteRequest(try reader.read())

@@ -11,6 +11,14 @@ package struct BlockReference: Equatable, Sendable {
     }
 }
 
+extension BlockReference: Wire {
+    package func write(to writer: inout ByteWriter) { writer.write(fields: room, number, name) }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(room: try reader.read(), number: try reader.read(), name: try reader.read())
+    }
+}
+
 /// A walk over all blocks, in slices, that finds those to evict. The rooms come first.
 package struct BlockSweep: Equatable, Sendable {
     /// What a slice has found.

@@ -25,6 +25,20 @@ package struct PayloadSpan: Wire {
     }
 }
 
+/// The jobs that have payloads in one block of a `PayloadStore`, ascending. There is at least one.
+public struct PayloadUsers: Equatable, Sendable {
+    /// The name of their queue.
+    package let key: String
+    package let bodies: [UInt64]
+    package let results: [UInt64]
+
+    package init(key: String, bodies: [UInt64], results: [UInt64]) {
+        (self.key, self.bodies, self.results) = (key, bodies, results)
+    }
+
+    package var all: [UInt64] { (bodies + results.filter { !bodies.contains($0) }).sorted() }
+}
+
 /// Immutable payloads, such as the bodies of jobs, in blocks that a node may evict (decision 0040).
 ///
 /// The log decides which blocks exist and what they contain, so any member can replace a damaged
@@ -106,6 +120,9 @@ public struct PayloadStore: Equatable, Sendable {
         set(number, block.keptUntil > .zero ? block : nil)
     }
 
+    /// Removes a block even if it is kept for answers, which then omit its payloads.
+    package mutating func remove(_ number: UInt64) { set(number, nil) }
+
     package mutating func expire(at stamp: ClusterTime, limit: Int) {
         for _ in 0..<limit {
             guard let first = expiries.first?.key, first.first <= stamp else { return }
@@ -137,6 +154,11 @@ public struct PayloadStore: Equatable, Sendable {
     /// False also for a block that is gone.
     package func isEvicted(_ reference: BlockReference) -> Bool {
         blocks.read(reference.number) { $0.stored == reference.name && $0.bytes.isEmpty } == true
+    }
+
+    /// Nil unless the block is in memory.
+    package func copy(named name: BlockName) -> DataBlock? {
+        blocks[name.key].flatMap { DataBlock(name, verifying: $0.bytes) }
     }
 
     package mutating func load(_ copy: DataBlock) {

@@ -62,6 +62,12 @@ public protocol Service: ServiceBytes {
     func payloadBlocks(readByQuery query: ServiceMessage) -> [UInt64]
     /// The blocks of `payloads` that must be in memory for `finalize`.
     func payloadBlocks(readByAnswer answer: ServiceMessage) -> [UInt64]
+    /// True if the answer is still correct when `finalize` omits the payloads of a damaged block.
+    static func mayOmitPayloads(from answer: ServiceMessage) -> Bool
+    /// Nil if no item has a payload in the block.
+    func users(ofPayloadBlock block: UInt64) -> PayloadUsers?
+    /// Removes a block of `payloads` without reading it, and ends the items that need it.
+    mutating func giveUp(payloadBlock block: UInt64, _ entry: inout AppliedEntry)
 
     /// Called when a client stops waiting. Removes the ticket from the wait queue, and revokes what
     /// it was granted unless a client has been notified of the grant.
@@ -146,6 +152,9 @@ extension Service {
     }
     public func payloadBlocks(readByQuery query: ServiceMessage) -> [UInt64] { [] }
     public func payloadBlocks(readByAnswer answer: ServiceMessage) -> [UInt64] { [] }
+    public static func mayOmitPayloads(from answer: ServiceMessage) -> Bool { false }
+    public func users(ofPayloadBlock block: UInt64) -> PayloadUsers? { nil }
+    public mutating func giveUp(payloadBlock block: UInt64, _ entry: inout AppliedEntry) {}
     public mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout AppliedEntry) {}
     public var nextExpiry: ClusterTime? { nil }
     public mutating func expire(_ entry: inout AppliedEntry) {}

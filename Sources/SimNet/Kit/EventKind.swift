@@ -3,6 +3,7 @@ package enum EventKind: Int, CaseIterable, Sendable {
     case tick, peerUp, peerDown, peer, persisted, snapshotSaved, diskUsage, paused, connected
     case access, request, disconnected, backlog, imageFile, called, wallClock, drain, transfer
     case found, timeZone, entries, snapshotWritten, segmentClosed, blocks, compacted
+    case verifyBlocks, giveUpBlocks
 
     init(_ event: NodeEvent) {
         self =
@@ -26,6 +27,8 @@ package enum EventKind: Int, CaseIterable, Sendable {
             case .drain: .drain
             case .transfer: .transfer
             case .found: .found
+            case .verifyBlocks: .verifyBlocks
+            case .giveUpBlocks: .giveUpBlocks
             case .timeZone: .timeZone
             case .storage(.entries): .entries
             case .storage(.snapshotWritten): .snapshotWritten

@@ -20,7 +20,8 @@ package struct FreshReadChecker: Checker {
             pendingReads.update(id, connection) { $0.append(committed) }
         case .disconnected(let connection): pendingReads.remove(id, connection)
         case .request, .connected, .backlog, .tick, .peerUp, .peerDown, .peer, .persisted,
-            .snapshotSaved, .wallClock, .drain, .transfer, .called, .imageFile, .found, .access,
+            .snapshotSaved, .wallClock, .drain, .transfer, .called, .imageFile, .found,
+            .verifyBlocks, .giveUpBlocks, .access,
             .diskUsage, .paused,
             .timeZone, .storage:
             break

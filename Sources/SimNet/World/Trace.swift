@@ -27,6 +27,8 @@ package enum Trace {
         case .called(let id, let result): "answer to \(id.rawValue): \(result)"
         case .transfer(let target): "transfer to \(target.map { "\($0)" } ?? "the best")"
         case .found: "found a cluster"
+        case .verifyBlocks: "verify all blocks"
+        case .giveUpBlocks(let names): "give up blocks \(names)"
         case .diskUsage(let usage): "\(usage.free) bytes of disk are free"
         case .paused(let pause): "paused for \(pause.milliseconds) ms"
         case .timeZone(let name, _): "rules of time zone \(name)"
@@ -80,6 +82,8 @@ package enum Trace {
         case .snapshotRequest(let index): "wants a snapshot after \(index.rawValue)"
         case .applied(let index): "has applied \(index.rawValue)"
         case .blocksUnavailable(let names): "lacks \(names.count) blocks"
+        case .repairRequest(let request): "wants to repair \(request.blocks.map(\.name))"
+        case .repairReply(let reply): "copies of \(reply.copies.map(\.name))"
         case .blockRequest(let names): "wants \(names.count) blocks"
         case .blocks(let blocks): "\(blocks.count) blocks"
         }

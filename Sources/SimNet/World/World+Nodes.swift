@@ -313,7 +313,8 @@ extension PeerMessage {
     var isSentOncePerLink: Bool {
         switch self {
         case .hello, .assignID, .removed: true
-        case .raft, .images, .signal, .diskBudget, .blockRequest, .blocks, .snapshotRequest,
+        case .raft, .images, .signal, .diskBudget, .blockRequest, .repairRequest, .repairReply,
+            .blocks, .snapshotRequest,
             .applied, .blocksUnavailable:
             false
         }

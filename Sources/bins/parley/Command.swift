@@ -18,6 +18,7 @@ let parley = Program(
       cluster      show, add, replace and remove members
       access       manage keys and tokens
       doctor       diagnose problems and suggest remedies
+      blocks       verify stored history and jobs, and give up what is lost
       backup       save the cluster's state to a file
       restore      prepare a new cluster from a backup
       completion   print a shell completion script
@@ -37,6 +38,7 @@ let parley = Program(
         .init("cluster", ClusterCommand.usage, run: ClusterCommand.run),
         .init("access", AccessCommand.usage, run: AccessCommand.run),
         .init("doctor", DoctorCommand.usage, run: DoctorCommand.run),
+        .init("blocks", BlocksCommand.usage, run: BlocksCommand.run),
         .init("backup", BackupCommand.usage, run: BackupCommand.run),
         .init("restore", RestoreCommand.usage, run: RestoreCommand.run),
         .init("completion", Completion.usage, run: Completion.run),

@@ -22,6 +22,7 @@ enum ChatFields {
         if message.revision > 0 { out.text(#","revision":"#, message.revision) }
         out.text(#","edited_at":"#, ifAny: message.editedAt)
         if message.isDeleted { out.text(#","deleted":true"#) }
+        if message.isLost { out.text(#","lost":true"#) }
     }
 
     /// Follows other fields.

@@ -45,6 +45,7 @@ enum RoomSchemas {
             "revision": .integer("The room's revision at the message's last change.").optional,
             "edited_at": editedAt,
             "deleted": .boolean("Present if the message is deleted.").optional,
+            "lost": .boolean("Present, with `deleted`, if it was lost to disk damage.").optional,
         ], named: "Message")
     static let page: Schema.Properties = [
         "room_id": id, "messages": .array(message, "The messages, up to about 1 MB."),

@@ -25,6 +25,9 @@ struct NodeBlocks: Equatable, Sendable {
     var loads = BlockLoads()
     var exchange = BlockExchange()
     var damage = BlockDamage()
+    var scan = BlockScan()
+    var preloads = BlockPreloads()
+    var lookups = OrderedMap<NodeID, BlockLookup>()
     /// Oldest first.
     var writes: [Write] = []
     fileprivate var sweep = BlockSweep()
@@ -37,6 +40,8 @@ struct NodeBlocks: Equatable, Sendable {
 
     /// About how many bytes one slice of the sweep writes.
     fileprivate static let sliceBytes = 2 << 20
+
+    var unwritten: Set<BlockName> { Set(writes.lazy.flatMap(\.names)) }
 }
 
 // Blocks leave memory when they are idle. While more than `blockCacheBytes` are resident, closed
@@ -49,6 +54,7 @@ extension NodeCore {
         guard configuration.limits.blockCacheBytes > 0 else { return }
         if isTick { resumeBlockExchange() }
         updateStall()
+        if blocks.damage.hasWork { continueRepairs(isTick: isTick) }
         evictBlocks(isTick: isTick)
         if isTick { surveyBlocksIfDue() }
         loadBlocks()
@@ -63,6 +69,7 @@ extension NodeCore {
             evict(blocks.writes.removeFirst().references, isFirst: true)
             blocks.loads.retryStalled()
             continueFetch()
+            if verifiedBlockCount != nil { continueScan() }
         case .missing(let names, let ticket): onMissing(names, ticket: ticket)
         case .read(let found, let damaged, nil): return onLoaded(found, damaged: damaged)
         case .read(let found, let damaged, let peer?): onRead(found, damaged: damaged, for: peer)
@@ -74,7 +81,7 @@ extension NodeCore {
 
     /// Blocks that are still being written are left out, because they would seem damaged.
     mutating func readBlocks(_ names: [BlockName], for peer: NodeID?) {
-        let unwritten = Set(blocks.writes.lazy.flatMap(\.names))
+        let unwritten = blocks.unwritten
         emit(.storage(.blocks(.read(names.filter { !unwritten.contains($0) }, for: peer))))
     }
 
@@ -149,8 +156,9 @@ extension NodeCore {
             stamp - last >= idleTime || laps.map { isClosed || $0 >= 2 } == true
         }
         evict(found.evictable, isFirst: false)
-        if blocks.lap.loaded <= cacheLimit / 8, awaits(found.split, for: .sweep) {
-            blocks.lap.loaded += found.split.map(\.name).totalLength
+        let split = found.split.filter { !isDamaged($0.name) }
+        if blocks.lap.loaded <= cacheLimit / 8, awaits(split, for: .sweep) {
+            blocks.lap.loaded += split.map(\.name).totalLength
         }
         let written = found.written.map(\.block.name).totalLength
         didStoreBlocks(bytes: written)
@@ -178,8 +186,9 @@ extension NodeCore {
     /// Only the first eviction of a block is credited, because loading it is not charged.
     private mutating func evict(_ references: [BlockReference], isFirst: Bool) {
         guard !references.isEmpty else { return }
-        let pinned = blocks.loads.pinned
-        for reference in references where !pinned.contains(reference.name) {
+        let pinned = blocks.loads.pinned.union(blocks.preloads.pinned)
+        for reference in references
+        where !pinned.contains(reference.name) && !isDamaged(reference.name) {
             // While the disk is the tighter limit, callers stay charged for what has moved there.
             let isCredited =
                 isFirst && !ledger.isEmpty && stateLimit == configuration.limits.stateBytes

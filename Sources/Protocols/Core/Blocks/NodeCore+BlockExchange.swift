@@ -1,4 +1,4 @@
-/// The blocks that a node is getting from its peers for a snapshot, or reading for them.
+/// The blocks that a node is getting from its peers for a snapshot.
 ///
 /// A follower fetches the blocks of a manifest's chunk before Raft gets that chunk. If they do not
 /// fit, or nobody has them, it saves the snapshot without them. That frees its old log and blocks.
@@ -35,8 +35,6 @@ struct BlockExchange: Equatable, Sendable {
     fileprivate var hasUnsavedBlocks = false
     /// When an incomplete node that is out of space asks for another snapshot.
     fileprivate var requestSnapshotAt: Instant?
-    /// The request of each peer for which a read is in progress.
-    fileprivate var readers = SortedMap<NodeID, [BlockName]>()
     fileprivate var retryAt = Instant.zero
 
     /// The first cluster version whose members report unavailable blocks, and send snapshots on
@@ -59,28 +57,10 @@ extension NodeCore {
     mutating func resumeBlockExchange() {
         guard now >= blocks.exchange.retryAt else { return }
         blocks.exchange.retryAt = now + Maintenance.period
-        resumeRepairs()
+        blocks.loads.retryStalled()
+        continueScan()
         continueFetch()
         requestSnapshotIfStalled()
-    }
-
-    // MARK: Serving
-
-    package mutating func onBlockRequest(_ names: [BlockName], from peer: NodeID) {
-        guard configuration.limits.blockCacheBytes > 0, !blocks.exchange.readers.contains(peer)
-        else { return }
-        blocks.exchange.readers[peer] = names
-        readBlocks(names, for: peer)
-    }
-
-    mutating func onRead(_ found: [DataBlock], damaged: [BlockName], for peer: NodeID) {
-        let requested = exchange(&blocks.exchange.readers[peer], with: nil) ?? []
-        repair(damaged, usedAt: .zero)
-        guard peering.accepts(peer) else { return }
-        guard found.isEmpty else { return emit(.send(peer, .blocks(found))) }
-        // A read stops at `maxPeerBytes`, so the blocks after damaged ones may be intact.
-        let unavailable = damaged.isEmpty ? requested : damaged
-        if supportsRejoin(peer) { emit(.send(peer, .blocksUnavailable(unavailable))) }
     }
 
     // MARK: Receiving a snapshot
@@ -146,7 +126,7 @@ extension NodeCore {
 
     /// Local snapshots use ticket 0.
     mutating func onMissing(_ names: [BlockName], ticket: UInt64) {
-        guard ticket > 0 else { return repair(names, usedAt: state.applied.index) }
+        guard ticket > 0 else { return repair(names) }
         guard ticket == blocks.exchange.fetch.first?.ticket else { return }
         let damaged = blocks.exchange.held.first?.names.filter {
             isDamaged($0) && !names.contains($0)
@@ -281,6 +261,6 @@ extension NodeCore {
         if exchange(&blocks.exchange.lacksBlocks, with: false) {
             emit(.note(.blocksFetched(unavailable: fetch.skipped.count)))
         }
-        repair(fetch.skipped, usedAt: fetch.index)
+        repair(fetch.skipped)
     }
 }

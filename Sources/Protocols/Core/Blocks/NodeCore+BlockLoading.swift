@@ -4,6 +4,8 @@ package enum BlockWaiter: Comparable, Sendable {
     case entry(LogIndex)
     /// A confirmed read, by its request number.
     case read(UInt64)
+    /// A command that is not proposed yet, by its request number.
+    case command(UInt64)
     /// A client that is being sent a room's history.
     case delivery(UniqueID, ConnectionID)
     /// The next message for another cluster.
@@ -25,7 +27,7 @@ struct BlockLoads: Equatable, Sendable {
         let deadline: Instant
     }
 
-    fileprivate var waiters = OrderedMap<BlockWaiter, Nothing>()
+    fileprivate var waiters = OrderedMap<BlockWaiter, [BlockReference]>()
     fileprivate var queue = OrderedMap<UInt64, Wait>()
     /// Those that the read in progress serves.
     fileprivate var reading: [Wait] = []
@@ -38,6 +40,18 @@ struct BlockLoads: Equatable, Sendable {
 
     /// The blocks that must not be evicted.
     var pinned: Set<BlockName> { Set(reading.lazy.flatMap(\.blocks).map(\.name)) }
+
+    /// The blocks that somebody waits for, after a failed read or during its retry.
+    var awaited: [BlockName] {
+        var known = Set<BlockName>()
+        return (stalled + reading).flatMap(\.blocks).map(\.name).filter {
+            known.insert($0).inserted
+        }
+    }
+
+    func isWaiting(_ waiter: BlockWaiter) -> Bool { waiters.contains(waiter) }
+
+    func blocks(awaitedBy waiter: BlockWaiter) -> [BlockReference] { waiters[waiter] ?? [] }
 
     fileprivate mutating func enqueue(_ wait: Wait) {
         // All later entries wait for the next one, so it goes first.
@@ -57,7 +71,7 @@ extension NodeCore {
         guard evictedCount > 0 else { return false }
         guard !blocks.loads.waiters.contains(waiter) else { return true }
         if let caller { charge(evictedCount * Work.blockRead, to: caller) }
-        blocks.loads.waiters[waiter] = Nothing()
+        blocks.loads.waiters[waiter] = needed
         let deadline = now + configuration.limits.requestTimeout
         blocks.loads.enqueue(BlockLoads.Wait(waiter: waiter, blocks: needed, deadline: deadline))
         return true
@@ -77,9 +91,9 @@ extension NodeCore {
     /// True if the read is put back, because its query or late answer needs evicted blocks.
     package mutating func awaitsBlocks(for read: PendingRead, number: UInt64) -> Bool {
         guard state.services.blockSizes.evicted > 0,
-            let needed = read.query.map({ state.blocks(readBy: $0) })
-                ?? read.late.map(answerBlocks),
-            awaits(needed, for: .read(number), caller: read.caller ?? read.late?.command.caller)
+            awaits(
+                neededBlocks(of: read), for: .read(number),
+                caller: read.caller ?? read.late?.command.caller)
         else { return false }
         // Finding the blocks of an inbox takes as long as answering it.
         if let query = read.query, query.chatQuery?.scansRooms == true {
@@ -104,11 +118,16 @@ extension NodeCore {
         return true
     }
 
+    private func neededBlocks(of read: PendingRead) -> [BlockReference] {
+        read.query.map { state.blocks(readBy: $0) } ?? read.late.map(answerBlocks) ?? []
+    }
+
     private func answerBlocks(_ late: LateAnswer) -> [BlockReference] {
         guard case .service(let command) = late.command.operation,
             case .answered(let answer) = late.outcome
         else { return [] }
-        return state.services.blocks(readByAnswer: command.answered(answer))
+        return state.services.blocks(
+            readByAnswer: command.answered(answer), isUnavailable: isUnavailable)
     }
 
     /// Starts the next read of the disk, unless one is in progress.
@@ -134,7 +153,6 @@ extension NodeCore {
     {
         let byName = Dictionary(loaded.map { ($0.name, $0) }) { first, _ in first }
         var woken: [(waiter: BlockWaiter, isLoaded: Bool)] = []
-        var absent: [BlockName] = []
         for wait in exchange(&blocks.loads.reading, with: []) {
             var isLoaded = true
             for reference in wait.blocks where state.services.isEvicted(reference) {
@@ -143,22 +161,31 @@ extension NodeCore {
                     mark(.blockLoaded)
                     if state.services.isEvicted(reference) { isLoaded = false }
                 } else {
-                    absent.append(reference.name)
+                    repair(reference)
                     isLoaded = false
                 }
             }
             if wait.waiter == .entry(state.applied.index.next), !isLoaded { onEntryStalled() }
-            guard isLoaded || wait.deadline <= now else {
+            guard let isReady = isLoaded ? true : outcome(ofFailed: wait) else {
                 blocks.loads.stalled.append(wait)
                 continue
             }
             blocks.loads.waiters[wait.waiter] = nil
-            woken.append((wait.waiter, isLoaded))
-            if case .read(let number) = wait.waiter, isLoaded { requests.resume(read: number) }
+            woken.append((wait.waiter, isReady))
+            if case .read(let number) = wait.waiter, isReady { requests.resume(read: number) }
         }
-        repair(damaged, usedAt: .zero)
-        repair(absent.filter { !damaged.contains($0) }, usedAt: state.applied.index)
+        repair(damaged)
         return woken
+    }
+
+    /// Whether a waiter can continue without the blocks that it lacks; nil if it keeps waiting.
+    private func outcome(ofFailed wait: BlockLoads.Wait) -> Bool? {
+        switch wait.waiter {
+        case .command where wait.blocks.contains(where: hasRepairFailed): false
+        case .read(let number) where wait.blocks.contains { isUnavailable($0.name) }:
+            requests.reads[number].map(neededBlocks)?.contains { isUnavailable($0.name) } == false
+        default: wait.deadline <= now ? false : nil
+        }
     }
 }
 
@@ -189,6 +216,9 @@ extension ReplicatedState {
     package func blocks(readBy entry: Entry) -> [(caller: String?, blocks: [BlockReference])] {
         guard entry.kind == .command else { return [] }
         return Command.all(in: entry.payload).compactMap { command in
+            if case .giveUp(.messages(let room, let range)) = command.operation {
+                return (nil, rooms.blocks(readByGivingUp: range, in: room))
+            }
             guard case .service(let message) = command.operation, !message.isQuery else {
                 return nil
             }

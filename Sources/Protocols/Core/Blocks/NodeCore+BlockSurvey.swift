@@ -27,6 +27,6 @@ extension NodeCore {
     mutating func onSurveyed(damaged: [BlockName], deadBytes: Int) {
         blocks.survey.dueAt = now + BlockSurvey.interval
         blocks.survey.deadBytes = min(max(deadBytes, 0), DiskUsage.maxBytes)
-        repair(damaged, usedAt: .zero)
+        repair(damaged)
     }
 }

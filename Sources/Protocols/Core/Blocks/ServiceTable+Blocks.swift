@@ -16,6 +16,19 @@ extension ServiceTable {
         block.room == nil ? payloads.isEvicted(block) : chat.rooms.isEvicted(block)
     }
 
+    /// The copy that the state now has in the same place.
+    func storedBlock(at other: BlockReference) -> BlockReference? {
+        guard let room = other.room else { return payloads.reference(to: other.number) }
+        return chat.rooms.blocks(of: room, holding: [other.number]).first {
+            $0.number == other.number
+        }
+    }
+
+    /// Makes any member's copy of a block from memory; nil if the block is evicted or has changed.
+    func copy(of block: BlockReference) -> DataBlock? {
+        block.room == nil ? payloads.copy(named: block.name) : chat.rooms.copy(of: block)
+    }
+
     package mutating func load(_ block: DataBlock, into reference: BlockReference) {
         guard reference.room == nil else { return chat.rooms.load(block, into: reference) }
         changePayloads { $0.load(block) }
@@ -48,14 +61,21 @@ extension ServiceTable {
         return found
     }
 
-    /// The stored blocks that `finalized` reads.
-    func blocks(readByAnswer answer: ServiceMessage) -> [BlockReference] {
+    /// The stored blocks that `finalized` reads, except unavailable ones that it can do without.
+    func blocks(readByAnswer answer: ServiceMessage, isUnavailable: (BlockName) -> Bool)
+        -> [BlockReference]
+    {
         if case .results(let results)? = answer.bulkAnswer {
-            return results.items.compactMap(\.message).flatMap(blocks(readByAnswer:))
+            return results.items.compactMap(\.message).flatMap {
+                blocks(readByAnswer: $0, isUnavailable: isUnavailable)
+            }
         }
         if case .done(let answers)? = answer.batchAnswer {
-            return answers.flatMap(blocks(readByAnswer:))
+            return answers.flatMap { blocks(readByAnswer: $0, isUnavailable: isUnavailable) }
         }
-        return payloadBlocks(of: answer.service) { $0.payloadBlocks(readByAnswer: answer) }
+        return payloadBlocks(of: answer.service) { $0.payloadBlocks(readByAnswer: answer) }.filter {
+            !isUnavailable($0.name)
+                || type(of: answer.service)?.mayOmitPayloads(from: answer) != true
+        }
     }
 }

@@ -125,6 +125,7 @@ extension Note: Writable {
             writer.write(kind: 24, connection, caller, what)
         case .blockDamaged(let name): writer.write(kind: 25, name)
         case .blockRepaired(let name): writer.write(kind: 26, name)
+        case .blockUnrecoverable(let name): writer.write(kind: 50, name)
         }
     }
 }

@@ -44,6 +44,11 @@ public enum NodeEvent: Equatable, Sendable {
     /// The operator bootstraps a new cluster with only this node; ignored if it already has a
     /// cluster.
     case found
+    /// The operator wants all blocks in the packs to be verified now.
+    case verifyBlocks
+    /// The operator accepts the loss of these blocks. The node ignores those of which any member may
+    /// still have a copy.
+    case giveUpBlocks([BlockName])
     /// This machine's TZif file for a time zone that a schedule uses. Without this event, a
     /// schedule follows the rules with which it was defined.
     indirect case timeZone(String, tzif: [UInt8])
@@ -168,6 +173,8 @@ public enum Note: Equatable, Sendable {
     /// A block is unreadable or fails its checksum. The node asks its peers for it.
     case blockDamaged(BlockName)
     case blockRepaired(BlockName)
+    /// A block is damaged on all members.
+    case blockUnrecoverable(BlockName)
     /// The disk completes writes again.
     case diskRecovered
     /// A federated cluster missed two heartbeats. Its users were removed from the rooms.
@@ -252,4 +259,6 @@ public enum PeerMessage: Equatable, Sendable {
     /// The requested blocks that the sender cannot read. Sent from cluster version 19 on.
     case blocksUnavailable([BlockName])
     case blocks([DataBlock])
+    indirect case repairRequest(RepairRequest)
+    indirect case repairReply(RepairReply)
 }

@@ -47,6 +47,8 @@ extension NodeEvent: Wire {
         case .storage(let result): writer.write(kind: 24, result)
         case .diskUsage(let usage): writer.write(kind: 25, usage)
         case .paused(let pause): writer.write(kind: 26, pause)
+        case .verifyBlocks: writer.write(kind: 50)
+        case .giveUpBlocks(let names): writer.write(kind: 51, names)
         }
     }
 
@@ -77,6 +79,8 @@ extension NodeEvent: Wire {
         case 24: self = .storage(try reader.read())
         case 25: self = .diskUsage(try reader.read())
         case 26: self = .paused(try reader.read())
+        case 50: self = .verifyBlocks
+        case 51: self = .giveUpBlocks(try reader.read())
         default: throw .malformed
         }
     }

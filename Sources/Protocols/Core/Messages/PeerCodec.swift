@@ -26,6 +26,8 @@ extension PeerMessage {
             writer.write(kind: Kind.blocksUnavailable.rawValue, names)
         case .blockRequest(let names): writer.write(kind: Kind.blockRequest.rawValue, names)
         case .blocks(let blocks): writer.write(kind: Kind.blocks.rawValue, blocks)
+        case .repairRequest(let request): writer.write(kind: Kind.repairRequest.rawValue, request)
+        case .repairReply(let reply): writer.write(kind: Kind.repairReply.rawValue, reply)
         }
         return writer.bytes
     }
@@ -47,6 +49,8 @@ extension PeerMessage {
         case .blocksUnavailable: self = .blocksUnavailable(try reader.read())
         case .blockRequest: self = .blockRequest(try reader.read())
         case .blocks: self = .blocks(try reader.read())
+        case .repairRequest: self = .repairRequest(try reader.read())
+        case .repairReply: self = .repairReply(try reader.read())
         default: self = .raft(try RaftMessage(kind, from: &reader))
         }
         try reader.finish()

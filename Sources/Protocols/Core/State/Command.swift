@@ -46,6 +46,8 @@ public enum Operation: Equatable, Sendable {
     /// The leader suspects that the node of this session is down: its commands stop waiting, so that locks and
     /// messages go to other clients. Needs no session of its own.
     case withdrawWaits(of: SessionID)
+    /// An operator accepts that a block is damaged on all members.
+    indirect case giveUp(BlockLoss)
 
     /// The first cluster version that supports `withdrawWaits`.
     public static let withdrawSince: UInt32 = 11

@@ -90,7 +90,9 @@ extension Operation: Wire {
     /// The approximate size in the log, in bytes.
     var encodedSize: Int {
         switch self {
-        case .openNodeSession, .openClientSession, .keepAlive, .expireSessions, .withdrawWaits: 64
+        case .openNodeSession, .openClientSession, .keepAlive, .expireSessions, .withdrawWaits,
+            .giveUp:
+            64
         case .service(let command): 64 + command.key.utf8.count + command.body.count
         case .cancel(_, _, let key): 64 + key.utf8.count
         }
@@ -114,6 +116,7 @@ extension Operation: Wire {
         case .cancel(let sequence, let service, let key):
             writer.write(kind: 5, sequence, UInt64(service), key)
         case .withdrawWaits(let session): writer.write(kind: 7, session)
+        case .giveUp(let loss): writer.write(kind: 8, loss)
         }
     }
 
@@ -132,6 +135,7 @@ extension Operation: Wire {
             guard let service = UInt8(exactly: try reader.number()) else { throw .malformed }
             self = .cancel(sequence: sequence, service: service, key: try reader.read())
         case 7: self = .withdrawWaits(of: try reader.read())
+        case 8: self = .giveUp(try reader.read())
         default: throw .malformed
         }
     }

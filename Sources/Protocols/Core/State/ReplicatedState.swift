@@ -313,6 +313,10 @@ public struct ReplicatedState: Equatable, Sendable {
         case .expireSessions(let at):
             expire(at: at, &entry)
             return .done
+        case .giveUp(let loss):
+            guard entry.version >= BlockLoss.since else { return .refused(.malformed) }
+            services.giveUp(loss, &entry)
+            return .done
         case .service(let command) where command.service == Bulk.service:
             return execute(bulk: command, &entry)
         case .service(let command):
@@ -354,7 +358,7 @@ public struct ReplicatedState: Equatable, Sendable {
     }
 
     /// Emits the outcomes of waiting commands that this entry answered.
-    private mutating func settle(_ entry: inout AppliedEntry) {
+    mutating func settle(_ entry: inout AppliedEntry) {
         for late in entry.settled {
             guard sessions.settle(late.ticket, late.answer, entry) else { continue }
             entry.effects.append(
@@ -429,7 +433,7 @@ extension Operation {
     fileprivate var isRepeatable: Bool {
         switch self {
         case .keepAlive, .expireSessions: true
-        case .openNodeSession, .openClientSession, .service, .cancel, .withdrawWaits: false
+        case .openNodeSession, .openClientSession, .service, .cancel, .withdrawWaits, .giveUp: false
         }
     }
 }

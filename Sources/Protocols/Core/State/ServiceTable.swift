@@ -114,6 +114,11 @@ public struct ServiceTable: Sendable {
         return find(others[payloadOwner]).compactMap(payloads.reference)
     }
 
+    /// See `Service.users(ofPayloadBlock:)`.
+    package func jobs(inBlock block: UInt64) -> PayloadUsers? {
+        payloadOwner.flatMap { others[$0].users(ofPayloadBlock: block) }
+    }
+
     /// See `Service.cannotFail`.
     func cannotFail(_ command: ServiceMessage, isFirst: Bool) -> Bool {
         if command.service == Chat.number {
@@ -168,6 +173,17 @@ public struct ServiceTable: Sendable {
         guard let payloadOwner else { return }
         body(&others[payloadOwner].payloads)
         summarize(payloadOwner)
+    }
+
+    mutating func giveUp(_ loss: BlockLoss, _ entry: inout AppliedEntry) {
+        switch loss {
+        case .messages(let room, let range):
+            meteringChat(&entry) { _ = $0.rooms.giveUp(range, in: room, &$1) }
+            entry.changed.append(ServiceKey(Chat.number, TextKey("\(room)")))
+        case .payloads(let block):
+            guard let payloadOwner else { return }
+            metering(payloadOwner, &entry) { $0.giveUp(payloadBlock: block, &$1) }
+        }
     }
 
     mutating func cancel(

@@ -75,7 +75,7 @@ struct StateModel: Sendable {
             services.cancel(
                 CommandID(session: command.session, sequence: sequence), of: service, key)
         case .withdrawWaits(let session): services.withdrawWaits(of: session)
-        case .keepAlive: break
+        case .keepAlive, .giveUp: break
         }
     }
 }

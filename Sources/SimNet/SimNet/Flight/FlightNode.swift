@@ -94,6 +94,7 @@ public struct FlightNode: Sendable {
         case .storage(let result):
             if let index = partResults.firstIndex(of: result) { partResults.remove(at: index) }
         case .tick, .peer, .request, .backlog, .drain, .transfer, .called, .imageFile, .found,
+            .verifyBlocks, .giveUpBlocks,
             .access, .timeZone, .diskUsage, .paused:
             break
         }

@@ -4,7 +4,8 @@ enum ReportText {
     /// Describes a peer message, without its term.
     static func text(_ message: PeerMessage) -> String {
         switch message {
-        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .blockRequest, .blocks,
+        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .blockRequest,
+            .repairRequest, .repairReply, .blocks,
             .snapshotRequest, .applied, .blocksUnavailable:
             Trace.text(message)
         case .raft(let message): Trace.text(message.body)

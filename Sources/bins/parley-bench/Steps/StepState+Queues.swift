@@ -11,6 +11,7 @@ extension StepState {
                     .ask("send a large job") { _ in queue(.send(large)) },
                     .ask("receive") { _ in receive() },
                     .ask("purge", frees: true) { _ in queue(.purge) },
+                    .event("give up a block") { $0.propose(.giveUp(.payloads(block: 0))) },
                     .ask("state") { _ in .queues(.state, "q") },
                     .ask("jobs") { _ in .queues(.jobs(.ready, after: 0, limit: 100), "q") },
                     .ask("settings") { _ in .queues(.settings, "q") },

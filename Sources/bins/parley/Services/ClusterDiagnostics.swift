@@ -93,6 +93,13 @@ struct ClusterDiagnostics {
         let (count, seconds) = syncTotals(reader)
         disks.append((node.name, server, count, seconds))
         checkMetrics(node.name, reader)
+        guard let damaged = reader.int64("damaged_blocks"), damaged > 0 else { return }
+        do {
+            try BlockReport(server.requestWithToken("GET", "/blocks", within: .seconds(5)))
+                .diagnose(into: report)
+        } catch {
+            report.warn("damaged blocks at \(node.name): \(damaged)", "Run parley blocks list.")
+        }
     }
 
     /// True if other machines can connect: the address is not loopback, or `/proc/net/tcp` shows

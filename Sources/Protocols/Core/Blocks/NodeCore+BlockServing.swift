@@ -1,0 +1,86 @@
+/// A read of the packs for a member, which may be this node. Each has at most one.
+struct BlockLookup: Equatable, Sendable {
+    /// Nil if the member has asked only by name.
+    fileprivate var request: RepairRequest?
+    fileprivate var unread: [BlockName]
+    fileprivate var reading: [BlockName] = []
+    fileprivate var found: [DataBlock] = []
+    fileprivate var failed: [BlockName] = []
+}
+
+extension NodeCore {
+    package mutating func onBlockRequest(_ names: [BlockName], from peer: NodeID) {
+        guard configuration.limits.blockCacheBytes > 0, !blocks.lookups.contains(peer) else {
+            return
+        }
+        blocks.lookups[peer] = BlockLookup(unread: [], reading: names)
+        readBlocks(names, for: peer)
+    }
+
+    package mutating func onRepairRequest(_ request: RepairRequest, from member: NodeID) {
+        guard configuration.limits.blockCacheBytes > 0, !blocks.lookups.contains(member) else {
+            return
+        }
+        var names = request.blocks.map(\.name)
+        for wanted in request.blocks {
+            if let own = evictedBlock(at: wanted), own != wanted { names.append(own.name) }
+        }
+        continueLookup(BlockLookup(request: request, unread: names), for: member)
+    }
+
+    private mutating func continueLookup(_ lookup: BlockLookup, for member: NodeID) {
+        var lookup = lookup
+        lookup.unread.removeAll(where: blocks.unwritten.contains)
+        lookup.reading = lookup.unread.prefix(bytes: BlockRequest.maxPeerBytes)
+        lookup.unread.removeFirst(lookup.reading.count)
+        blocks.lookups[member] = lookup
+        readBlocks(lookup.reading, for: member)
+    }
+
+    mutating func onRead(_ found: [DataBlock], damaged: [BlockName], for member: NodeID) {
+        repair(damaged)
+        guard var lookup = blocks.lookups.removeValue(forKey: member) else { return }
+        guard let request = lookup.request else {
+            guard peering.accepts(member) else { return }
+            guard found.isEmpty else { return emit(.send(member, .blocks(found))) }
+            // A read stops at `maxPeerBytes`, so the blocks after damaged ones may be intact.
+            let unavailable = damaged.isEmpty ? lookup.reading : damaged
+            if supportsRejoin(member) { emit(.send(member, .blocksUnavailable(unavailable))) }
+            return
+        }
+        lookup.found += found
+        lookup.failed += lookup.reading.filter { name in !found.contains { $0.name == name } }
+        guard lookup.unread.isEmpty else { return continueLookup(lookup, for: member) }
+        let reply = reply(to: request, after: lookup)
+        if member == configuration.id { return onRepairReply(reply, from: member) }
+        if peering.accepts(member) { emit(.send(member, .repairReply(reply))) }
+    }
+
+    private mutating func reply(to request: RepairRequest, after lookup: BlockLookup) -> RepairReply
+    {
+        let found = Dictionary(lookup.found.map { ($0.name, $0) }) { first, _ in first }
+        var reply = RepairReply(id: request.id)
+        for wanted in request.blocks {
+            let own = evictedBlock(at: wanted)
+            if found[wanted.name] == nil, let own, let block = found[own.name] {
+                state.services.load(block, into: own)
+            }
+            if let copy = found[wanted.name] ?? state.services.copy(of: wanted) {
+                reply.copies.append(copy)
+            } else if let own, lookup.failed.contains(own.name) {
+                if !isFetchingBlocks { repair(own) }
+                guard restoration.isEmpty, blocks.damage.records.contains(own.name) else {
+                    continue
+                }
+                let end = state.rooms.sequences(in: own)?.upperBound ?? 0
+                reply.lacks.append(RepairReply.Lack(name: wanted.name, end: end))
+            }
+        }
+        return reply
+    }
+
+    /// This node's block in the place of another member's, unless it is in memory.
+    private func evictedBlock(at other: BlockReference) -> BlockReference? {
+        state.services.storedBlock(at: other).flatMap { state.services.isEvicted($0) ? $0 : nil }
+    }
+}
