@@ -20,6 +20,8 @@ package struct AccessChecker: Checker {
         var isEarly = false
         /// The replayed log has revoked the token of that command.
         var mustFail = false
+        /// Its latest request to a service.
+        var request: ServiceMessage?
     }
 
     private struct NodeView: Sendable {
@@ -67,6 +69,9 @@ package struct AccessChecker: Checker {
     private var nodes = PerNode(NodeView())
     /// The view of the node that is being checked.
     private var view = NodeView()
+
+    /// The current step has put off its request.
+    package var isRequestDelayed = false
 
     package init() {}
 
@@ -242,8 +247,12 @@ package struct AccessChecker: Checker {
         view.connections.update(connection) {
             ($0.isWaiting, $0.isEarly, $0.mustFail) = (isWaiting, isEarly, false)
         }
-        // The node judged the request against a state that no longer exists.
-        guard step.appliedCount == 0 else { return }
+        if case .service(let message, _) = request {
+            view.connections.update(connection) { $0.request = message }
+        }
+        // The node judges the request later, or has used a state that no longer exists. That leaves
+        // the check of its answer.
+        guard step.appliedCount == 0, !isRequestDelayed else { return }
         let hasEnded = step.hasEnded(known.token)
         if case .images(let transfer) = request, !transfer.isAppend {
             return try Self.require(
@@ -287,7 +296,7 @@ package struct AccessChecker: Checker {
         _ bulk: Bulk, from connection: ConnectionID, _ token: Access?, _ step: Step,
         _ effects: [NodeEffect]
     ) throws(Violation) {
-        // The node may defer a bulk that names an unknown room.
+        // The node may defer a bulk that names an unknown room. Its answer is still checked.
         let isUncertain = bulk.items.contains { item in
             item.message.flatMap {
                 PermissionModel.needs(
@@ -320,6 +329,31 @@ package struct AccessChecker: Checker {
         }
     }
 
+    /// However long a request was put off, only what its token allows may succeed.
+    private mutating func checkServed(
+        _ request: ServiceMessage, _ answer: ServiceMessage, _ token: Access, _ step: Step
+    ) throws(Violation) {
+        var results = [Bulk.Item.message(answer)]
+        if case .results(let bulk)? = answer.bulkAnswer { results = bulk.items }
+        let pairs = zip(request.bulk?.items ?? [.message(request)], results)
+        for case (.message(let operation), .message(let result)) in pairs
+        where (result.service, result.key, result.isQuery) == (
+            operation.service, operation.key, operation.isQuery
+        ) {
+            if case .failed? = result.roomAnswer { continue }
+            if case .stopped? = result.batchAnswer { continue }
+            // The rights to an image depend on its owner, who may have changed.
+            guard operation.service != Images.number, operation.service != Bulk.service,
+                let needs = PermissionModel.needs(
+                    of: .service(operation, request: nil), by: PermissionModel.caller(of: token),
+                    step.node),
+                !needs.isUncertain
+            else { continue }
+            exercised += 1
+            try Self.require(needs.areMet(by: token), "\(step.id) serves \(operation) for \(token)")
+        }
+    }
+
     private mutating func check(
         _ message: ServerMessage, to connection: ConnectionID, _ step: Step
     ) throws(Violation) {
@@ -333,6 +367,10 @@ package struct AccessChecker: Checker {
             message.accessError != .unauthenticated || step.mayHaveEnded(known.token),
             "\(step.id) refuses the valid token \(known.token as Any) at \(step.wall)")
         guard let token = known.token else { return }
+        if case .answered(let answer) = message, let request = known.request {
+            view.connections.update(connection) { $0.request = nil }
+            try checkServed(request, answer, token, step)
+        }
         // `ModelChecker` and `AccessFuzzer` compare the users of private rooms.
         func require(room name: String?, isPrivate: Bool?, isWrite: Bool = false) throws(Violation)
         {

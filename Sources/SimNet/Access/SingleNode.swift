@@ -65,6 +65,7 @@ package struct SingleNode {
         node.step(event, at: now, into: &out)
         let (id, effects, now) = (node.configuration.id, out.effects, now)
         var checker = exchange(&self.checker, with: AccessChecker())
+        checker.isRequestDelayed = out.marks.delaysRequest
         try withUnsafePointer(to: &node) { (node) throws(Violation) in
             try checker.stepped(id, node, event, effects, at: now)
         }

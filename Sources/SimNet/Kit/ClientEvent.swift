@@ -85,3 +85,8 @@ extension NodeLimits {
             || callerWork > 0 && workUnit > Self.production.workUnit
     }
 }
+
+extension MarkSet {
+    /// True if a node has put off a request, which it admits or refuses in a later step.
+    package var delaysRequest: Bool { contains(.workDelayed) || contains(.rewriteDelayed) }
+}

@@ -9,8 +9,10 @@ package struct CalmChecker: Checker {
 
     /// Latency bounds for a cluster without faults, and the refusals that are allowed even then.
     package struct Bounds: Sendable {
-        /// The longest time that a request may wait at its node.
+        /// The longest time that a request may wait at its node while that makes no progress.
         package var maxWait = Interval.zero
+        /// How many times as long it may wait while the node keeps getting or applying entries.
+        package var maxRounds: Int64 = 1
         /// The longest time from a leadership transfer request until another node leads.
         package var maxTransferTime = Interval.zero
         /// The longest time between two parts of a snapshot; nil if no snapshot may delay entries.
@@ -21,6 +23,10 @@ package struct CalmChecker: Checker {
         package var allowedErrors: [RequestError] = []
         /// Clients may be disconnected, because histories are too short for those that fall behind.
         package var mayDisconnectClients = false
+
+        package var mayTimeOut: Bool {
+            maxWait * maxRounds >= requestTimeout || allowedErrors.contains(.unavailable)
+        }
 
         package init() {}
     }
@@ -41,6 +47,13 @@ package struct CalmChecker: Checker {
     /// When each connection's latest request to a service arrived.
     private var arrivals = PerConnection(Instant.distantFuture)
 
+    /// When each node last got or applied an entry, or got a part of a snapshot.
+    private var progressAt = PerNode(Instant.zero)
+    /// When each node's oldest request had arrived, on its own clock and as of its last step.
+    private var waitingSince = PerNode<Instant?>(nil)
+    /// How many faults of messages the world has reported.
+    package var messageFaultCount: UInt64 = 0
+
     package init(_ bounds: Bounds) { self.bounds = bounds }
 
     /// A disturbance may have effects until `time`, or indefinitely if the flag is set.
@@ -48,6 +61,8 @@ package struct CalmChecker: Checker {
         calmSince = max(calmSince, time)
         self.isDisturbedIndefinitely = isDisturbedIndefinitely
     }
+
+    package mutating func disturbed(until time: Instant) { calmSince = max(calmSince, time) }
 
     /// True if the cluster has been calm from this time on, without a leadership transfer, and
     /// without a snapshot or a read of blocks that delayed entries.
@@ -121,21 +136,16 @@ package struct CalmChecker: Checker {
                 "\(id) becomes \(role) in term \(term.rawValue) and was \(before.role) in term "
                     + "\(before.term.rawValue)", now)
         }
-        if let arrivedAt = Node.waitingSince(node.pointer) {
-            let wait = localTime - arrivedAt
-            if wait > bounds.maxWait, now - calmSince > wait, now > throttledUntil,
-                now > transferDeadline + bounds.maxWait
-            {
-                throw violation(
-                    "a request has waited at \(id) for \(wait.nanoseconds / 1_000) us, where "
-                        + "\(bounds.maxWait.nanoseconds / 1_000) us are enough", now)
-            }
-        }
+        let isOverdue = waitingSince[id].map { localTime - $0 >= bounds.requestTimeout } ?? false
+        try checkWait(of: node, id, event, before, localTime, now)
+        // Other clusters may fail at any time, and with them chat requests and mirrors.
+        let isFederated = !node.pointer.pointee.configuration.federation.peers.isEmpty
         guard !isDraining[id] else { return }
         for position in effects.indices {
             switch effects[position] {
             // A client may have only eight lists pending.
             case .reply(_, .failed(.overloaded)): continue
+            case .reply(_, .chat) where isFederated, .close where isFederated: continue
             case .reply(let connection, let message):
                 // `majorityAtRisk` can persist indefinitely without any other fault.
                 guard let error = message.failure, error.isTransient, error != .majorityAtRisk,
@@ -153,6 +163,7 @@ package struct CalmChecker: Checker {
                 // The request may have begun during the disturbance, or waited for a snapshot.
                 if error == .unavailable || error == .outcomeUnknown,
                     now - calmSince < bounds.requestTimeout || now <= throttledUntil
+                        || isOverdue && bounds.mayTimeOut
                 {
                     continue
                 }
@@ -173,6 +184,32 @@ package struct CalmChecker: Checker {
             default: continue
             }
         }
+    }
+
+    private mutating func checkWait(
+        of node: NodeRef, _ id: NodeID, _ event: NodeEvent, _ before: ReplicaSummary?,
+        _ localTime: Instant, _ now: Instant
+    ) throws(Violation) {
+        waitingSince[id] = Node.waitingSince(node.pointer)
+        guard let wait = waitingSince[id].map({ localTime - $0 }) else { return }
+        if before?.applied != node.pointer.pointee.state.applied.index
+            || before?.last.index != node.pointer.pointee.raft.log.lastIndex
+        {
+            progressAt[id] = now
+        }
+        if case .peer(_, .raft(let message)) = event {
+            switch message.body {
+            case .snapshotChunk, .snapshotResponse, .appendResponse: progressAt[id] = now
+            default: break
+            }
+        }
+        let limit = bounds.maxWait * (now - progressAt[id] <= bounds.maxWait ? bounds.maxRounds : 1)
+        guard wait > limit, now - calmSince > wait, now > throttledUntil,
+            now > transferDeadline + limit
+        else { return }
+        throw violation(
+            "a request has waited at \(id) for \(wait.nanoseconds / 1_000) us, where "
+                + "\(limit.nanoseconds / 1_000) us are enough", now)
     }
 
     private func violation(_ what: String, _ now: Instant) -> Violation {

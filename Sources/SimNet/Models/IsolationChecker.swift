@@ -28,6 +28,7 @@ package struct IsolationChecker: Checker {
     /// It has reached a node that did not know how full the state was, or that has restarted and so
     /// forgotten its share. It may then have taken the reserve.
     private var mayHaveTakenReserve = false
+    private var hasForgottenShares = PerNode(false)
 
     package init() {}
 
@@ -56,7 +57,7 @@ package struct IsolationChecker: Checker {
 
     package mutating func crashed(_ id: NodeID) {
         connections.removeAll(of: id)
-        if wasGreedyRefused { mayHaveTakenReserve = true }
+        if wasGreedyRefused { hasForgottenShares[id] = true }
     }
 
     package mutating func stepped(
@@ -67,7 +68,9 @@ package struct IsolationChecker: Checker {
         if exchange(&isGreedyStep, with: false) {
             let used = node.pointee.state.byteCount
             largestState = max(largestState, used)
-            if used + 100_000 < largestState { mayHaveTakenReserve = true }
+            if used + 100_000 < largestState || hasForgottenShares[id] {
+                mayHaveTakenReserve = true
+            }
         }
         for case .reply(let connection, let message) in effects {
             let known = connections[id, connection]
@@ -79,7 +82,7 @@ package struct IsolationChecker: Checker {
             case .serviceFailed(_, _, .stateFull):
                 exercised += 1
                 if access.user == SimUsers.greedyUser { wasGreedyRefused = true }
-                let limit = node.pointee.configuration.limits.stateBytes
+                let limit = node.withNode { $0.core.stateLimit }
                 let isExhausted =
                     mayHaveTakenReserve && node.pointee.state.byteCount > limit - limit / 64
                 try Self.require(

@@ -67,7 +67,7 @@ package struct PresenceChecker: Checker {
     package mutating func finished(
         _ joined: [(room: UniqueID, user: TextKey)], _ nodes: [Node]
     ) throws(Violation) {
-        let others = nodes.first.map { Self.unreachableMemberships($0, nodes) } ?? []
+        let others = nodes.first.map { Self.memberships(in: $0, outside: nodes) } ?? []
         // Rooms that no client is in must be empty.
         var rooms = nodes.first?.state.rooms.table.map(\.key) ?? []
         for (room, _) in joined where !rooms.contains(room) { rooms.append(room) }
@@ -76,7 +76,12 @@ package struct PresenceChecker: Checker {
             let lingering = others.filter { $0.room == room }.map { TextKey($0.user) }
             for node in nodes {
                 exercised += 1
-                let members = node.state.room(room)?.members.map(\.key) ?? []
+                var members = node.state.room(room)?.members.map(\.key) ?? []
+                if !node.configuration.federation.peers.isEmpty {
+                    // The `federation` checker verifies the users of other clusters.
+                    members = Self.memberships(in: node, outside: []).filter { $0.room == room }
+                        .map { TextKey($0.user) }
+                }
                 // With a short inactivity timeout, a client may not have learned of its removal
                 // yet.
                 let timeout = node.configuration.limits.inactivityTimeout
@@ -90,9 +95,9 @@ package struct PresenceChecker: Checker {
         }
     }
 
-    /// The memberships of clients on permanently unreachable nodes, which last until those nodes'
+    /// The memberships of clients on the nodes outside `core`, which last until those nodes'
     /// sessions expire.
-    private static func unreachableMemberships(_ node: Node, _ core: [Node]) -> [Membership] {
+    private static func memberships(in node: Node, outside core: [Node]) -> [Membership] {
         let unreachable = node.state.sessions.nodes.map(\.key).filter { member in
             !core.contains { $0.configuration.id == member }
         }

@@ -48,6 +48,13 @@ struct WebSocketEnds: Sendable {
     var expected: [ServerMessage] = []
     /// The client sent junk, so nothing that it sends afterward can be parsed.
     var isGarbled = false
+    /// How many more messages the node had sent before the junk.
+    var comparableCount = Int.max
+
+    mutating func garble() {
+        (isGarbled, comparableCount) = (true, min(comparableCount, expected.count))
+    }
+
     /// How many bytes the client sent, and how many of them reached the host's end.
     var sent = 0
     var arrived = 0
@@ -340,10 +347,11 @@ extension World {
         readMessages(client)
     }
 
-    /// Checks that a client reads exactly what the node sent, in order. Skipped after junk, which
-    /// gets other replies.
+    /// Checks that a client reads exactly what the node sent, in order. That ends where the replies
+    /// to junk may begin, which do not come from the node.
     private mutating func isExpected(_ message: ServerMessage, _ client: Int) -> Bool {
-        guard clientLinks[client].webSocket?.isGarbled == false else { return true }
+        guard clientLinks[client].webSocket?.comparableCount ?? 0 > 0 else { return true }
+        clientLinks[client].webSocket?.comparableCount -= 1
         let expected = clientLinks[client].webSocket?.expected.first
         if expected?.normalized == message.normalized {
             clientLinks[client].webSocket?.expected.removeFirst()

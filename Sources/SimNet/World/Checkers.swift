@@ -96,8 +96,8 @@ public struct Checkers: Sendable {
     /// How many histories were too hard for their checker to decide.
     var undecided: Int { services.reduce(0) { $0 + $1.undecided } }
 
-    /// True if a full outbox has dropped calls to another cluster.
-    package var hasDroppedCalls: Bool { modelChecker?.hasDroppedCalls ?? false }
+    /// The rooms about which a full outbox has dropped calls to another cluster.
+    package var roomsWithDroppedCalls: [UniqueID] { modelChecker?.roomsWithDroppedCalls ?? [] }
 
     /// How many answers to room deletions were checked.
     package var deletionsExercised: Int { deletion.exercised }
@@ -140,6 +140,14 @@ public struct Checkers: Sendable {
         }
     }
 
+    @inline(__always)
+    mutating func marked(_ id: NodeID, _ event: NodeEvent, _ marks: MarkSet, at worldTime: Instant)
+    {
+        if marks.contains(.applyAwaitedRoom) { calm.awaitsBlocks(until: worldTime) }
+        modelChecker?.marked(id, event, marks)
+        access.isRequestDelayed = marks.delaysRequest
+    }
+
     /// Checks a node after it has handled an event. `localTime` is the time on the node's clock.
     mutating func stepped(
         _ id: NodeID, _ node: NodeRef, _ event: NodeEvent, _ effects: [NodeEffect],
@@ -167,7 +175,10 @@ public struct Checkers: Sendable {
         let timeout = node.pointer.pointee.configuration.limits.inactivityTimeout
         try muted.filter(presence.stepped(id, effects, timeout: timeout, at: worldTime))
         try checkResponses(id, node, effects, applied)
-        try muted.filter(copyAge.stepped(id, node.pointer, localTime: localTime))
+        // The report of a pause does no other work. Another event follows it at once.
+        if !event.isPause {
+            try muted.filter(copyAge.stepped(id, node.pointer, localTime: localTime))
+        }
         if summaries[id]?.role == .leader, applied != before?.applied || event.isTick {
             try muted.filter(expiry.stepped(id, node.pointer, localTime: localTime))
         }
@@ -323,6 +334,7 @@ public struct Checkers: Sendable {
         _ nodes: [(NodeID, Node, HardState)], clusterTime elapsed: Interval
     ) throws(Violation) {
         clusterTime.adopt(elapsed)
+        // The model needs the log from its first entry, and a recording may begin with a snapshot.
         modelChecker = nil
         var base = SnapshotPoint.zero
         for (id, node, hardState) in nodes {
@@ -463,6 +475,7 @@ public struct Checkers: Sendable {
 }
 
 extension NodeEvent {
+    fileprivate var isPause: Bool { if case .paused = self { true } else { false } }
     fileprivate var isTick: Bool { if case .tick = self { true } else { false } }
 }
 

@@ -69,7 +69,7 @@ extension World {
         let bytes =
             isHandshake
             ? junk.handshake(&clientLinks[client].prng) : junk.frames(&clientLinks[client].prng)
-        clientLinks[client].webSocket?.isGarbled = true
+        clientLinks[client].webSocket?.garble()
         sendToHost(client, bytes)
         if junk.mustBeRejected, let sent = clientLinks[client].webSocket?.sent {
             clientLinks[client].webSocket?.rejectionDueAt = sent

@@ -137,7 +137,13 @@ extension World {
             return push(.checkConverged, after: .milliseconds(20))
         }
         phase = .finished
-        verdict = checkers.isMuted("liveness") || hasLostQuorum ? .held : .stuck(explainStuck())
+        // Only the loss of disks excuses that of the quorum.
+        let hasLostDisk = hosts.indices.contains {
+            hosts[$0].isDamaged || hosts[$0].isWiped || environment.hosts[$0].status == .lost
+        }
+        verdict =
+            checkers.isMuted("liveness") || hasLostQuorum && hasLostDisk
+            ? .held : .stuck(explainStuck())
     }
 
     /// The nodes of the core, if they have served all clients, applied the same entries and have no
@@ -224,10 +230,7 @@ extension World {
             try checkImages(on: core)
             try checkers.checkAnswers(clients)
             try checkers.finished(loaded)
-            // The `federation` checker verifies room members from other clusters.
-            if remoteClusters == nil {
-                try checkers.checkMemberships(clients, core.map { nodes[$0] })
-            }
+            try checkers.checkMemberships(clients, core.map { nodes[$0] })
             if options.leaves, remoteClusters == nil { beginLeaving() }
         } catch {
             fail(error)

@@ -26,8 +26,4 @@ extension Options {
             state.workPerEntry = prng.int(in: 1..<12)
         }
     }
-
-    /// Entries stop early. The models of commands and of their latency do not count work, so such a
-    /// run is judged by the checkers of what clients observe.
-    var slicesEntries: Bool { state.workPerEntry < StateLimits().workPerEntry }
 }

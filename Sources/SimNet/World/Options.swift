@@ -226,6 +226,7 @@ public struct Options: Equatable, Sendable {
         options.drawFocus(from: &focus)
         var failingSteps = Stream.failingSteps.prng(seed)
         options.drawFailingSteps(from: &failingSteps)
+        // The check waits until all sessions have expired, which takes a third of a run even with short ones.
         options.leaves = presence.chance(1, in: 6)
         options.load.vanishes = mix != .calm && presence.chance(1, in: 4)
         var access = Stream.access.prng(seed)

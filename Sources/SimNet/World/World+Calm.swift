@@ -8,6 +8,19 @@ extension World {
             until: Instant(nanoseconds: end), isDisturbedIndefinitely: !canBeCalm)
     }
 
+    /// Each fault that has hit a message since the last call is a disturbance.
+    @inline(__always)
+    mutating func noteMessageFaults() {
+        guard options.hasMessageFaults else { return }
+        func count(_ fault: Fault) -> UInt64 { statistics.faults[Int(fault.rawValue)] }
+        let total =
+            count(.messageLost) + count(.messageDuplicated) + count(.messageReordered)
+            + count(.messageLate) + count(.messageEchoed) + count(.messageForged)
+        guard exchange(&checkers.calm.messageFaultCount, with: total) != total else { return }
+        let delay = options.lateness + (options.echoChance > 0 ? Network.maxEchoDelay : .zero)
+        checkers.calm.disturbed(until: Instant(nanoseconds: now) + delay + options.recovery)
+    }
+
     /// The faults stop for the core. Messages and writes that they delayed may still be in flight.
     mutating func beginRecovery(stalledUntil: Int64) {
         checkers.calm.disturbancesEnded(by: Instant(nanoseconds: now))
@@ -16,14 +29,9 @@ extension World {
         disturb(lasting: options.echoChance > 0 ? max(late, Network.maxEchoDelay) : late)
     }
 
-    /// True if a majority is running and no faults hit individual messages.
-    ///
-    /// Always false if there are other clusters or running nodes outside the core, because they can
-    /// act like a fault.
+    /// True if a majority is running and can vote.
     private var canBeCalm: Bool {
-        guard remoteClusters == nil,
-            environment.hosts.count(where: { $0.status == .up }) > hosts.count / 2
-        else {
+        guard environment.hosts.count(where: { $0.status == .up }) > hosts.count / 2 else {
             return false
         }
         // A removed node may still run, but its vote does not count.
@@ -40,9 +48,9 @@ extension World {
         guard hosts.allSatisfy({ !$0.isWiped }) else { return false }
         // A node in repair does not vote.
         guard nodes.allSatisfy({ !$0.raft.isInRepair }) else { return false }
+        // The faults of a running node outside the core never end.
         return phase == .chaos
-            ? !options.hasMessageFaults
-            : environment.hosts.allSatisfy { $0.isCore || $0.staysDown || $0.status == .lost }
+            || environment.hosts.allSatisfy { $0.isCore || $0.staysDown || $0.status == .lost }
     }
 }
 
@@ -96,7 +104,7 @@ extension Options {
             bounds.maxWait + hop * 4 + write * 2 + raft.readLease + raft.readLease / 3
         if hasTinyLimits {
             // With small limits, a burst of requests is replicated in many small steps.
-            bounds.maxWait = bounds.maxWait * 256
+            bounds.maxRounds = 256
             bounds.maxTransferTime = bounds.maxTransferTime * 256
         }
         if limits.logTailBytes > 0, undersizedStateBytes > 0 || load.hasGreedyCaller {
@@ -110,6 +118,7 @@ extension Options {
             // A leader drops proposals above this limit, and they are proposed again later.
             bounds.maxWait = max(bounds.maxWait, limits.requestTimeout)
         }
+        // `ModelChecker` compares each of these refusals of a service with the use of its limit.
         if limits.pendingRequests < defaults.pendingRequests
             || limits.pendingBytes < defaults.pendingBytes
         {
@@ -131,9 +140,6 @@ extension Options {
         }
         if load.tokens { bounds.allowedErrors += [.unauthenticated, .forbidden] }
         bounds.requestTimeout = limits.requestTimeout
-        if bounds.maxWait >= limits.requestTimeout {
-            bounds.allowedErrors += [.unavailable, .outcomeUnknown]
-        }
         // Cluster time stands still without a leader, so a long wait may expire at its node before
         // it does in the log.
         if load.stretch > 1 { bounds.allowedErrors.append(.outcomeUnknown) }
@@ -150,6 +156,7 @@ extension Options {
             || raft.inflightBytes < defaults.inflightBytes
             || raft.appendBytes < defaults.appendBytes
             || raft.uncommittedBytes < defaults.uncommittedBytes
+            || state.workPerEntry < StateLimits().workPerEntry
             || state.outcomesPerSession < StateLimits().outcomesPerSession
     }
 }

@@ -66,7 +66,7 @@ extension World {
             nodes[0].state.effectiveVersion >= Images.since,
             case let coordinator = nodes[0].state.images.coordinator?.node,
             coordinator != nodes[0].members.max(), nodes[0].members.contains(hosts[0].id),
-            !options.calm.allowedErrors.contains(.unavailable)
+            !options.calm.mayTimeOut
         else { return }
         failImages("in a calm cluster, the coordinator is \(coordinator as Any)")
     }
@@ -105,8 +105,8 @@ extension World {
             !clients.contains(where: \.changesMembers)
         else { return }
         let calm = options.calm
-        let limit = ImageClient.longWait + calm.maxWait * 8
-        guard !calm.allowedErrors.contains(.unavailable),
+        let limit = ImageClient.longWait + calm.maxWait * calm.maxRounds * 8
+        guard !calm.mayTimeOut,
             wait.map({ $0 > limit }) ?? (limit < options.limits.imageStallTimeout)
         else { return }
         failImages(
@@ -131,9 +131,11 @@ extension World {
             failImages("\(hosts[host].id) accepts images of \(total) bytes; the quota is \(quota)")
         }
         // The model judges the reserve of a closed cluster when the command is applied.
-        let unreserved = options.load.tokens ? quota - quota / 10 : quota
-        if total <= unreserved, imageChecks.refusal == .stateFull, !hosts[host].isUndersized,
-            !options.load.hasGreedyCaller
+        let room = nodes[host].core.imageQuota
+        let unreserved = options.load.tokens ? room - room / 10 : room
+        // A state that is nearly full causes the same error.
+        if total <= unreserved, imageChecks.refusal == .stateFull,
+            nodes[host].state.byteCount + 8_192 * hosts.count < nodes[host].core.stateLimit / 10 * 9
         {
             failImages("\(hosts[host].id) refuses images of \(total) bytes; the quota is \(quota)")
         }

@@ -19,6 +19,7 @@ extension World {
         }
         digest.combine(UInt64(bitPattern: now) << 4 | UInt64(host))
         digest.combine(event)
+        noteMessageFaults()
         if pairs != nil { recordPairs(before: event, host) }
 
         var out = Outbox<NodeEffect>()
@@ -100,6 +101,7 @@ extension World {
         checkers.willStep(id, event, at: world)
         let deviation = checkers.step(&node, id, names.toNode(event, id), at: reading, into: &out)
         names.translateToWorld(&out, id)
+        checkers.marked(id, event, out.marks, at: world)
         try withUnsafePointer(to: &node) { (node) throws(Violation) in
             try checkers.stepped(
                 id, NodeRef(pointer: node), event, out.effects, localTime: reading, at: world)

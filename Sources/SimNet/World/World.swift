@@ -178,16 +178,13 @@ public struct World: Sendable {
                 isMuted: isDrawn && options.load.only?.contains(number) == false,
                 prng: Stream.clientLink(number).prng(seed))
         }
-        let muted = options.ablation.checkers + (options.slicesEntries ? ["requests", "calm"] : [])
-        checkers = Checkers(drift: options.clockDrift, muted: muted)
+        checkers = Checkers(drift: options.clockDrift, muted: options.ablation.checkers)
         checkers.calm = CalmChecker(options.calm)
         checkers.usesStepModels = options.usesStepModels && options.limits.blockCacheBytes == 0
         checkers.chat.limits = options.state
         let clientCount = clients.count
         connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))
-        if !options.slicesEntries, !options.sealsJobs, !options.load.usesSources {
-            checkers.enableModelChecker(options.state, connectionNames)
-        }
+        checkers.enableModelChecker(options.state, connectionNames)
         hosts = environment.hosts.enumerated().map { number, host in
             Host(
                 id: NodeID(UInt32(number + 1)), incarnation: Incarnation(host.identity),

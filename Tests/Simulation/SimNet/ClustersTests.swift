@@ -70,7 +70,7 @@ import Testing
     @Test("a mirror with a message that its host lacks, or that differs, is detected")
     func mirrors() throws {
         let (net, healthy, _) = try fixture()
-        #expect(healthy.disagreement == nil)
+        #expect(healthy.disagreement() == nil)
         // The checkers see the mirror before its host, so its message has no origin.
         var early = ClusterCheckers(net.names)
         #expect(violation { try early.applied(1, net.state(1)) } == "mirror")
@@ -113,16 +113,16 @@ import Testing
         let begun = try #require(net.state(0).room(tea)?.deletion?.transaction)
         let rollback = FederationCall.rollbackDeletion(room: tea, transaction: begun)
         #expect(violation { try checkers.checkCall(0, rollback) } == "deletion")
-        #expect(checkers.disagreement?.contains("has not decided the deletion") == true)
+        #expect(checkers.disagreement()?.contains("has not decided the deletion") == true)
         net.run(6_000)
         try checkers.applied(0, net.state(0))
         #expect(violation { try checkers.checkCall(0, commit) } == nil)
         #expect(violation { try checkers.checkDeleted(1, tea) } == nil)
-        #expect(checkers.disagreement != nil)
+        #expect(checkers.disagreement() != nil)
         net.heal()
         net.run(70_000)
         for index in 0..<2 { try checkers.applied(index, net.state(index)) }
-        #expect(checkers.disagreement == nil)
+        #expect(checkers.disagreement() == nil)
     }
 
     @Test("stale guests and lagging mirrors are detected at the end of a run")
@@ -133,8 +133,9 @@ import Testing
         // The checkers see the new state of only one cluster.
         var before = checkers
         try before.applied(1, net.state(1))
-        #expect(before.disagreement?.contains("guests [\"bob\"] of b, whose users are []") == true)
+        #expect(
+            before.disagreement()?.contains("guests [\"bob\"] of b, whose users are []") == true)
         for index in 0..<2 { try checkers.applied(index, net.state(index)) }
-        #expect(checkers.disagreement == nil)
+        #expect(checkers.disagreement() == nil)
     }
 }

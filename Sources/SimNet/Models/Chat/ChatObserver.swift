@@ -20,6 +20,7 @@ struct ChatObserver: Sendable {
 
     private var clients = PerConnection(Client())
     private var positions = PositionObserver()
+    private var replies = ReplyObserver()
     private var requested = RequestedCommands()
     /// The last entry that any node had applied when each signal was first sent.
     private var signals: [[UInt8]: LogIndex] = [:]
@@ -27,6 +28,7 @@ struct ChatObserver: Sendable {
     mutating func restarted(_ id: NodeID) {
         clients.removeAll(of: id)
         positions.restarted(id)
+        replies.restarted(id)
     }
 
     /// Checks a step, and returns the number of messages that it has judged.
@@ -45,6 +47,7 @@ struct ChatObserver: Sendable {
         var count = try positions.check(step, event, effects) { [clients] in
             clients[step.id, $0].token
         }
+        try replies.check(step, event, effects) { [clients] in clients[step.id, $0].token }
         for position in effects.indices {
             switch effects[position] {
             case .reply(let id, .chat(let reply)):
@@ -110,9 +113,10 @@ struct ChatObserver: Sendable {
         switch reply {
         case .memberJoined(let room, _, _, _), .memberLeft(let room, _, _, _, _),
             .deletionBegun(let room, _, _), .roomDeleted(let room, _):
-            let all = step.model.number(of: room).map { step.model.records[$0].events } ?? []
-            let events = all[all.partitionPoint { $0.index > step.before }...]
-                .prefix { $0.index <= step.after }.filter { $0.notification == reply }
+            let all = step.model.number(of: room).map {
+                step.model.records[$0].events(in: step.entries)
+            }
+            let events = all?.filter { $0.notification == reply } ?? []
             for id in ids where !events.contains(where: { $0.cause != id }) {
                 throw step.violation("tells \(id) \(reply), which no other client has caused")
             }
@@ -162,8 +166,8 @@ struct ChatObserver: Sendable {
         }
     }
 
-    /// A query about one room gets what the log holds, if its caller may see that.
-    private func checkRead(
+    /// A query about rooms gets what the log holds, if its caller may see that.
+    private mutating func checkRead(
         _ answer: ServiceMessage, of id: ConnectionID, _ step: ChatStep
     ) throws(Violation) {
         let client = clients[step.id, id]
@@ -172,10 +176,8 @@ struct ChatObserver: Sendable {
             read.bulk?.items ?? [.message(read)], answer.bulkResults ?? [.message(answer)])
         for case (.message(let request), .message(let result)) in pairs {
             guard let query = request.chatQuery, let actual = result.roomAnswer else { continue }
-            if case .rooms = query.subject { continue }
-            var cursors: [String: ChatViews.PageEnd] = [:]
             try step.require(
-                step.isAnswer(actual, to: query, of: request.key, client.token, &cursors),
+                step.isAnswer(actual, to: query, of: request.key, client.token, &replies.cursors),
                 "\(actual) contradicts the model; query: \(query) of \(request.key)")
         }
     }

@@ -122,8 +122,7 @@ extension ModelChecker {
         }
     }
 
-    /// True if a full outbox has dropped calls to another cluster.
-    package var hasDroppedCalls: Bool { model.rooms.federation.hasDroppedCalls }
+    package var roomsWithDroppedCalls: [UniqueID] { model.rooms.federation.roomsWithDroppedCalls }
 
     /// Checks the part of a step that concerns chat and federation. Call it after `stepped`, which
     /// advances the model. `localTime` is the time on the node's clock.

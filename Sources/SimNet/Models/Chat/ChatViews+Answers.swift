@@ -121,7 +121,7 @@ extension ChatViews {
             if isExcluded(user, from: room, at: index) {
                 return .joinFailed(room: room, .unauthorized)
             }
-            return joinReply(to: pending.request, at: index, step).map { .joined($0) }
+            return step.joinReply(to: pending.request, at: index).map { .joined($0) }
                 ?? .joinFailed(room: room, .roomNotFound)
         case (.joinRoom(let room, _, _, _), .failure(.roomNotFound)):
             // Other clusters are asked first.
@@ -153,33 +153,6 @@ extension ChatViews {
         }
     }
 
-    /// The answer to a join or a watch, as in "Rejoin without gaps" of docs/WebSocket.md.
-    func joinReply(to request: ChatRequest, at index: LogIndex, _ step: ChatStep) -> JoinReply? {
-        guard let room = request.room.flatMap({ step.model.room($0, at: index) }) else {
-            return nil
-        }
-        var (start, revision) = (DeliveryStart(), UInt64?.none)
-        switch request {
-        case .joinRoom(_, _, let since, let limit):
-            start = DeliveryStart(since: since, limit: limit)
-        case .joinWithUpdates(_, _, let requested), .watchRoom(_, _, let requested):
-            start = requested
-            // A revision of another epoch is beyond all of this one.
-            revision = min(requested.revision?.inFirstEpoch ?? .max, room.revision)
-        default: return nil
-        }
-        let (since, limit) = (start.since?.inFirstEpoch, start.limit)
-        let last = max(room.history.last, room.hostLast)
-        let firstMissed = min(since ?? 0, last) + 1
-        let firstWanted = max(firstMissed, last + 1 - min(limit ?? last, last))
-        let from = max(firstWanted, room.history.first)
-        var reply = JoinReply(
-            room: step.summary(room, at: index), members: room.members.map(\.text),
-            historyFrom: from, historyComplete: from == (since == nil ? firstWanted : firstMissed))
-        reply.revision = revision
-        return reply
-    }
-
     /// An entry of this step after which the client was a member, and this was the right answer.
     private func sharedJoin(
         _ reply: JoinReply, _ pending: Request, _ id: ConnectionID, _ step: ChatStep
@@ -189,7 +162,7 @@ extension ChatViews {
         else { return nil }
         return step.model.records[number].changes(in: step.entries).first {
             step.model.records[number].hasSeat(id, as: user, at: $0)
-                && joinReply(to: pending.request, at: $0, step) == reply
+                && step.joinReply(to: pending.request, at: $0) == reply
         }
     }
 

@@ -8,13 +8,6 @@ extension ChatViews {
         var foreign = UniqueID.minimum
     }
 
-    private struct Page {
-        var rooms: [RoomSummary]
-        var total: Int
-        /// Nil if no rooms follow.
-        var end: PageEnd?
-    }
-
     func isList(
         _ reply: ChatReply, _ query: RoomQuery, _ pending: Request, _ position: Int,
         _ step: ChatStep, _ cursors: inout [String: PageEnd]
@@ -41,7 +34,8 @@ extension ChatViews {
         let indexes = query.name == nil ? [step.after] : [step.after, step.learned(step.before)]
         for foreign in calls.first?.possibleListings(of: reach.available) ?? [[]] {
             for index in indexes {
-                let page = page(query, after: start, foreign, position, at: index, step)
+                let page = step.list(
+                    query, after: start, foreign, connections[position].access, at: index)
                 guard page.rooms == sorted, (page.end != nil) == (reach.next != nil),
                     !query.isGlobal || reach.total ?? rooms.count == page.total
                 else { continue }
@@ -65,43 +59,4 @@ extension ChatViews {
             && reach.unavailable.allSatisfy { calls[0].hasFailedToList($0, step) }
     }
 
-    private func page(
-        _ query: RoomQuery, after start: PageEnd, _ foreign: [HostedRoom], _ position: Int,
-        at index: LogIndex, _ step: ChatStep
-    ) -> Page {
-        func isWanted(_ name: String) -> Bool {
-            guard query.name?.hasSameBytes(name) ?? true else { return false }
-            return step.node.pointee.configuration.access != .closed
-                || connections[position].access?.allows(Permission("room", name, isWrite: false))
-                    == true
-        }
-        let token = connections[position].access
-        let hosted = step.model.rooms(at: index).filter {
-            $0.host == nil && query.name?.hasSameBytes($0.creation.name) != false
-                && step.isListed($0, as: query.user, token)
-        }
-        let others = query.isGlobal ? foreign.filter { isWanted($0.name) } : []
-        var rest: [(summary: RoomSummary, created: LogIndex?)] = []
-        for room in hosted where room.createdIndex > start.created {
-            let summary = step.summary(room, for: query.user ?? token?.user, at: index)
-            guard query.isGlobal || query.name != nil || summary.admin == .node(step.id) else {
-                continue
-            }
-            rest.append((summary, room.createdIndex))
-        }
-        for room in others.sorted(by: { $0.id < $1.id }) where room.id > start.foreign {
-            let summary = RoomSummary(
-                id: room.id, name: room.name, description: room.description, creator: room.creator,
-                memberCount: room.memberCount, admin: .cluster(room.host), address: room.address)
-            rest.append((summary, nil))
-        }
-        let listed = rest.prefix(Int(clamping: query.limit ?? .max))
-        var end = start
-        for (summary, created) in listed {
-            if let created { end.created = created } else { end.foreign = summary.id }
-        }
-        return Page(
-            rooms: listed.map(\.summary), total: hosted.count + others.count,
-            end: listed.count < rest.count ? end : nil)
-    }
 }

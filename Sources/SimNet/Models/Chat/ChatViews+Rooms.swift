@@ -52,7 +52,7 @@ extension ChatViews {
                 return reply == step.page(range, of: room).map { .history(room: room, $0) }
             }
             guard case .watching(let confirmation) = reply,
-                confirmation == joinReply(to: pending.request, at: step.after, step)
+                confirmation == step.joinReply(to: pending.request, at: step.after)
             else { return false }
             let view = subscribe(position, confirmation, at: step.after, isUncertain: false, step)
             connections[position].views[view].watcher =

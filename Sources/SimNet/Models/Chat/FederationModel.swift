@@ -53,8 +53,8 @@ struct FederationModel: Sendable {
     var eventTime: WallTime?
     /// The peers after each entry that changed them.
     private(set) var past: [(index: LogIndex, peers: [Peer])] = []
-    /// A full outbox has dropped a call, so the clusters may never agree again.
-    var hasDroppedCalls = false
+    /// A full outbox has dropped calls about these rooms, so the clusters may never agree on them.
+    var roomsWithDroppedCalls: [UniqueID] = []
     private var visits: UInt64 = 0
 
     mutating func newVisit() -> SessionID {

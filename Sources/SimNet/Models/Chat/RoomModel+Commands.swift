@@ -49,7 +49,9 @@ extension RoomModel {
         case .removeUser(let name): try setListed(false, TextKey(name), in: room(), command)
         case .setRole(let name, let role):
             let number = try room()
+            let isChanged = self[number].lists(name) && self[number].role(of: name) != role
             try setListed(true, TextKey(name), in: number, command)
+            if isChanged { report(.users, in: number, user: name) }
             self[number].roles[TextKey(name)] = role == .editor ? nil : role
         case .setClosed(let isClosed):
             let number = try room()
@@ -126,6 +128,9 @@ extension RoomModel {
             self[number].history.replace(with: new, version: version, limits)
             records[number].revisions.append(new)
             replaced.append(old)
+            report(
+                edit == nil ? .deleted : .edited, in: number, user: old.user, sequence: old.sequence
+            )
             notify(number, .messageChanged(room: records[number].id, new))
         }
         return .changed(
@@ -160,8 +165,9 @@ extension RoomModel {
     ) throws(RoomFailure) {
         guard command.requester.role == .moderator else { throw .unauthorized }
         guard self[number].isPrivate else { throw .invalidState }
+        guard self[number].lists(user.text) != isListed else { return }
+        report(.users, in: number, user: user.text)
         if isListed { return self[number].list(user) }
-        guard self[number].lists(user.text) else { return }
         self[number].users?.removeAll { $0 == user }
         self[number].readPositions[user] = nil
         self[number].roles[user] = nil

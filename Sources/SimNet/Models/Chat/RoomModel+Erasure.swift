@@ -28,7 +28,7 @@ extension ChatMessage {
 }
 
 extension [UInt8] {
-    fileprivate func contains(subsequence other: [UInt8]) -> Bool {
+    func contains(subsequence other: [UInt8]) -> Bool {
         withUnsafeBufferPointer { bytes in
             bytes.indices.contains { bytes[$0] == other[0] && bytes[$0...].starts(with: other) }
         }

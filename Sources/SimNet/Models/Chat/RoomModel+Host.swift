@@ -152,8 +152,15 @@ extension RoomModel {
                 markAway(full.name, federation.eventTime ?? WallTime(milliseconds: 0))
             }
             let excess = max(0, federation[full.name].outbox.count - limit)
+            for dropped in federation[full.name].outbox.prefix(excess) {
+                switch dropped.item {
+                case .join(let room, _, _), .leave(let room, _, _), .memberEvent(let room, _),
+                    .commitDeletion(let room, _, _), .rollbackDeletion(let room, _),
+                    .message(let room, _):
+                    federation.roomsWithDroppedCalls.append(room)
+                }
+            }
             federation[full.name].outbox.removeFirst(excess)
-            if excess > 0 { federation.hasDroppedCalls = true }
         }
         federation.eventTime = nil
         federation.finish(index)

@@ -48,6 +48,9 @@ struct RoomModel: Sendable {
     var federation = FederationModel()
     /// The states of messages that edits and deletions have replaced, oldest first.
     var replaced: [ChatMessage] = []
+    /// Whether any source exists, and the events that sources have not seen yet.
+    var isFollowed = false
+    var reported: [RoomChange] = []
 
     /// The room at which the next search for old messages begins.
     private var sweepCursor = UniqueID.minimum
@@ -162,7 +165,10 @@ struct RoomModel: Sendable {
             return try leave(room, TextKey(user), connection, .requested, at)
         case .disconnect(_, let reason, let at):
             forgetRequesters { $2 == connection }
-            removeSeats(reason, at) { $1.connection == connection }
+            // The node repeats the command after this answer.
+            if let room = removeSlice(reason, at, of: { $0 == connection }) {
+                return .left(room: room)
+            }
         case .send(let submission): return try send(submission, via: connection)
         case .deleteRoom(let request): return try beginDeletion(request, by: connection)
         case .decideDeletion(let room, let transaction, let verdict):
@@ -176,10 +182,41 @@ struct RoomModel: Sendable {
         return .done
     }
 
-    mutating func endNodeSession(_ session: SessionID, _ at: WallTime) {
-        endedSessions.append((index, session))
+    /// Returns false if the session has further memberships.
+    mutating func endNodeSession(_ session: SessionID, _ at: WallTime) -> Bool {
+        if !endedSessions.contains(where: { $0.session == session }) {
+            endedSessions.append((index, session))
+        }
         forgetRequesters { $2.session == session }
-        removeSeats(.nodeUnreachable, at) { $1.connection.session == session }
+        _ = removeSlice(.nodeUnreachable, at) { $0.session == session }
+        return !existing.contains { self[$0].seats.contains { $0.connection.session == session } }
+    }
+
+    /// Removes the first seats of these connections. Returns the last room if the slice is full.
+    private mutating func removeSlice(
+        _ reason: LeaveReason, _ at: WallTime, of matches: (MemberConnection) -> Bool
+    ) -> UniqueID? {
+        let seats = existing.flatMap { number in
+            self[number].seats.map(\.connection).filter(matches).map { ($0, records[number].id) }
+        }
+        let last =
+            version >= 14 ? seats.sorted(by: <).dropFirst(limits.itemsPerSlice - 1).first : nil
+        removeSeats(reason, at) { room, seat in
+            matches(seat.connection) && last.map { (seat.connection, room) <= $0 } ?? true
+        }
+        return last?.1
+    }
+
+    /// `sequence` is that of the message, if the event is about one.
+    mutating func report(
+        _ kind: RoomChange.Kind, in number: Int, user: String, sequence: UInt64? = nil
+    ) {
+        guard isFollowed || kind == .roomDeleted, case let room = self[number], room.host == nil
+        else { return }
+        reported.append(
+            RoomChange(
+                kind: kind, room: room.creation.id, roomName: room.creation.name, user: user,
+                sequence: sequence ?? room.history.last, revision: room.revision))
     }
 
     // MARK: Rooms
@@ -192,6 +229,7 @@ struct RoomModel: Sendable {
         numbers[id] = number
         self[number] = state
         existing.insert(number, at: existing.count { records[$0].id < id })
+        report(.roomCreated, in: number, user: state.creation.creator)
         return number
     }
 
@@ -239,6 +277,7 @@ struct RoomModel: Sendable {
         if case .commit = verdict {
             let name = self[number].creation.name
             item = .commitDeletion(room: room, transaction: transaction, name: name)
+            report(.roomDeleted, in: number, user: request.user)
             remove(number, isDeleted: true)
         }
         for peer in request.participants + guests.filter({ !request.participants.contains($0) }) {
@@ -379,6 +418,7 @@ struct RoomModel: Sendable {
             content: new.content, at: new.at)
         message.data = new.data
         append(message, to: number)
+        report(.message, in: number, user: new.user)
         if new.marksRead { self[number].readPositions[TextKey(new.user)] = message.sequence }
         if let key {
             records[number].messageIDs.remember(

@@ -147,6 +147,12 @@ struct RoomRecord: Sendable {
         }
     }
 
+    /// The events that these entries have caused, without the first entry.
+    func events(in entries: ClosedRange<LogIndex>) -> ArraySlice<Event> {
+        events[events.partitionPoint { $0.index > entries.lowerBound }...]
+            .prefix { $0.index <= entries.upperBound }
+    }
+
     /// The first of these entries, and those after it that changed the room.
     func changes(in entries: ClosedRange<LogIndex>) -> [LogIndex] {
         let later = states[states.partitionPoint { $0.index > entries.lowerBound }...]

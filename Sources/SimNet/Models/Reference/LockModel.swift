@@ -24,6 +24,11 @@ struct LockModel: Sendable {
     struct Lock: Sendable {
         var holders: [Claim] = []
         var waiters: [Claim] = []
+
+        /// The next waiter, if it may have the lock.
+        var next: Claim? {
+            waiters.first.flatMap { holders.allSatisfy($0.isCompatible) ? $0 : nil }
+        }
     }
 
     private(set) var locks = SortedMap<TextKey, Lock>()
@@ -96,12 +101,10 @@ struct LockModel: Sendable {
     }
 
     /// Grants the lock to the compatible waiters at the front of the queue, and returns their
-    /// owners.
+    /// owners. Those who would share it with a holder may be left to a later entry.
     private mutating func grantToWaiters(_ key: TextKey, _ entry: inout ModelEntry) -> [String] {
         var owners: [String] = []
-        while let lock = locks[key], var next = lock.waiters.first,
-            lock.holders.allSatisfy({ $0.isCompatible(with: next) })
-        {
+        while let lock = locks[key], var next = lock.next, lock.holders.isEmpty || entry.mayGrant {
             next.number = nextNumber(entry)
             next.expiresAt = entry.stamp + next.options.lease
             locks.update(key) {
@@ -121,6 +124,9 @@ struct LockModel: Sendable {
     /// Cancels a wait, or revokes the lock of a client that disconnected before it got its answer.
     mutating func cancel(_ commandID: CommandID, of name: String, _ entry: inout ModelEntry) {
         let key = TextKey(name)
+        guard let lock = locks[key],
+            (lock.holders + lock.waiters).contains(where: { $0.commandID == commandID })
+        else { return }
         locks.update(key) { lock in
             if let index = lock.holders.firstIndex(where: { $0.commandID == commandID }) {
                 lock.holders.remove(at: index)
@@ -132,7 +138,9 @@ struct LockModel: Sendable {
     }
 
     /// When the next lease or wait expires.
-    var nextExpiry: ClusterTime? { firstExpiry?.time }
+    var nextExpiry: ClusterTime? {
+        locks.values.contains { $0.next != nil } ? .zero : firstExpiry?.time
+    }
 
     private typealias Expiry = (time: ClusterTime, key: TextKey, number: UInt64)
 
@@ -150,6 +158,7 @@ struct LockModel: Sendable {
 
     /// Expires leases and waits in time order, up to the limit for one entry.
     mutating func expire(_ entry: inout ModelEntry) {
+        for key in locks.keys { _ = grantToWaiters(key, &entry) }
         for _ in 0..<limits.expiriesPerEntry {
             guard let expiry = firstExpiry, expiry.time <= entry.stamp else { return }
             var waiter: Claim?
@@ -258,5 +267,11 @@ struct LockModel: Sendable {
         }
         waitsFor[owner, default: []].formUnion(first)
         return reached.contains(owner) ? waitsFor : [:]
+    }
+}
+
+extension ModelEntry {
+    fileprivate var mayGrant: Bool {
+        version < 14 || settled.count < (limits.itemsPerSlice + 3) / 4
     }
 }

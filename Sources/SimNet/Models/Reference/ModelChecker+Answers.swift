@@ -38,7 +38,10 @@ extension ModelChecker {
                 // A blocking request is answered when its wait ends. Add two timeouts: the wait
                 // starts with a log entry, and a late answer is confirmed again.
                 let maxWait = pending.maxWait
-                let waits = maxWait > .zero ? limit * 2 + maxWait + maxWait / 16 : .zero
+                var waits = maxWait > .zero ? limit * 2 + maxWait + maxWait / 16 : .zero
+                // Up to three seconds each for its caller's budget and for other changes of blocks.
+                if pending.wasDelayed { waits = waits + .seconds(6) * 17 / 16 }
+                if pending.mayAwaitBlocks { waits = waits + limit }
                 try step.require(
                     now - pending.startedAt <= limit + waits,
                     "\(connection.id) has no answer to \(pending.request) after "
@@ -70,7 +73,11 @@ extension ModelChecker {
         _ error: RequestError, _ pending: PendingRequest, _ connection: ConnectionID, _ step: Step,
         _ node: UnsafePointer<Node>
     ) -> Bool {
-        let limits = node.pointee.configuration.limits
+        var limits = node.pointee.configuration.limits
+        // Small disks lower these.
+        (limits.stateBytes, limits.imageQuota) = node.withNode {
+            ($0.core.stateLimit, $0.core.imageQuota)
+        }
         switch (error, pending.request) {
         // A token may expire just before its connection closes. No client exceeds its token's
         // permissions.
@@ -86,6 +93,10 @@ extension ModelChecker {
                 && !model.sessions.contains { $0.id == numbering.session }
         case (.sessionExpired, _): return true
         case (.invalidContent, _): return false
+        // `CalmChecker` objects to these unless the run can lack space.
+        case (.stateFull, _) where marks.contains(.diskLimitHit),
+            (.overloaded, _) where marks.contains(.diskLimitHit):
+            return true
         // The `images` checker judges the quota.
         case (.stateFull, .service(let message, _))
         where limits.imageQuota > 0 && message.command(to: Images.self)?.newImage != nil:
@@ -101,7 +112,8 @@ extension ModelChecker {
             let size = pending.request.encoded().count + 4_096
             return used + size * node.pointee.state.members.count >= limits.stateBytes / 10 * 9
         case (.rateLimited, _):
-            return limits.throttlesClients
+            limits.callerWork = 0
+            return pending.wasDelayed || limits.throttlesClients
         case (.roomLimit, .service(let message, _)):
             // A closed node keeps the last tenth for callers with few rooms.
             let reserve = node.pointee.configuration.access == .closed ? limits.roomLimit / 10 : 0
@@ -114,6 +126,10 @@ extension ModelChecker {
         where message.createsRoom
             && (1..<NodeLimits.production.roomLimit).contains(limits.roomLimit)
             && node.pointee.configuration.access == .closed:
+            return true
+        // Changes of stored messages are paced. `CalmChecker` objects if there is no shortage.
+        case (.overloaded, .service(let message, _))
+        where !message.isQuery && !node.pointee.state.blocks(readBy: message).isEmpty:
             return true
         case (.overloaded, .service):
             // The requests in flight on all nodes together might reach into the state's reserve.

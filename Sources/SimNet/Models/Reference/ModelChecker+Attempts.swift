@@ -41,7 +41,9 @@ extension ModelChecker {
         case .stateFull?: isCorrect = isValid != false && !pending.request.addsNothing
         case .outcomeUnknown?, .sessionExpired?: isCorrect = isValid != false && !sent.isQuery
         // A closed node may have to ask its leader before it can authorize a request.
-        case .unavailable?: isCorrect = isValid != false || step.timing.now > pending.arrivedAt
+        case .unavailable?:
+            isCorrect =
+                isValid != false || pending.wasDelayed || step.timing.now > pending.arrivedAt
         default: isCorrect = isValid != false
         }
         try step.require(isCorrect, "\(message) is the wrong reply to \(pending.request)")

@@ -6,15 +6,8 @@ extension ModelChecker {
         _ step: Step, _ node: UnsafePointer<Node>
     ) throws(Violation) {
         defer { model.services.answers.removeAll(keepingCapacity: true) }
-        for (index, (commandID, command, expected)) in model.services.answers.enumerated() {
-            // A command that had to wait may have been answered by now.
-            if case .waiting = expected,
-                model.services.answers[index...].contains(where: {
-                    if case .waiting = $0.expected { false } else { $0.commandID == commandID }
-                })
-            {
-                continue
-            }
+        for item in model.services.latestAnswers {
+            let (commandID, command, expected) = (item.commandID, item.command, item.expected)
             let outcome = node.pointee.state.outcome(commandID)
             if let answer = expected.answer ?? outcome?.answer {
                 record(
@@ -26,7 +19,7 @@ extension ModelChecker {
             guard let outcome else { continue }
             exercised += 1
             try step.require(
-                expected.isMet(by: outcome, to: command, model.limits),
+                item.isMet(by: outcome, model.limits),
                 "\(command) of session \(commandID.session.rawValue), number \(commandID.sequence), resulted in "
                     + "\(command.text(of: outcome)), and it should be \(command.text(of: expected))"
             )
@@ -46,13 +39,19 @@ extension ModelChecker {
         queries += model.services.registers.keys.map {
             ServiceMessage(Registers.self, $0.text, query: Nothing())
         }
+        let tables = model.services.tables
+        let hasEvictedJobs = node.pointee.state.services.payloadSizes.evicted > 0
         for query in queries {
             exercised += 1
-            let actual = node.pointee.state.services.answer(query, at: now)
-                .map { query.answer($0) }
-            let expected = model.services.answer(to: query, at: now)
+            // What a node reads from its packs is compared when a client asks for it.
+            let body =
+                hasEvictedJobs && !node.pointee.state.blocks(readBy: query).isEmpty
+                ? witness.state.services.answer(query, at: now)
+                : node.pointee.state.services.answer(query, at: now)
+            let actual = body.map { query.answer($0) }
+            let expected = tables.answer(to: query, at: now)
             try step.require(
-                actual == expected,
+                isSame(actual, as: expected),
                 "\(query) is answered with \(actual.map { "\($0)" } ?? "nothing"), and it should be "
                     + "\(expected.map { "\($0)" } ?? "nothing")")
         }
@@ -75,39 +74,12 @@ extension ReplicatedState {
     }
 }
 
-extension Outcome {
-    fileprivate var answer: [UInt8]? {
-        if case .answered(let answer) = self { answer } else { nil }
-    }
-}
-
 extension ExpectedOutcome<[UInt8]> {
     /// The answer, if only one is possible.
     fileprivate var answer: [UInt8]? {
         switch self {
         case .done(let answer), .refused(let answer): answer
         case .waiting, .deadlock: nil
-        }
-    }
-
-    fileprivate func isMet(by outcome: Outcome, to command: ServiceMessage, _ limits: StateLimits)
-        -> Bool
-    {
-        switch (self, outcome) {
-        case (.done(let answer), .answered(let actual)),
-            (.refused(let answer), .answered(let actual)):
-            return answer == actual
-        case (.waiting, .waiting): return true
-        case (.deadlock(let waitsFor), .answered(let actual)):
-            guard case .deadlock(let owners)? = command.answer(actual).answer(of: Locks.self),
-                case .acquire(let options)? = command.command(to: Locks.self),
-                owners.last == options.owner, owners.count <= limits.lockOwnersPerAnswer
-            else { return false }
-            // Each owner waits for the next, and the client for the first unless the list was cut.
-            let isCut = owners.count == limits.lockOwnersPerAnswer
-            let next = owners.dropFirst() + owners.prefix(isCut ? 0 : 1)
-            return zip(owners, next).allSatisfy { waitsFor[$0]?.contains($1) ?? false }
-        case (.done, _), (.refused, _), (.waiting, _), (.deadlock, _): return false
         }
     }
 }

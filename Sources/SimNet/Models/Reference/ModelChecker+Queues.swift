@@ -12,6 +12,10 @@ extension ModelChecker {
                 queries.append(.queues(.jobs(state, after: 0, limit: 100), name.text))
             }
             if turn == 0 { queries.append(.queues(.dead(from: 0), name.text)) }
+            if !queue.sources.isEmpty { queries.append(.queues(.sources(after: ""), name.text)) }
+            if let job = queue.jobs.last(where: { !$0.view.name.isEmpty }) {
+                queries.append(.queues(.named(job.view.name), name.text))
+            }
             if !queue.schedules.isEmpty {
                 queries.append(.queues(.schedules(after: ""), name.text))
             }
@@ -28,14 +32,35 @@ extension ModelChecker {
         let actual = (
             state.count, state.byteCount, state.nominalByteCount, state.deadCount, state.nextExpiry
         )
+        // Sealing changes the memory that a job takes, and the invariants count that again. A block
+        // may also outlive its jobs, for the retry of a request.
         let expected = (
-            queues.queues.count, queues.byteCount, queues.nominalByteCount, queues.deadCount,
-            queues.nextExpiry
+            queues.queues.count, state.payloads.blocks.isEmpty ? queues.byteCount : state.byteCount,
+            queues.nominalByteCount, queues.deadCount,
+            earliest(queues.nextExpiry, state.payloads.nextExpiry)
         )
         try step.require(
             actual == expected,
             "has (queues, bytes, nominal bytes, dead letters, next expiry) \(actual) instead of "
                 + "\(expected)")
+    }
+
+    /// A page of sealed jobs may end early, provided that its cursor leads to the rest.
+    func isSame(_ actual: ServiceMessage?, as expected: ServiceMessage?) -> Bool {
+        guard actual != expected, witness.hasSealedJobs else { return actual == expected }
+        func mayFillAnswer(_ payloads: [[UInt8]?]) -> Bool {
+            let blocks = payloads.compactMap { $0.map { 1 + $0.count / maximumSnapshotChunk } }
+            return blocks.reduce(0, +) >= EntryChoices.blocksPerAnswer
+        }
+        switch (actual?.answer(of: Queues.self), expected?.answer(of: Queues.self)) {
+        case (.jobs(let page, let next, let time)?, .jobs(let all, _, let expectedTime)?):
+            return page.count < all.count && all.starts(with: page) && next == page.last?.id
+                && time == expectedTime && mayFillAnswer(page.flatMap { [$0.body, $0.result] })
+        case (.dead(let page, let next)?, .dead(let all, _)?):
+            return page.count < all.count && all.starts(with: page)
+                && next == all[page.count].receipt.message && mayFillAnswer(page.map(\.body))
+        default: return false
+        }
     }
 
     /// True if a client may receive `actual` for the logged answer `expected`. The node fills in
@@ -51,6 +76,10 @@ extension ModelChecker {
         case (.job(let job, let time), .job(let shown, let shownTime)?):
             let body = model.services.queues.job(job.id, in: name)?.view.body
             return shown.withoutBody == job && shownTime == time && shown.body == body ?? shown.body
+        // A sealed result is gone with its job.
+        case (.job(let job, _), .notFound?):
+            return witness.hasSealedJobs && job.result != nil && job.dueAt != nil
+                && model.services.queues.job(job.id, in: name) == nil
         default: return actual == expected
         }
     }

@@ -33,7 +33,7 @@ extension ModelChecker {
                 && isValidQueryAnswer(answer, sent, step.entries.lowerBound, step)
         case .service(let sent, _) where sent.isQuery:
             // A read that had to wait is answered after the step's entries.
-            let hasWaited = pending.arrivedAt < stepTime.now
+            let hasWaited = pending.arrivedAt < stepTime.now && !step.didInstallSnapshot
             let index = hasWaited ? step.entries.upperBound : step.entries.lowerBound
             return isValidQueryAnswer(answer, sent, index, step)
         case .service(let sent, let numbering):
@@ -83,11 +83,10 @@ extension ModelChecker {
         ServiceModel.covers(query.service) && stepTime.now - pending.arrivedAt < wait - wait / 16
             && stepTime.interruptedAt.map { $0 < pending.arrivedAt } ?? true
             && model.services.lastChange(of: query) <= pending.appliedIndex
-            && model.services.answer(to: query, at: .zero)?.fingerprint == known
+            && model.services.tables.answer(to: query, at: .zero)?.fingerprint == known
     }
 
-    /// Checks the answer to a query. It is accepted unchecked if the key has changed since `index`,
-    /// the earliest entry that it may be based on.
+    /// True if this was the answer after one of the step's entries, from `index` on.
     private mutating func isValidQueryAnswer(
         _ answer: ServiceMessage, _ sent: ServiceMessage, _ index: LogIndex, _ step: Step
     ) -> Bool {
@@ -98,15 +97,21 @@ extension ModelChecker {
             return true
         }
         let stepTime = step.timing
-        // `ChatViews` judges the queries about rooms.
-        guard ServiceModel.covers(sent.service), sent.service != Chat.number,
-            !step.didInstallSnapshot,
-            model.services.lastChange(of: sent) <= index
-        else { return true }
-        let time = model.services.time(of: answer, since: stepTime.stamp) ?? stepTime.stamp
+        // `ChatObserver` judges the queries about rooms.
+        guard ServiceModel.covers(sent.service), sent.service != Chat.number else { return true }
+        func isAnswer(in tables: ServiceTables) -> Bool {
+            let time = tables.time(of: answer, since: stepTime.stamp) ?? stepTime.stamp
+            return time >= stepTime.stamp && time <= stepTime.latest
+                && isSame(answer, as: tables.answer(to: sent, at: time))
+        }
         exercised += 1
-        return time >= stepTime.stamp && time <= stepTime.latest
-            && answer == model.services.answer(to: sent, at: time)
+        if model.services.lastChange(of: sent) <= index {
+            return isAnswer(in: model.services.tables)
+        }
+        // Keeping all tables for a node that is hundreds of entries behind would take too much memory.
+        return (index.rawValue...step.entries.upperBound.rawValue).reversed().contains {
+            tables(at: LogIndex($0)).map(isAnswer) ?? true
+        }
     }
 
     // MARK: Commands
@@ -146,7 +151,8 @@ extension ModelChecker {
         let isBounded = !pending.mayBeRetry && elapsed < stepTime.timeout - stepTime.timeout / 16
         let maxElapsed = isBounded ? (elapsed * 2 + stepTime.timeout) * 17 / 16 : .seconds(1 << 30)
         // The lease may have begun as soon as the request arrived.
-        let isImmediate = isBounded && pending.maxWait == .zero && stepTime.isOpen
+        let isImmediate =
+            isBounded && pending.maxWait == .zero && stepTime.isOpen && !pending.wasDelayed
         let minElapsed = isImmediate ? elapsed - elapsed / 16 : .zero
         switch expected.answer(of: Locks.self) {
         case .granted(var grant)?, .renewed(var grant)?:

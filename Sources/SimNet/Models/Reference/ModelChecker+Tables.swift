@@ -51,7 +51,7 @@ extension ModelChecker {
         try step.require(
             sessions.table.count == model.sessions.count,
             "has sessions \(sessions.table.map(\.key)) instead of \(model.sessions.map(\.id))")
-        var nextExpiry: ClusterTime?
+        var nextExpiry: ClusterTime? = model.closing.isEmpty ? nil : .zero
         for expected in model.sessions {
             let session = sessions.table[expected.id]
             try step.require(

@@ -9,7 +9,8 @@ extension ModelChecker {
     ) throws(Violation) {
         var requested = 0
         for connection in clients.connections {
-            for pending in connection.pendingRequests where !pending.isSuperseded {
+            for pending in connection.pendingRequests
+            where !pending.isSuperseded && !pending.wasDelayed {
                 switch pending.request {
                 case .service(let message, _), .watch(let message, _, _):
                     if ServiceModel.covers(message.service) { requested += 1 }
@@ -49,8 +50,14 @@ extension ModelChecker {
         let held = node.withNode {
             (waits: $0.core.requests.waiting.count, watches: $0.core.watches.count)
         }
+        // A step that has used up its work leaves the answers to a tick that follows at once.
+        let isContinued = node.withNode {
+            $0.configuration.limits.workUnit > NodeLimits.production.workUnit
+                && $0.core.watches.overdue($0.core.now) != nil
+                && $0.deadline ?? .distantFuture <= $0.core.now
+        }
         try step.require(
-            held.watches <= watches,
+            held.watches <= watches || isContinued,
             "keeps \(held.watches) watches, but only \(watches) clients have to wait for a change")
         guard held.waits > 0, model.index == step.entries.upperBound else { return }
         let session = model.sessions.first { $0.node == step.id }?.id
@@ -70,7 +77,7 @@ extension ModelChecker {
         _ node: UnsafePointer<Node>, _ event: NodeEvent
     ) -> Bool {
         // On a closed node, a watch may start late because its authorization needs the leader.
-        if case .tick = event, node.pointee.configuration.access == .open,
+        if case .tick = event, node.pointee.configuration.access == .open, !pending.wasDelayed,
             step.timing.now - pending.startedAt > pending.maxWait + pending.maxWait / 16
         {
             return false
@@ -85,7 +92,8 @@ extension ModelChecker {
     /// queued behind others.
     func checkExpiry(at stamp: ClusterTime, _ step: Step) throws(Violation) {
         func compare(_ end: ClusterTime?, _ what: String) throws(Violation) {
-            guard let end else { return }
+            // Zero stands for the rest of a slice, which has no time of its own.
+            guard let end, end > .zero else { return }
             try step.require(
                 stamp - end <= Self.maxExpiryDelay,
                 "keeps \(what) \((model.stamp - end).milliseconds) ms past its expiry")

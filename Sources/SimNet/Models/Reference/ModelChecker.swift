@@ -24,6 +24,10 @@ package struct ModelChecker: Checker {
         var maxWait = Interval.zero
         /// The request was retried under the same number. Only the newest copy gets the answer.
         var isSuperseded = false
+        /// The node has put it off before admitting it, so its timeout may have begun later.
+        var wasDelayed = false
+        /// An answer has waited for blocks while this request was pending. That has its own timeout.
+        var mayAwaitBlocks = false
     }
 
     struct Connection: Sendable {
@@ -53,10 +57,15 @@ package struct ModelChecker: Checker {
     }
 
     var model: StateModel
+    private(set) var witness: Witness
+    /// The tables before the model's last entry, oldest first and one for each entry.
+    private var pastTables: [ServiceTables] = []
     private(set) var clientViews = PerNode<ClientViews>(ClientViews())
     /// The applied index of each node after its last step.
     private var applied = PerNode<LogIndex>(.zero)
     private var ticks = 0
+    /// Those of the current step.
+    private(set) var marks = MarkSet()
     /// The entry at which all service data was last compared.
     private var servicesComparedAt = (entry: UInt64(0), stamp: ClusterTime.zero)
     var issuedSessions: [SessionID] = []
@@ -75,6 +84,7 @@ package struct ModelChecker: Checker {
         limits: StateLimits, connectionIDs: ConnectionIDMap = ConnectionIDMap(clientCount: 0)
     ) {
         model = StateModel(limits: limits, connectionIDs: connectionIDs)
+        witness = Witness(limits: limits)
     }
 
     // MARK: Events
@@ -114,6 +124,24 @@ package struct ModelChecker: Checker {
         }
     }
 
+    /// Notes the rare paths of a step that let requests take longer. Call it before `stepped`.
+    package mutating func marked(_ id: NodeID, _ event: NodeEvent, _ marks: MarkSet) {
+        self.marks = marks
+        guard marks.delaysRequest || marks.contains(.answerAwaitedBlocks) else { return }
+        let sender: ConnectionID? = if case .request(let sender, _) = event { sender } else { nil }
+        clientViews.update(id) { clients in
+            for (index, connection) in clients.connections.enumerated() {
+                for case (let number, var pending) in connection.pendingRequests.enumerated() {
+                    if marks.contains(.answerAwaitedBlocks) { pending.mayAwaitBlocks = true }
+                    if marks.delaysRequest, sender ?? connection.id == connection.id {
+                        pending.wasDelayed = true
+                    }
+                    clients.connections[index].pendingRequests[number] = pending
+                }
+            }
+        }
+    }
+
     package mutating func crashed(_ id: NodeID) { clientViews[id] = ClientViews() }
 
     /// A node starts with this applied index.
@@ -136,12 +164,7 @@ package struct ModelChecker: Checker {
         var clients = ClientViews()
         clientViews.update(id) { swap(&$0, &clients) }
         defer { clientViews.update(id) { swap(&$0, &clients) } }
-        while model.index < applied {
-            guard let entry = node.pointee.raft.log.entry(at: model.index.next) else {
-                throw Violation(Self.name, "\(id) applied an entry that its log does not hold")
-            }
-            model.apply(entry)
-        }
+        try advance(to: applied, id, node)
         var step = Step(
             id: id, entries: before...applied,
             didInstallSnapshot: node.pointee.raft.log.start.index > before && applied > before,
@@ -177,6 +200,26 @@ package struct ModelChecker: Checker {
             try checkRequestsAreHeld(clients, step, node)
         }
         if clients.mayHaveWaiters { try checkWaiters(&clients, step, node, event) }
+    }
+
+    private mutating func advance(
+        to index: LogIndex, _ id: NodeID, _ node: UnsafePointer<Node>
+    ) throws(Violation) {
+        while model.index < index {
+            guard let entry = node.pointee.raft.log.entry(at: model.index.next) else {
+                throw Violation(Self.name, "\(id) applied an entry that its log does not hold")
+            }
+            if pastTables.count == 512 { pastTables.removeFirst(256) }
+            pastTables.append(model.services.tables)
+            model.apply(entry, &witness)
+        }
+    }
+
+    /// The tables after an entry. Those of at least the last 256 entries are kept.
+    func tables(at index: LogIndex) -> ServiceTables? {
+        let age = Int(model.index.rawValue - index.rawValue)
+        guard age > 0 else { return model.services.tables }
+        return age <= pastTables.count ? pastTables[pastTables.count - age] : nil
     }
 
     /// True for every eighth tick, at which the node is checked for unanswered requests.

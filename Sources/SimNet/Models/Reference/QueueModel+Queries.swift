@@ -40,8 +40,14 @@ extension QueueModel {
             let page = Self.page(of: jobs, limit: max(limit, 1), size: \.nominalBytes).map(\.view)
             return .jobs(page, next: page.count < jobs.count ? page.last?.id : nil, at: now)
         case .settings: return .settings(queue.settings)
-        case .named, .source: return .notFound
-        case .sources: return .sources([], next: nil)
+        case .named(let key):
+            return queue.jobs(named: key).last.map { .job($0.view, at: now) } ?? .notFound
+        case .source(let id):
+            return queue.sources[TextKey(id)].map { .source($0.view) } ?? .notFound
+        case .sources(let after):
+            let sources = queue.sources.filter { $0.key > TextKey(after) }.map(\.value.view)
+            let page = Self.page(of: sources) { _ in 0 }
+            return .sources(page, next: page.count < sources.count ? page.last?.id : nil)
         case .schedule(let id):
             return queue.schedules[TextKey(id)].map { .schedule($0) } ?? .notFound
         case .schedules(let after):
@@ -62,15 +68,23 @@ extension QueueModel {
         }
     }
 
-    /// The memory that all queues and schedules are charged for.
-    var byteCount: Int { queues.values.reduce(scheduleBytes) { $0 + 1_000 + $1.estimatedBytes } }
+    /// The memory that all queues, schedules and sources are charged for.
+    var byteCount: Int { queues.values.reduce(definitionBytes) { $0 + 1_000 + $1.estimatedBytes } }
 
     /// The size that goes into the digest.
-    var nominalByteCount: Int { queues.values.reduce(scheduleBytes) { $0 + 400 + $1.nominalBytes } }
+    var nominalByteCount: Int {
+        queues.values.reduce(definitionBytes) { $0 + 400 + $1.nominalBytes }
+    }
 
-    private var scheduleBytes: Int {
+    private var definitionBytes: Int {
         var bytes = 0
         for (name, queue) in queues {
+            for (id, source) in queue.sources {
+                bytes += 600 + name.text.utf8.count + id.text.utf8.count
+                bytes += source.progress.definition.encoded().count
+                bytes += source.progress.creator.encoded().count
+                for gap in source.gaps.values { bytes += 120 + gap[0].event.roomName.utf8.count }
+            }
             for schedule in queue.schedules.values {
                 bytes += 600 + name.text.utf8.count + schedule.id.utf8.count
                 bytes += schedule.definition.encoded().count + schedule.creator.encoded().count
@@ -113,7 +127,7 @@ extension QueueModel.Queue {
         (view.waiting, view.schedules, view.bytes) = (
             consumers.count, schedules.count, nominalBytes
         )
-        (view.settings, view.totals) = (settings, totals)
+        (view.settings, view.totals, view.sources) = (settings, totals, sources.count)
         view.oldest = max(.zero, now - (oldest ?? now))
         let readySince = jobs.lazy.filter { $0.view.state == .ready }.map(\.readySince).min()
         view.oldestReady = max(.zero, now - (readySince ?? now))
@@ -122,18 +136,22 @@ extension QueueModel.Queue {
 }
 
 extension QueueModel.Job {
-    private var isPlain: Bool { options == JobOptions() && view.origin == nil }
+    private var isPlain: Bool { options == JobOptions() && view.origin == nil && !isIndexed }
+    private var isIndexed: Bool { !view.name.isEmpty || view.at != nil }
 
     fileprivate var nominalBytes: Int { contentBytes + (isPlain ? 300 : 500) }
 
     fileprivate var estimatedBytes: Int {
-        let (content, details) = (contentBytes, isPlain ? 0 : options.group.isEmpty ? 24 : 112)
+        let (content, details) = (
+            contentBytes, isPlain ? 0 : isIndexed ? 200 : options.group.isEmpty ? 24 : 112
+        )
         return content + details + (content > 1_024 ? 160 : 56)
     }
 
     private var contentBytes: Int {
         var bytes = 2 * options.group.utf8.count + (view.origin?.schedule.utf8.count ?? 0)
         bytes += (view.body?.count ?? 0) + (view.progress?.count ?? 0) + (view.result?.count ?? 0)
+        bytes += 3 * view.name.utf8.count
         for failure in view.history {
             for text in [failure.reportedError, failure.worker, failure.trace] {
                 bytes += text?.utf8.count ?? 0

@@ -18,10 +18,18 @@ struct QueueModel: Sendable {
         /// Its place in the line for workers. Nil while it is behind another member of its group.
         var turn: UInt64?
 
+        /// Jobs with the same key run one at a time, as if they had a group of their own.
+        var group: String {
+            options.group.isEmpty && !view.name.isEmpty ? "\0" + view.name : options.group
+        }
+
         var isFinished: Bool { view.state == .dead || view.state == .done }
 
         var details: DeliveryDetails {
-            DeliveryDetails(attempts: view.attempts, options: options, origin: view.origin)
+            var details = DeliveryDetails(
+                attempts: view.attempts, options: options, origin: view.origin)
+            details.name = view.name
+            return details
         }
     }
 
@@ -30,7 +38,7 @@ struct QueueModel: Sendable {
         let number: UInt64
         let subject: Subject
         let commandID: CommandID
-        let expiresAt: ClusterTime
+        var expiresAt: ClusterTime
     }
 
     struct Key: Sendable {
@@ -54,6 +62,7 @@ struct QueueModel: Sendable {
         var keys: [Key] = []
         var holds: [Hold] = []
         var schedules = SortedMap<TextKey, JobSchedule>()
+        var sources = SortedMap<TextKey, Source>()
         var settings = QueueSettings()
         /// The deliveries that count against the rate, each slot as of its last delivery.
         var window: [(last: ClusterTime, count: Int)] = []
@@ -64,7 +73,15 @@ struct QueueModel: Sendable {
 
         var isIdle: Bool {
             jobs.isEmpty && consumers.isEmpty && keys.isEmpty && holds.isEmpty && schedules.isEmpty
-                && settings == QueueSettings()
+                && sources.isEmpty && settings == QueueSettings()
+        }
+
+        /// The number of jobs that count toward a `limit`.
+        var length: Int { jobs.count { $0.view.state != .done } }
+
+        /// The unfinished jobs with this key: one, and a replacement that was sent while it ran.
+        func jobs(named name: String) -> [Job] {
+            name.isEmpty ? [] : jobs.filter { !$0.isFinished && $0.view.name.hasSameBytes(name) }
         }
 
         func index(of id: UInt64) -> Int? { jobs.firstIndex { $0.view.id == id } }
@@ -83,6 +100,13 @@ struct QueueModel: Sendable {
     mutating func apply(
         _ command: QueueCommand, to name: String, by commandID: CommandID, _ entry: inout ModelEntry
     ) -> ExpectedOutcome<QueueAnswer> {
+        if case .putSource(let id, let definition, _, let moderated) = command,
+            let refusal = refusal(
+                ofSource: TextKey(id), in: TextKey(name), rooms: definition.rooms,
+                moderated: moderated, &entry)
+        {
+            return .refused(refusal)
+        }
         let before = if case .schedule = command { self } else { QueueModel?.none }
         let outcome = change(TextKey(name), &entry) { $0.apply(command, by: commandID) }
         if let before, case .schedule(_, _, _, let creator?) = command,
@@ -123,7 +147,7 @@ struct QueueModel: Sendable {
         }
     }
 
-    private mutating func change<Result>(
+    mutating func change<Result>(
         _ name: TextKey, _ entry: inout ModelEntry, _ body: (inout QueueStep) -> Result
     ) -> Result {
         var step = QueueStep(

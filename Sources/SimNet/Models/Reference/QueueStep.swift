@@ -31,29 +31,39 @@ struct QueueStep {
             queue.schedules[TextKey(id)] = nil
             return movesTimers ? .done(.unscheduled) : .refused(.notFound)
         case .runSchedule(let id, let run): return runSchedule(id, run)
-        // The runs that use these have no reference model.
-        case .cancelNamed, .releaseJobs, .putSource, .deleteSource, .runSource:
-            return .refused(.notFound)
+        case .putSource(let id, let definition, let creator, _):
+            return .done(.source(putSource(id, definition, creator)))
+        case .deleteSource(let id, let moderated): return deleteSource(TextKey(id), moderated)
+        case .runSource(let id, let status): return runSource(TextKey(id), status)
+        case .cancelNamed(let name):
+            let jobs = queue.jobs(named: name)
+            for job in jobs.reversed() { cancel(job) }
+            outcome = jobs.first.map { .done(.canceled($0.view.state)) } ?? .refused(.notFound)
+        case .releaseJobs(let time):
+            let due = queue.jobs.indices.compactMap { i in queue.jobs[i].view.at.map { ($0, i) } }
+            for (at, index) in due.sorted(by: <).prefix(entry.limits.queueWorkPerEntry)
+            where at <= time {
+                requeue(index, after: .zero)
+            }
+            outcome = .done(.ran(job: nil))
         case .send(let new): outcome = send(new, origin: nil)
         case .acknowledge(let receipts): outcome = work(command, on: receipts, by: commandID)
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
             .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _):
             outcome = work(command, on: [receipt], by: commandID)
         case .revive:
-            let ids = deadLetters
+            let ids = nextDeadLetters()
             for id in ids { revive(id) }
             outcome = .done(.revived(ids.count))
         case .purgeDead:
-            let ids = deadLetters
+            let ids = nextDeadLetters()
             queue.jobs.removeAll { ids.contains($0.view.id) }
             outcome = .done(.purged(ids.count))
         case .purge: outcome = .done(.purged(purge()))
         case .cancelJob(let id):
             guard let index = queue.index(of: id) else { return .refused(.notFound) }
-            let job = queue.jobs.remove(at: index)
-            hold(job)
-            passTurn(in: job.options.group)
-            notifyWatchers(of: job.canceledView)
+            let job = queue.jobs[index]
+            cancel(job)
             outcome = .done(.canceled(job.view.state))
         case .retryJob(let id):
             guard let index = queue.index(of: id) else { return .refused(.notFound) }
@@ -73,23 +83,40 @@ struct QueueStep {
         if let known = queue.keys.first(where: { $0.text == new.key }) {
             return .done(.sent(known.message, isRepeated: true))
         }
-        let length = queue.jobs.count { $0.view.state != .done }
-        guard length < new.limit else { return .refused(.full(length)) }
+        let namesakes = queue.jobs(named: new.name)
+        if let last = namesakes.last, !new.replaces {
+            return .done(.sent(last.view.id, isRepeated: true))
+        }
+        // A running job is not replaced. The new one runs after it, in its group.
+        let replaced = namesakes.filter { $0.view.state != .active }
+        guard queue.length - replaced.count < new.limit else {
+            return .refused(.full(queue.length))
+        }
+        for job in replaced { cancel(job) }
+        var options = new.options
+        options.group = namesakes.first { $0.view.state == .active }?.options.group ?? options.group
         let id = nextNumber()
         var view = JobView(id: id, state: new.delay > .zero ? .delayed : .ready, sentAt: stamp)
         (view.body, view.attempts, view.priority) = (new.body, new.attempts, new.priority)
-        (view.group, view.origin) = (new.options.group, origin)
-        if new.delay > .zero { view.dueAt = stamp + new.delay }
-        queue.jobs.append(
-            QueueModel.Job(
-                view: view, options: new.options, readySince: stamp, order: id,
-                turn: hasMembers(new.options.group) ? nil : id))
+        (view.group, view.origin, view.name) = (options.group, origin, new.name)
+        if new.delay > .zero { (view.dueAt, view.at) = (stamp + new.delay, new.at) }
+        var job = QueueModel.Job(view: view, options: options, readySince: stamp, order: id)
+        job.turn = hasMembers(job.group) ? nil : id
+        queue.jobs.append(job)
         if !new.key.isEmpty {
             let end = stamp + entry.limits.deduplicationWindow
             queue.keys.append(QueueModel.Key(text: new.key, message: id, expiresAt: end))
         }
         if entry.hasJobs { queue.totals.sent += 1 }
-        return .done(.sent(id, isRepeated: false))
+        guard let previous = replaced.last else { return .done(.sent(id, isRepeated: false)) }
+        return .done(.replaced(id, previous: previous.view.id))
+    }
+
+    private mutating func cancel(_ job: QueueModel.Job) {
+        queue.jobs.removeAll { $0.view.id == job.view.id }
+        hold(job)
+        passTurn(in: job.group)
+        notifyWatchers(of: job.canceledView)
     }
 
     /// Executes a worker's command for all its receipts, or for none.
@@ -133,14 +160,20 @@ struct QueueStep {
     }
 
     /// The dead letters that one command may revive or remove.
-    private var deadLetters: [UInt64] {
+    private mutating func nextDeadLetters() -> [UInt64] {
         let ids = queue.jobs.filter { $0.view.state == .dead }.map(\.view.id)
-        return Array(ids.prefix(entry.limits.queueWorkPerEntry))
+        let count = min(ids.count, entry.limits.queueWorkPerEntry)
+        return Array(ids.prefix(count > 10 && entry.choices.isWorkSpent() ? 10 : count))
     }
 
     private mutating func revive(_ id: UInt64) {
         guard let index = queue.index(of: id) else { return }
-        let group = queue.jobs[index].options.group
+        // Another job may have taken its key.
+        if !queue.jobs(named: queue.jobs[index].view.name).isEmpty {
+            queue.jobs[index].view.name = ""
+        }
+        let group = queue.jobs[index].group
+        queue.jobs[index].turn = id
         if !group.isEmpty {
             let order = nextNumber()
             let turn = hasMembers(group) ? nil : order
@@ -181,19 +214,24 @@ struct QueueStep {
     private mutating func requeue(_ index: Int, after delay: Interval) {
         queue.jobs[index].view.state = delay > .zero ? .delayed : .ready
         queue.jobs[index].view.dueAt = delay > .zero ? stamp + delay : nil
+        queue.jobs[index].view.at = nil
         if entry.hasJobs { queue.jobs[index].readySince = stamp }
     }
 
     mutating func complete(_ id: UInt64) {
         guard let index = queue.index(of: id) else { return }
         var job = queue.jobs[index]
-        let keep = job.options.keep
+        // An entry without work left lets the lookups expire, and keeps the job for them.
+        let watchers = queue.watchers.indices.filter { queue.watchers[$0].subject == id }
+        let defersWatchers = !watchers.isEmpty && entry.choices.isWorkSpent()
+        let keep = max(job.options.keep, defersWatchers ? .milliseconds(1) : .zero)
         (job.view.state, job.view.finishedAt) = (.done, stamp)
         job.view.dueAt = keep > .zero ? stamp + keep : nil
         if keep > .zero { queue.jobs[index] = job } else { queue.jobs.remove(at: index) }
         if entry.hasJobs { queue.totals.completed += 1 }
-        passTurn(in: job.options.group)
-        notifyWatchers(of: job.view)
+        passTurn(in: job.group)
+        guard defersWatchers else { return notifyWatchers(of: job.view) }
+        for watcher in watchers { queue.watchers[watcher].expiresAt = entry.stamp }
     }
 
     private mutating func fail(_ index: Int, _ reason: FailedDelivery.Reason, _ failure: JobFailure)
@@ -221,7 +259,7 @@ struct QueueStep {
         (job.view.state, job.view.dueAt) = (.dead, nil)
         if entry.hasJobs { job.view.finishedAt = stamp }
         queue.jobs[index] = job
-        passTurn(in: job.options.group)
+        passTurn(in: job.group)
         notifyWatchers(of: job.view)
     }
 
@@ -231,14 +269,14 @@ struct QueueStep {
     private func hasMembers(_ group: String) -> Bool {
         !group.isEmpty
             && (queue.holds.contains { $0.group == group }
-                || queue.jobs.contains { !$0.isFinished && $0.options.group == group })
+                || queue.jobs.contains { !$0.isFinished && $0.group == group })
     }
 
     /// Sends the first job of a group to the back of the line, unless it is in the line already.
     private mutating func passTurn(in group: String) {
         guard !group.isEmpty else { return }
         let members = queue.jobs.indices.filter {
-            !queue.jobs[$0].isFinished && queue.jobs[$0].options.group == group
+            !queue.jobs[$0].isFinished && queue.jobs[$0].group == group
         }
         guard let first = members.min(by: { queue.jobs[$0].order < queue.jobs[$1].order }),
             queue.jobs[first].turn == nil, !queue.holds.contains(where: { $0.group == group })
@@ -247,12 +285,12 @@ struct QueueStep {
     }
 
     private mutating func hold(_ job: QueueModel.Job) {
-        guard job.view.state == .active, !job.options.group.isEmpty, let end = job.view.dueAt else {
+        guard job.view.state == .active, !job.group.isEmpty, let end = job.view.dueAt else {
             return
         }
         let receipt = QueueReceipt(message: job.view.id, delivery: job.delivery)
         queue.holds.append(
-            QueueModel.Hold(receipt: receipt, group: job.options.group, expiresAt: end))
+            QueueModel.Hold(receipt: receipt, group: job.group, expiresAt: end))
     }
 
     private mutating func releaseHold(of id: UInt64) {
@@ -325,6 +363,7 @@ struct QueueStep {
             remaining -= 1
             handle(expiry)
             deliver()
+            if entry.choices.isWorkSpent() { remaining = 0 }
         }
     }
 
@@ -363,7 +402,7 @@ extension QueueModel.Job {
 
     fileprivate var canceledView: JobView {
         var view = view
-        (view.state, view.dueAt) = (.canceled, nil)
+        if view.state != .done { (view.state, view.dueAt) = (.canceled, nil) }
         return view
     }
 }

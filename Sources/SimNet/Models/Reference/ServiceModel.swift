@@ -1,41 +1,3 @@
-/// Identifies a command by the session of its client or node and its sequence number.
-struct CommandID: Hashable, Sendable {
-    let session: SessionID
-    let sequence: UInt64
-}
-
-/// The entry that the service models are applying, and the deferred answers that it produces.
-struct ModelEntry: Sendable {
-    var index = LogIndex.zero
-    var stamp = ClusterTime.zero
-    /// The current cluster version.
-    var version = NodeConfiguration.oldestVersion
-    var limits = StateLimits()
-    /// Answers to commands that were waiting.
-    var settled: [(commandID: CommandID, answer: [UInt8])] = []
-
-    /// A number that exceeds those of all earlier entries. A new cluster starts at 1.
-    var fence: UInt64 { index.rawValue }
-    func number(after last: UInt64) -> UInt64 { last + 1 }
-
-    mutating func settle<S: Service>(_ commandID: CommandID?, _: S.Type, _ answer: S.Answer) {
-        guard let commandID else { return }
-        settled.append((commandID, answer.encoded()))
-    }
-}
-
-/// The expected outcome of a command.
-enum ExpectedOutcome<Answer: Sendable>: Sendable {
-    case done(Answer)
-    /// The answer reports that the command had no effect.
-    case refused(Answer)
-    /// The answer is deferred.
-    case waiting
-    /// The client would wait for itself. The payload is the wait-for graph, which may have several
-    /// cycles; the answer names one of them.
-    case deadlock([String: Set<String>])
-}
-
 /// The reference model of locks, queues, the cache, registers and batches. It computes the expected
 /// answer to each command in the log.
 struct ServiceModel: Sendable {
@@ -50,8 +12,10 @@ struct ServiceModel: Sendable {
     /// The answers to batches with an idempotency key.
     private(set) var keyedBatches = SortedMap<TextKey, KeyedBatch>()
     /// The answers since the last comparison.
-    var answers:
-        [(commandID: CommandID, command: ServiceMessage, expected: ExpectedOutcome<[UInt8]>)] = []
+    var answers: [ExpectedAnswer] = []
+    /// The operations and results so far of the bulks that a later entry may continue.
+    private(set) var unfinishedBulks: [CommandID: (items: [Bulk.Item], results: [Bulk.Item])] = [:]
+    private var revocations = RevocationModel()
     /// The commands that are waiting for a lock or a message.
     private(set) var waiting: [(commandID: CommandID, command: ServiceMessage)] = []
     /// The answers to commands that had to wait, for as long as the state keeps them.
@@ -61,6 +25,10 @@ struct ServiceModel: Sendable {
     var canceled: [CommandID] = []
     /// The entry that is being applied.
     private var entry = ModelEntry()
+    var choices: EntryChoices {
+        get { entry.choices }
+        set { entry.choices = newValue }
+    }
     /// The last entry that changed each key, by service and key.
     private var changes: [ChangedKey: LogIndex] = [:]
 
@@ -97,15 +65,18 @@ struct ServiceModel: Sendable {
     }
 
     /// Finishes an entry by recording the answers that it produced for waiting commands.
-    mutating func finish() {
-        for (commandID, answer) in entry.settled {
+    /// Those of `closing` sessions get none, and a later entry revokes what they were granted.
+    mutating func finish(closing: [SessionID] = []) {
+        for (commandID, answer) in entry.settled where !closing.contains(commandID.session) {
             guard let index = waiting.firstIndex(where: { $0.commandID == commandID }) else {
                 continue
             }
             let command = waiting.remove(at: index).command
             recordChange(command.service, command.key)
-            answers.append((commandID, command, .done(answer)))
-            lateAnswers.keep(answer, to: commandID, key: command.key, entry)
+            expect(.done(answer), of: command, commandID)
+            // The stored answer has another size if its jobs are sealed.
+            let stored = entry.choices.outcome(of: commandID)?.answer ?? answer
+            lateAnswers.keep(stored, to: commandID, key: command.key, entry)
         }
         lateAnswers.expire(at: entry.stamp)
         for id in images.hide(at: entry.stamp, unless: { [rooms] in rooms.find($0) != nil }) {
@@ -115,19 +86,43 @@ struct ServiceModel: Sendable {
 
     /// Executes a command that is not a duplicate.
     mutating func apply(_ command: ServiceMessage, by commandID: CommandID, caller: String? = nil) {
+        if let change = command.command(to: Revocations.self) {
+            revocations.apply(change, to: TextKey(command.key))
+        }
         guard Self.covers(command.service) else { return }
         images.caller = caller
-        let expected =
-            command.bulk.map { apply($0, commandID, caller) } ?? perform(command, commandID, caller)
-        answers.append((commandID, command, expected))
+        if let bulk = command.bulk { return apply(bulk, commandID, caller) }
+        let expected = perform(command, commandID, caller)
+        expect(expected, of: command, commandID)
         executed.append(command)
         if case .waiting = expected { waiting.append((commandID, command)) }
+    }
+
+    private mutating func expect(
+        _ expected: ExpectedOutcome<[UInt8]>, of command: ServiceMessage, _ commandID: CommandID,
+        isPartial: Bool = false
+    ) {
+        answers.append(
+            ExpectedAnswer(
+                index: entry.index, commandID: commandID, command: command, expected: expected,
+                isPartial: isPartial))
+    }
+
+    /// Passes on the events of a command, or of a whole batch.
+    mutating func runSources() {
+        guard !rooms.reported.isEmpty else { return }
+        for event in exchange(&rooms.reported, with: []) {
+            for queue in queues.react(to: event, revocations, &entry) {
+                recordChange(Queues.number, queue.text)
+            }
+        }
     }
 
     /// Executes a single command or a batch.
     private mutating func perform(
         _ command: ServiceMessage, _ commandID: CommandID, _ caller: String?
     ) -> ExpectedOutcome<[UInt8]> {
+        defer { runSources() }
         let batch = command.batch
         for command in batch?.commands ?? [command] { recordChange(command.service, command.key) }
         return batch.map { apply($0, commandID, caller) } ?? execute(command, commandID)
@@ -135,18 +130,28 @@ struct ServiceModel: Sendable {
 
     /// Executes the operations one by one. What one with an idempotency key is granted belongs to no
     /// command, so it is never revoked.
-    private mutating func apply(_ bulk: Bulk, _ commandID: CommandID, _ caller: String?)
-        -> ExpectedOutcome<[UInt8]>
-    {
+    ///
+    /// An entry may stop after any operation. The next entry with this bulk continues there.
+    private mutating func apply(_ bulk: Bulk, _ commandID: CommandID, _ caller: String?) {
         let nobody = CommandID(session: SessionID(0), sequence: 0)
-        let results = bulk.items.map { item -> Bulk.Item in
+        var (items, results) = unfinishedBulks[commandID] ?? ([], [])
+        let rest = bulk.items.dropFirst(items.count)
+        let slice = bulk.items.prefix(choices.resultCount(of: bulk, commandID)).dropFirst(
+            items.count)
+        let command = ServiceMessage(Bulk(items + rest))
+        items += slice
+        executed += slice.compactMap(\.message)
+        results += slice.map { item -> Bulk.Item in
             guard let command = item.message else { return item }
             switch perform(command, command.batch?.key == nil ? commandID : nobody, caller) {
             case .done(let answer), .refused(let answer): return .message(command.answer(answer))
             case .waiting, .deadlock: return .refused(.invalidRequest)
             }
         }
-        return .done(BulkAnswer.results(Bulk(results)).encoded())
+        let isPartial = slice.count < rest.count
+        unfinishedBulks[commandID] = isPartial ? (items, results) : nil
+        let answer = BulkAnswer.results(Bulk(results)).encoded()
+        expect(.done(answer), of: command, commandID, isPartial: isPartial)
     }
 
     private mutating func recordChange(_ service: UInt8, _ key: String) {
@@ -161,6 +166,10 @@ struct ServiceModel: Sendable {
             return locks.apply(change, to: command.key, by: commandID, &entry).encoded
         }
         if let change = command.command(to: Queues.self) {
+            defer {
+                if case .putSource = change { rooms.isFollowed = queues.hasSources }
+                if case .deleteSource = change { rooms.isFollowed = queues.hasSources }
+            }
             return queues.apply(change, to: command.key, by: commandID, &entry).encoded
         }
         if let change = command.command(to: Images.self) {
@@ -271,7 +280,7 @@ struct ServiceModel: Sendable {
         if let key = batch.key, earlier.isEmpty, !hasRoom(for: key, isScoped: caller != nil) {
             return .done(BatchAnswer.tooManyKeys.encoded())
         }
-        let before = self
+        var before = self
         var answers: [ServiceMessage] = []
         for (index, command) in batch.commands.enumerated() {
             let answer: [UInt8]
@@ -284,7 +293,10 @@ struct ServiceModel: Sendable {
                 preconditionFailure("a node takes no batch of which a part waits")
             }
             // A single command acts as it does outside a batch: a stale receipt may release a group.
-            if batch.commands.count > 1 { self = before }
+            if batch.commands.count > 1 {
+                before.choices = choices
+                self = before
+            }
             return .done(BatchAnswer.stopped(at: index, command.answer(answer)).encoded())
         }
         let answer = BatchAnswer.done(answers)
@@ -329,6 +341,9 @@ struct ServiceModel: Sendable {
         waiting.removeAll { $0.commandID == commandID }
         lateAnswers.remove { $0 == commandID }
         canceled.append(commandID)
+        if unfinishedBulks.removeValue(forKey: commandID) != nil {
+            answers.removeAll { $0.commandID == commandID }
+        }
         if service == Locks.number { locks.cancel(commandID, of: key, &entry) }
         if service == Queues.number { queues.cancel(commandID, of: key, &entry) }
         recordChange(service, key)
@@ -336,17 +351,24 @@ struct ServiceModel: Sendable {
 
     /// Ends a session by canceling its waiting commands. Locks and messages that it holds remain
     /// until their leases expire.
-    mutating func endSession(_ session: SessionID) {
+    /// Returns false if some still wait.
+    @discardableResult
+    mutating func endSession(_ session: SessionID, isSliced: Bool = false) -> Bool {
+        withdrawWaits(of: session, isSliced: isSliced)
+        guard !isWaiting(session) else { return false }
         lateAnswers.remove { $0.session == session }
-        withdrawWaits(of: session)
+        return true
     }
 
-    /// Cancels the waiting commands of a session.
-    mutating func withdrawWaits(of session: SessionID) {
+    /// Cancels the waiting commands of a session, oldest first. A slice may be shorter than its
+    /// limit if it has passed a lock or a job on.
+    mutating func withdrawWaits(of session: SessionID, isSliced: Bool = true) {
         let canceled = waiting.filter { $0.commandID.session == session }
             .sorted { $0.commandID.sequence < $1.commandID.sequence }
-        waiting.removeAll { $0.commandID.session == session }
-        for (commandID, command) in canceled {
+        let isSliced = isSliced && entry.version >= 14
+        let settledCount = entry.settled.count
+        for (commandID, command) in canceled.prefix(isSliced ? entry.limits.itemsPerSlice : .max) {
+            if isSliced, entry.settled.count > settledCount, entry.choices.guess(false) { break }
             // The wait may have begun since the last comparison.
             answers.removeAll { $0.commandID == commandID }
             cancel(commandID, of: command.service, command.key)
@@ -395,28 +417,6 @@ struct ServiceModel: Sendable {
         return max(lastExpiry, changes[name] ?? .zero)
     }
 
-    /// The cluster time at which a query was answered, if the answer reveals it. It is known to be
-    /// no earlier than `stamp`.
-    func time(of answer: ServiceMessage, since stamp: ClusterTime) -> ClusterTime? {
-        if case .list(_, _, let time)? = answer.answer(of: Cache.self) { return time }
-        if let told = answer.answer(of: Images.self) {
-            return images.time(of: told, about: answer.key, since: stamp)
-        }
-        switch answer.answer(of: Locks.self) {
-        case .state(let view)?:
-            return locks.time(of: [NamedLock(name: answer.key, view: view)], since: stamp)
-        case .list(let list, _)?: return locks.time(of: list, since: stamp)
-        default: break
-        }
-        switch answer.answer(of: Queues.self) {
-        case .job(_, let time)?, .jobs(_, _, let time)?: return time
-        case .state(let view)?: return queues.time(of: answer.key, view)
-        case .list(let list, _)?:
-            return list.lazy.compactMap { queues.time(of: $0.name, $0.view) }.first
-        default: return nil
-        }
-    }
-
     /// The locks and messages that were granted and not renewed since, each with the command that
     /// obtained it.
     var unrenewedGrants: [(commandID: CommandID, what: String)] {
@@ -437,66 +437,15 @@ struct ServiceModel: Sendable {
         return unrenewedGrants
     }
 
-    /// The current answer to a query. Nil for services that are not modeled.
-    func answer(to request: ServiceMessage, at now: ClusterTime) -> ServiceMessage? {
-        switch request.service {
-        case Locks.number:
-            guard let query = try? LockQuery(decoding: request.body) else { return nil }
-            return request.answer(locks.answer(query, of: request.key, at: now).encoded())
-        case Queues.number:
-            guard let query = try? QueueQuery(decoding: request.body) else { return nil }
-            return request.answer(queues.answer(query, of: request.key, at: now).encoded())
-        case Images.number:
-            guard let query = try? ImageLookup(decoding: request.body) else { return nil }
-            return request.answer(images.answer(query, of: TextKey(request.key), at: now).encoded())
-        case Cache.number where request.isListQuery:
-            let keys = cache.filter { $0.key >= TextKey(request.key) }
-                .map { CachedKey($0.key.text, $0.value) }
-            let page = Array(keys.prefix(entry.limits.cacheKeysPerPage))
-            let next = keys.dropFirst(page.count).first?.key
-            return request.answer(CacheAnswer.list(page, next: next, at: now).encoded())
-        case Cache.number where request.body == CacheQuery.invalidation.encoded():
-            return request.answer(CacheAnswer.current.encoded())
-        case Cache.number:
-            guard case .value? = try? CacheQuery(decoding: request.body) else { return nil }
-            let value = cache[TextKey(request.key)].map { CacheAnswer.value($0) }
-            return request.answer((value ?? .absent).encoded())
-        case Registers.number:
-            let value = registers[TextKey(request.key)] ?? RegisterValue()
-            return request.answer(RegisterAnswer.value(value).encoded())
-        default: return nil
-        }
-    }
-}
-
-extension ExpectedOutcome where Answer: Wire {
-    fileprivate var encoded: ExpectedOutcome<[UInt8]> {
-        switch self {
-        case .done(let answer): .done(answer.encoded())
-        case .refused(let answer): .refused(answer.encoded())
-        case .waiting: .waiting
-        case .deadlock(let waitsFor): .deadlock(waitsFor)
-        }
-    }
-}
-
-extension ServiceMessage {
-    /// An answer to this request with the given body.
-    func answer(_ body: [UInt8]) -> ServiceMessage {
-        var answer = self
-        answer.isAnswer = true
-        answer.body = body
-        return answer
+    var tables: ServiceTables {
+        ServiceTables(
+            locks: locks, queues: queues, images: images, cache: cache, registers: registers)
     }
 
-    /// True for a query that lists all keys.
-    var isListQuery: Bool {
-        switch service {
-        case Locks.number: (try? LockQuery(decoding: body)) == .list
-        case Queues.number: (try? QueueQuery(decoding: body)) == .list
-        case Images.number: (try? ImageQuery(decoding: body)) != .state
-        case Cache.number: (try? CacheQuery(decoding: body)) == .list
-        default: false
-        }
+    /// Those of `answers` that no later one has replaced, as the end of a wait or a bulk does.
+    var latestAnswers: [ExpectedAnswer] {
+        var seen = Set<CommandID>()
+        guard answers.count > 1 else { return answers }
+        return answers.reversed().filter { seen.insert($0.commandID).inserted }.reversed()
     }
 }

@@ -42,9 +42,9 @@ extension StateModel {
         case .expireSessions where command.sequence == 0: return true
         default: break
         }
-        guard command.sequence >= floor, !sessions[position].executed.contains(command.sequence)
-        else {
-            return false
+        guard command.sequence >= floor else { return false }
+        guard !sessions[position].executed.contains(command.sequence) else {
+            return services.unfinishedBulks[command.id] != nil
         }
         sessions[position].executed.append(command.sequence)
         while sessions[position].executed.count > max(1, limits.outcomesPerSession) {
@@ -111,24 +111,30 @@ extension StateModel {
 
     mutating func expireSessions(_ at: WallTime) {
         services.expire()
+        if !closing.isEmpty { release(closing.removeFirst(), at) }
+        // Node sessions expire before client sessions, each in order of last activity.
+        func order(_ session: OpenSession) -> (Int, ClusterTime, UInt64) {
+            (session.node == nil ? 1 : 0, session.lastActive, session.id.rawValue)
+        }
+        let idle = sessions.indices.filter {
+            let life = sessions[$0].node == nil ? limits.clientSessionLife : limits.nodeSessionLife
+            return stamp - sessions[$0].lastActive >= life
+        }
         var expired: [OpenSession] = []
-        for position in sessions.indices {
+        var budget = version >= 14 ? limits.itemsPerSlice : .max
+        for position in idle.sorted(by: { order(sessions[$0]) < order(sessions[$1]) })
+        where budget > 0 {
             let session = sessions[position]
-            let lifetime = session.node == nil ? limits.clientSessionLife : limits.nodeSessionLife
-            guard stamp - session.lastActive >= lifetime else { continue }
             // Since version 5, a client keeps its session for as long as it is waiting for a
             // service.
             if version >= Members.since, session.node == nil, services.isWaiting(session.id) {
                 sessions[position].lastActive = stamp
             } else {
+                if session.node == nil { budget -= 1 + session.executed.count / 32 }
                 expired.append(session)
             }
         }
-        // Node sessions expire before client sessions, each in order of last activity.
-        func order(_ session: OpenSession) -> (Int, ClusterTime, UInt64) {
-            (session.node == nil ? 1 : 0, session.lastActive, session.id.rawValue)
-        }
-        for session in expired.sorted(by: { order($0) < order($1) }) {
+        for session in expired {
             guard let position = sessions.firstIndex(where: { $0.id == session.id }) else {
                 continue
             }
@@ -139,8 +145,14 @@ extension StateModel {
 
     private mutating func endSession(_ position: Int, _ at: WallTime) {
         let session = sessions.remove(at: position)
-        services.endSession(session.id)
-        if session.node != nil { rooms.endNodeSession(session.id, at) }
+        if session.node == nil { services.endSession(session.id) } else { release(session.id, at) }
+    }
+
+    /// Ends a slice of the waits and of the memberships of a node's session.
+    private mutating func release(_ session: SessionID, _ at: WallTime) {
+        let hasNoWaits = services.endSession(session, isSliced: true)
+        let hasNoSeats = rooms.endNodeSession(session, at)
+        if !hasNoWaits || !hasNoSeats { closing.append(session) }
     }
 
     private mutating func recordLiveNodes() {

@@ -10,6 +10,8 @@ struct StateModel: Sendable {
     var members: [Member] = []
     /// The open sessions, oldest first.
     var sessions: [OpenSession] = []
+    /// The ended node sessions that still have waits or memberships. Each expiry ends a slice of them.
+    var closing: [SessionID] = []
     /// The model of all services.
     var services: ServiceModel
     /// The current cluster version.
@@ -30,16 +32,23 @@ struct StateModel: Sendable {
 
     // MARK: Entries
 
-    mutating func apply(_ entry: Entry) {
+    mutating func apply(_ entry: Entry, _ commands: [Command], _ choices: EntryChoices) {
         index = entry.index
         stamp = max(stamp, entry.stamp)
         services.begin(index, stamp, version: version)
-        defer { services.finish() }
+        services.choices = choices
+        defer { services.finish(closing: closing) }
         rooms.begin(index, stamp, version: version)
         defer { rooms.finish() }
         switch entry.kind {
         case .command:
-            for command in Command.all(in: entry.payload) {
+            for (position, command) in commands.enumerated() {
+                // Other commands keep their order, even in an entry that has no work left.
+                if position > 0, case .service(let batch) = command.operation, batch.service == 0,
+                    choices.postpones(command.id)
+                {
+                    continue
+                }
                 if admit(command) { execute(command) }
             }
         case .membership:
@@ -65,10 +74,9 @@ struct StateModel: Sendable {
             if message.key.isEmpty, let chat = message.command(to: Chat.self) {
                 let node = sessions.last { $0.id == command.session }?.node
                 rooms.execute(chat, of: command, node: node)
+                services.runSources()
             } else {
-                services.apply(
-                    message, by: CommandID(session: command.session, sequence: command.sequence),
-                    caller: command.caller)
+                services.apply(message, by: command.id, caller: command.caller)
             }
         case .cancel(let sequence, let service, let key):
             refuse(sequence, of: command.session)

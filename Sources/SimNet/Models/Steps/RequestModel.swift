@@ -109,6 +109,12 @@ struct RequestModel: StepModel {
                 ?? (number - oldest < window)
             let canPropose = conditions.hasLeader && step.session != nil && isAllowed
             let isPrompt = !tracked.isNumbered || step.isPeriodic && !step.didApply
+            // An entry that has no work left sends a batch, or the rest of a bulk, back to its node.
+            if command.proposedAt != tracked.attemptedAt, step.didApply,
+                step.hasApplied(batchOrBulk: number, command)
+            {
+                tracked.attemptedAt = nil
+            }
             try checkAttempt(
                 &tracked, command.proposedAt, isPossible: canPropose && isPrompt, step, conditions)
             if !tracked.isNumbered, tracked.attemptedAt == step.now {
@@ -333,6 +339,17 @@ extension PendingCommand {
 }
 
 extension NodeStep {
+    fileprivate func hasApplied(batchOrBulk number: UInt64, _ pending: PendingCommand) -> Bool {
+        guard case .service(let message) = pending.operation,
+            [0, Bulk.service].contains(message.service)
+        else { return false }
+        return appliedEntries.filter { $0.kind == .command }.flatMap { Command.all(in: $0.payload) }
+            .contains {
+                $0.session == pending.numbering?.session ?? session
+                    && $0.sequence == pending.numbering?.sequence ?? number
+            }
+    }
+
     /// True if the step has installed a snapshot or applied a repeated opening of the session.
     fileprivate var mayRetryAll: Bool {
         guard node.pointee.core.requests.count > 0 else { return false }

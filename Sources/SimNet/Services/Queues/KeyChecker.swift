@@ -69,7 +69,8 @@ struct KeyChecker: QueueHistoryChecker {
                 let (id, key) = (delivery.receipt.message, delivery.details?.name ?? "")
                 try found(id, key, request, now)
                 endJobs(of: key, at: now) { other, _ in other < id }
-                // A canceled job holds back only its own group.
+                // A canceled job holds back only its own group, and clients cannot tell in which
+                // order a cancellation took effect. `ModelChecker` judges the other overlaps.
                 let group = [key, delivery.details?.options.group ?? ""]
                 let overlap = leases.add(
                     delivery, as: group, options, requestedAt: request.at, by: client, at: now)

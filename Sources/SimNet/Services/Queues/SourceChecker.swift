@@ -106,15 +106,20 @@ struct SourceChecker: QueueHistoryChecker {
         try Self.require(
             source.jobs == jobs.count && (source.gaps > 0 || source.skipped == skipped),
             "\(source) has sent \(jobs.count) jobs, with gaps for \(skipped) events")
-        guard source.gaps == 0 else { return }
+        for (id, _) in state.rooms.table where rooms[id] == nil { rooms[id] = Position() }
+        // Each gap job that the source still owes excuses one room.
+        var owed = source.gaps
         for (id, position) in rooms {
-            try Self.require(
-                position.isDeleted == (state.room(id) == nil),
-                "room \(id) is \(position.isDeleted ? "not " : "")deleted, although its last job is "
-                    + "\(position.jobs.last as Any)")
-        }
-        for (id, room) in state.rooms.table {
-            try check(room.history, of: id, rooms[id] ?? Position())
+            do throws(Violation) {
+                try Self.require(
+                    position.isDeleted == (state.room(id) == nil),
+                    "room \(id) is \(position.isDeleted ? "not " : "")deleted, although its last job is "
+                        + "\(position.jobs.last as Any)")
+                if let room = state.room(id) { try check(room.history, of: id, position) }
+            } catch {
+                guard owed > 0 else { throw error }
+                owed -= 1
+            }
         }
     }
 

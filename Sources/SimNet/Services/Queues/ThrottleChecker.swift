@@ -1,4 +1,7 @@
 /// A paused queue delivers nothing, and a queue with a rate limit no more than that in any period.
+///
+/// It judges only while clients know the settings. `ModelChecker` reads them from the log, and judges
+/// every delivery.
 struct ThrottleChecker: QueueHistoryChecker {
     static let name = "throttle"
     /// How many answers to receive requests were checked.

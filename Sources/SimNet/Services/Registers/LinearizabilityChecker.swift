@@ -57,6 +57,7 @@ struct LinearizabilityChecker: ServiceChecker {
             switch search.run() {
             case .linearizable:
                 for operation in history.operations where operation.result != nil { exercised += 1 }
+            // The search is exponential. `ModelChecker` has still compared each answer with the log.
             case .undecided: undecided += 1
             case .notLinearizable(let reason):
                 throw Violation(Self.name, "register \(history.key): \(reason)")

@@ -266,9 +266,9 @@ public struct Clusters: Sendable {
         nextCheck = now + Interval.milliseconds(50).nanoseconds
         let cores = worlds.map(\.convergedCore)
         let isServed = cores.allSatisfy { $0 != nil }
-        // A cluster that has missed calls of a full outbox may keep guests or mirrors.
+        // A cluster that has missed calls of a full outbox may keep guests or mirrors of their rooms.
         let disagreement =
-            worlds.contains(where: \.checkers.hasDroppedCalls) ? nil : checkers.disagreement
+            checkers.disagreement(except: worlds.flatMap(\.checkers.roomsWithDroppedCalls))
         guard isServed, disagreement == nil else {
             let options = worlds[0].options
             let bound = options.duration - options.settling + options.livenessBound

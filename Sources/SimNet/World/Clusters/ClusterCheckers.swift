@@ -152,7 +152,7 @@ public struct ClusterCheckers: Sendable {
     // MARK: End of the run
 
     /// Why the clusters do not agree on their rooms yet; nil if they do.
-    package var disagreement: String? {
+    package func disagreement(except ignored: [UniqueID] = []) -> String? {
         for (index, state) in states.enumerated() {
             let name = clusters[index]
             if let (room, _) = state.rooms.deletions.first {
@@ -164,7 +164,7 @@ public struct ClusterCheckers: Sendable {
                     return "\(name) has not sent \(peer) outbox item \(number): \(item)"
                 }
             }
-            for (id, room) in state.rooms.table {
+            for (id, room) in state.rooms.table where !ignored.contains(id) {
                 let problem =
                     room.host == nil ? hostDisagreement(index, room) : disagreement(index, room)
                 if let problem { return "room \(id) in \(name): \(problem)" }

@@ -1,0 +1,76 @@
+// The replies to joins and lists, as in docs/WebSocket.md.
+extension ChatStep {
+    struct RoomPage {
+        var rooms: [RoomSummary]
+        var total: Int
+        /// Nil if no rooms follow.
+        var end: ChatViews.PageEnd?
+    }
+
+    /// The answer to a join or a watch, as in "Rejoin without gaps" of docs/WebSocket.md.
+    func joinReply(to request: ChatRequest, at index: LogIndex) -> JoinReply? {
+        guard let room = request.room.flatMap({ model.room($0, at: index) }) else {
+            return nil
+        }
+        var (start, revision) = (DeliveryStart(), UInt64?.none)
+        switch request {
+        case .joinRoom(_, _, let since, let limit):
+            start = DeliveryStart(since: since, limit: limit)
+        case .joinWithUpdates(_, _, let requested), .watchRoom(_, _, let requested):
+            start = requested
+            // A revision of another epoch is beyond all of this one.
+            revision = min(requested.revision?.inFirstEpoch ?? .max, room.revision)
+        default: return nil
+        }
+        let (since, limit) = (start.since?.inFirstEpoch, start.limit)
+        let last = max(room.history.last, room.hostLast)
+        let firstMissed = min(since ?? 0, last) + 1
+        let firstWanted = max(firstMissed, last + 1 - min(limit ?? last, last))
+        let from = max(firstWanted, room.history.first)
+        var reply = JoinReply(
+            room: summary(room, at: index), members: room.members.map(\.text),
+            historyFrom: from, historyComplete: from == (since == nil ? firstWanted : firstMissed))
+        reply.revision = revision
+        return reply
+    }
+
+    func list(
+        _ query: RoomQuery, after start: ChatViews.PageEnd, _ foreign: [HostedRoom],
+        _ token: Access?,
+        at index: LogIndex
+    ) -> RoomPage {
+        func isWanted(_ name: String) -> Bool {
+            guard query.name?.hasSameBytes(name) ?? true else { return false }
+            return node.pointee.configuration.access != .closed
+                || token?.allows(Permission("room", name, isWrite: false))
+                    == true
+        }
+        let hosted = model.rooms(at: index).filter {
+            $0.host == nil && query.name?.hasSameBytes($0.creation.name) != false
+                && isListed($0, as: query.user, token)
+        }
+        let others = query.isGlobal ? foreign.filter { isWanted($0.name) } : []
+        var rest: [(summary: RoomSummary, created: LogIndex?)] = []
+        for room in hosted where room.createdIndex > start.created {
+            let summary = summary(room, for: query.user ?? token?.user, at: index)
+            guard query.isGlobal || query.name != nil || summary.admin == .node(id) else {
+                continue
+            }
+            rest.append((summary, room.createdIndex))
+        }
+        for room in others.sorted(by: { $0.id < $1.id }) where room.id > start.foreign {
+            let summary = RoomSummary(
+                id: room.id, name: room.name, description: room.description, creator: room.creator,
+                memberCount: room.memberCount, admin: .cluster(room.host), address: room.address)
+            rest.append((summary, nil))
+        }
+        let listed = rest.prefix(Int(clamping: query.limit ?? .max))
+        var end = start
+        for (summary, created) in listed {
+            if let created { end.created = created } else { end.foreign = summary.id }
+        }
+        return RoomPage(
+            rooms: listed.map(\.summary), total: hosted.count + others.count,
+            end: listed.count < rest.count ? end : nil)
+    }
+}

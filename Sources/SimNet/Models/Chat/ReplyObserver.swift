@@ -1,0 +1,158 @@
+/// The pages, lists, confirmations and messages that chat clients get are those of the model, and a
+/// member misses no event of its room. It does not matter how long a node takes to answer.
+struct ReplyObserver: Sendable {
+    private struct Client: Sendable {
+        /// Its reads and joins since it last had an answer to all of them. A reply does not name its
+        /// request, so it must fit one of these.
+        var requests: [ChatRequest] = []
+        var answerCount = 0
+        /// The rooms that it has joined, unless it has ever asked to leave them.
+        var joined: [UniqueID] = []
+        var left: [UniqueID] = []
+    }
+
+    private var clients = PerConnection(Client())
+    /// Where the page of each cursor ended. Cursors are valid at every node.
+    var cursors: [String: ChatViews.PageEnd] = [:]
+
+    mutating func restarted(_ id: NodeID) { clients.removeAll(of: id) }
+
+    mutating func check(
+        _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect],
+        token: (ConnectionID) -> Access?
+    ) throws(Violation) {
+        if case .disconnected(let id) = event { clients.remove(step.id, id) }
+        if case .request(let id, .chat(let request)) = event { record(request, from: id, step) }
+        if step.before != step.after, step.snapshot == nil { try requireEvents(in: effects, step) }
+        for position in effects.indices {
+            switch effects[position] {
+            case .reply(let id, .chat(let reply)): try check(reply, to: [id], step, token)
+            case .deliver(let ids, .chat(let reply)): try check(reply, to: ids, step, token)
+            case .close(let id, _): clients.remove(step.id, id)
+            default: break
+            }
+        }
+    }
+
+    private mutating func record(_ request: ChatRequest, from id: ConnectionID, _ step: ChatStep) {
+        clients.update(step.id, id) {
+            switch request {
+            case .getHistory, .watchRoom, .joinRoom, .joinWithUpdates: $0.requests.append(request)
+            case .leaveRoom(let room, _):
+                $0.joined.removeAll { $0 == room }
+                $0.left.append(room)
+            default: if request.roomQuery != nil { $0.requests.append(request) }
+            }
+        }
+    }
+
+    private mutating func check(
+        _ reply: ChatReply, to ids: [ConnectionID], _ step: ChatStep,
+        _ token: (ConnectionID) -> Access?
+    ) throws(Violation) {
+        func isOutcome(_ answer: RoomAnswer) -> Bool {
+            step.executions(after: step.before).contains {
+                step.model.executions[$0].outcome == .success(.room(answer))
+            }
+        }
+        var isTrue = true
+        switch reply {
+        case .newMessage(let room, let message), .messageChanged(let room, let message):
+            let record = step.model.number(of: room).map { step.model.records[$0] }
+            isTrue =
+                record?.events(in: step.entries).contains { $0.notification == reply } == true
+                || record?.changes(in: step.entries)
+                    .contains { record?.message(message.sequence, at: $0) == message } == true
+        case .changeDone(_, let receipt): isTrue = isOutcome(.changed(receipt))
+        case .readPosition(_, let position): isTrue = isOutcome(.readPosition(position))
+        case .history, .joined, .watching, .roomsList, .roomsPage, .globalRoomsList:
+            for id in ids { try checkAnswer(reply, to: id, token(id), step) }
+        default: break
+        }
+        try step.require(isTrue, "tells \(ids) \(reply), which contradicts the model")
+    }
+
+    private mutating func checkAnswer(
+        _ reply: ChatReply, to id: ConnectionID, _ token: Access?, _ step: ChatStep
+    ) throws(Violation) {
+        let requests = clients[step.id, id].requests
+        let isTrue = requests.reversed().contains {
+            $0.isAnswered(by: .chat(reply)) && isAnswer(reply, to: $0, token, step)
+        }
+        try step.require(isTrue, "\(reply) contradicts the model; requests: \(requests.suffix(4))")
+        clients.update(step.id, id) {
+            $0.answerCount += 1
+            if $0.answerCount == requests.count { ($0.requests, $0.answerCount) = ([], 0) }
+            if case .joined(let join) = reply, !$0.left.contains(join.room.id) {
+                $0.joined.append(join.room.id)
+            }
+        }
+    }
+
+    private mutating func isAnswer(
+        _ reply: ChatReply, to request: ChatRequest, _ token: Access?, _ step: ChatStep
+    ) -> Bool {
+        switch (reply, request) {
+        case (.history(_, let page), .getHistory(let room, let user, let range)):
+            step.failure(in: room, as: user, token, at: step.after) == nil
+                && page == step.page(range, of: room)
+        case (.joined(let join), _), (.watching(let join), _):
+            (step.before.rawValue...step.after.rawValue).reversed().contains {
+                join == step.joinReply(to: request, at: LogIndex($0))
+            }
+        case (.roomsList(let rooms), _): isList(rooms, next: nil, request, token, step)
+        case (.roomsPage(let rooms, let next), _): isList(rooms, next: next, request, token, step)
+        case (.globalRoomsList(let rooms, let reach), _):
+            isList(rooms, next: reach.next, request, token, step)
+        default: false
+        }
+    }
+
+    /// Judges this cluster's rooms, which come first. The log does not say what other clusters list.
+    private mutating func isList(
+        _ rooms: [RoomSummary], next: String?, _ request: ChatRequest, _ token: Access?,
+        _ step: ChatStep
+    ) -> Bool {
+        guard let query = request.roomQuery else { return false }
+        let start = query.after.flatMap { cursors[$0] }
+        if step.isFederated, query.after != nil, start == nil { return true }
+        let local = rooms.prefix { if case .node = $0.admin { true } else { false } }
+        // A lookup by name does not wait for the end of the step.
+        for index in [step.after, step.learned(step.before)] {
+            let page = step.list(query, after: start ?? .init(), [], token, at: index)
+            guard page.rooms[...] == local,
+                page.end == nil ? next == nil || step.isFederated : next != nil
+            else { continue }
+            if let next, let end = page.end { cursors[next] = end }
+            return true
+        }
+        return false
+    }
+
+    /// Whoever stays in a room learns of each join and leave in the step that applies it. Messages
+    /// may come later, and `ChatChecker` misses none of them.
+    private func requireEvents(in effects: [NodeEffect], _ step: ChatStep) throws(Violation) {
+        for number in step.model.existing
+        where step.model.records[number].events.last?.index ?? .zero > step.before {
+            let record = step.model.records[number]
+            for event in record.events(in: step.entries) where event.removal == nil {
+                switch event.notification {
+                case .memberJoined, .memberLeft: break
+                default: continue
+                }
+                var missing = (record.state(at: step.before)?.seats ?? []).map(\.client)
+                missing.removeAll {
+                    $0 == event.cause || !clients[step.id, $0].joined.contains(record.id)
+                }
+                for index in record.changes(in: step.entries) {
+                    missing.removeAll { !record.hasSeat($0, at: index) }
+                }
+                for case .close(let id, _) in effects { missing.removeAll { $0 == id } }
+                for case .deliver(let ids, .chat(event.notification)) in effects {
+                    missing.removeAll(where: ids.contains)
+                }
+                try step.require(missing.isEmpty, "does not tell \(missing) \(event.notification)")
+            }
+        }
+    }
+}

@@ -1,0 +1,82 @@
+/// What queries can read of a `ServiceModel` after one entry.
+struct ServiceTables: Sendable {
+    let locks: LockModel
+    let queues: QueueModel
+    let images: ImageModel
+    let cache: SortedMap<TextKey, CachedValue>
+    let registers: SortedMap<TextKey, RegisterValue>
+
+    /// The cluster time at which a query was answered, if the answer reveals it. It is known to be
+    /// no earlier than `stamp`.
+    func time(of answer: ServiceMessage, since stamp: ClusterTime) -> ClusterTime? {
+        if case .list(_, _, let time)? = answer.answer(of: Cache.self) { return time }
+        if let told = answer.answer(of: Images.self) {
+            return images.time(of: told, about: answer.key, since: stamp)
+        }
+        switch answer.answer(of: Locks.self) {
+        case .state(let view)?:
+            return locks.time(of: [NamedLock(name: answer.key, view: view)], since: stamp)
+        case .list(let list, _)?: return locks.time(of: list, since: stamp)
+        default: break
+        }
+        switch answer.answer(of: Queues.self) {
+        case .job(_, let time)?, .jobs(_, _, let time)?: return time
+        case .state(let view)?: return queues.time(of: answer.key, view)
+        case .list(let list, _)?:
+            return list.lazy.compactMap { queues.time(of: $0.name, $0.view) }.first
+        default: return nil
+        }
+    }
+
+    /// The answer to a query. Nil for services that are not modeled.
+    func answer(to request: ServiceMessage, at now: ClusterTime) -> ServiceMessage? {
+        switch request.service {
+        case Locks.number:
+            guard let query = try? LockQuery(decoding: request.body) else { return nil }
+            return request.answer(locks.answer(query, of: request.key, at: now).encoded())
+        case Queues.number:
+            guard let query = try? QueueQuery(decoding: request.body) else { return nil }
+            return request.answer(queues.answer(query, of: request.key, at: now).encoded())
+        case Images.number:
+            guard let query = try? ImageLookup(decoding: request.body) else { return nil }
+            return request.answer(images.answer(query, of: TextKey(request.key), at: now).encoded())
+        case Cache.number where request.isListQuery:
+            let keys = cache.filter { $0.key >= TextKey(request.key) }
+                .map { CachedKey($0.key.text, $0.value) }
+            let page = Array(keys.prefix(locks.limits.cacheKeysPerPage))
+            let next = keys.dropFirst(page.count).first?.key
+            return request.answer(CacheAnswer.list(page, next: next, at: now).encoded())
+        case Cache.number where request.body == CacheQuery.invalidation.encoded():
+            return request.answer(CacheAnswer.current.encoded())
+        case Cache.number:
+            guard case .value? = try? CacheQuery(decoding: request.body) else { return nil }
+            let value = cache[TextKey(request.key)].map { CacheAnswer.value($0) }
+            return request.answer((value ?? .absent).encoded())
+        case Registers.number:
+            let value = registers[TextKey(request.key)] ?? RegisterValue()
+            return request.answer(RegisterAnswer.value(value).encoded())
+        default: return nil
+        }
+    }
+}
+
+extension ServiceMessage {
+    /// An answer to this request with the given body.
+    func answer(_ body: [UInt8]) -> ServiceMessage {
+        var answer = self
+        answer.isAnswer = true
+        answer.body = body
+        return answer
+    }
+
+    /// True for a query that lists all keys.
+    var isListQuery: Bool {
+        switch service {
+        case Locks.number: (try? LockQuery(decoding: body)) == .list
+        case Queues.number: (try? QueueQuery(decoding: body)) == .list
+        case Images.number: (try? ImageQuery(decoding: body)) != .state
+        case Cache.number: (try? CacheQuery(decoding: body)) == .list
+        default: false
+        }
+    }
+}
