@@ -145,7 +145,7 @@ def measure_repair(nodes: list[Node]) -> None:
     for pack in list(follower.directory.glob("pack-*")):
         pack.unlink(missing_ok=True)
     start = time.monotonic()
-    until(lambda: follower.get("/metrics")["blocks_damaged"] > 0, "the report of the damage")
+    until(lambda: follower.get("/metrics")["damaged_blocks"] > 0, "the report of the damage")
     reported = time.monotonic() - start
     goal("all its packs deleted: reported, s (at most 60)", f"{reported:.1f}", reported <= 60)
 
@@ -153,7 +153,7 @@ def measure_repair(nodes: list[Node]) -> None:
         # The gauge counts only the damage that the node has found so far.
         with contextlib.suppress(FileNotFoundError):
             size = sum(pack.stat().st_blocks * 512 for pack in follower.directory.glob("pack-*"))
-            return bool(size >= 0.98 * stored and not follower.get("/metrics")["blocks_damaged"])
+            return bool(size >= 0.98 * stored and not follower.get("/metrics")["damaged_blocks"])
         return False
 
     until(is_repaired, "the repair")

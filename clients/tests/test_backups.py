@@ -19,6 +19,7 @@ from test_history import (
     metric,
     packs,
     parley,
+    settled,
     wait_for_packs,
     wait_for_purge,
 )
@@ -108,6 +109,33 @@ def test_a_backup_into_a_pipe_waits_for_repairs(nodes: Cluster, room: Room) -> N
     backup = parley(nodes, "backup", "-", "--timeout", "60s")
     assert all(room.marker(sequence) in backup for sequence in room.sent)
     assert any(metric(nodes, node, "block_repairs_total") for node in NODES)
+
+
+def test_a_damaged_directory_is_restored_only_if_the_loss_is_accepted(
+    nodes: Cluster, room: Room, tmp_path: Path
+) -> None:
+    # The replay needs the first damaged block, but not the second.
+    room.change(nodes, {2: None, 50: "edited later"})
+    old, new = nodes.directory / "node1", tmp_path / "new"
+    until(lambda: any(b"edited later" in f.read_bytes() for f in old.glob("log-*")), "the log")
+    until(lambda: any(f.read_bytes() == IMAGE for f in old.glob("images/*")), "the image")
+    for node in NODES:
+        nodes.kill(node)
+    restore(old, "--check")
+    for sequence in (3, 100):
+        damage(packs(nodes, 1), room.marker(sequence))
+    damage(list(old.glob("images/*")), IMAGE[-5:])
+    refusal = restore(old, "--data-dir", new, code=1)
+    assert "--accept-loss" in refusal and "tea" in refusal
+    assert "--forget-images" in restore(old, "--check", "--accept-loss", code=1)
+    for node in NODES:
+        options = ["--accept-loss", "--forget-images", "--members", "1,2,3", "--node", node]
+        assert "tea" in restore(old, *options, "--data-dir", new / f"node{node}")
+    with Cluster(new, **SETTINGS) as restored:
+        for sequence in (3, 50, 100, 200):
+            status, page = settled(restored, "GET", f"{room.path}?after={sequence - 1}&limit=1")
+            assert status == 200
+            assert (room.sent[sequence] in json.dumps(page)) == (sequence in (50, 200))
 
 
 def test_the_time_of_the_last_backup_survives_a_restart(nodes: Cluster, tmp_path: Path) -> None:

@@ -83,9 +83,9 @@ package struct BackupReplay: Sendable {
     var neededBlocks: Set<BlockName> {
         var (names, messageIDs) = (Set<BlockName>(), Set<String>())
         for entry in entries where entry.kind == .command {
+            names.formUnion(state.blocks(readBy: entry).flatMap(\.blocks).map(\.name))
             for command in Command.all(in: entry.payload) {
                 guard case .service(let message) = command.operation else { continue }
-                names.formUnion(state.blocks(readBy: message).map(\.name))
                 // A message that is newer than the snapshot may be in its room's last block.
                 for part in message.operations.flatMap({ $0.batch?.commands ?? [$0] }) {
                     guard let room = Self.room(rereadBy: part, &messageIDs),
@@ -160,7 +160,9 @@ package struct BackupReplay: Sendable {
     }
 
     private mutating func giveUp(_ reference: BlockReference) throws(BackupDefect) {
-        throw .lacksBlocks
+        guard losses != nil, let loss = state.loss(of: reference) else { throw .lacksBlocks }
+        losses?.append(state.contents(of: loss).description)
+        state.giveUp(loss)
     }
 
     private mutating func loadBlocks(for entry: Entry, from store: inout some BlockStore) throws {

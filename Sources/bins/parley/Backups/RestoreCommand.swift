@@ -8,6 +8,7 @@ enum RestoreCommand {
     static let usage = """
         usage: parley restore FILE --data-dir DIR [--node node1] [--members NAMES] [--round N]
                               [--images-from DIR] [--images DIR] [--forget-images] [--before-entry N]
+                              [--accept-loss]
                parley restore FILE --check
 
         Creates a data directory from which a node starts a new cluster with the backup's state.
@@ -25,6 +26,8 @@ enum RestoreCommand {
           --images-from DIR  if FILE is a data directory: its images, if the member had a SHARED_DIR
           --images DIR       where to put the images (default: images in the data directory)
           --forget-images    drop missing or damaged images instead of failing
+          --accept-loss      if FILE is a data directory: drop damaged blocks of chat history and jobs
+                             instead of failing, and list what is lost
           --before-entry N   if FILE is a data directory: discard entry N and all later ones, and list
                              their requests. Use this if the nodes crash or hang at that entry. Stop all
                              nodes first, and choose one whose last log line names N
@@ -52,6 +55,7 @@ enum RestoreCommand {
                 case "--images": images = try arguments.value(of: argument)
                 case "--images-from": oldImages = try arguments.value(of: argument)
                 case "--forget-images": forgetsImages = true
+                case "--accept-loss": acceptsLoss = true
                 case "--check": isCheck = true
                 case "--node": node = try id(try arguments.value(of: argument), argument)
                 case "--members":
