@@ -26,7 +26,7 @@ package struct DeletionChecker: Checker {
             pending.update(id, connection) { $0.append(room) }
         // `ModelChecker` judges the answer to this one, so here it stays undecided.
         case .request(_, .service(let message, _)):
-            guard let named = message.deletedRoom else { return }
+            guard let named = (message.batch?.commands.first ?? message).deletedRoom else { return }
             room = named
         default: return
         }
