@@ -50,8 +50,8 @@ package struct Host: Sendable {
     var isDamaged = false
     /// Only the tail of the log was damaged, and the node is fetching it from the other members.
     var isTailDamaged = false
-    /// The directory was once restored from an older copy.
-    var wasRestored = false
+    /// The highest index that the log had when the directory was restored from an older copy.
+    var restoredFrom: LogIndex?
     /// The last backup of the directory.
     var backup: DiskBackup?
     /// The directory was emptied, and the cluster has not accepted the new one as a member yet.
@@ -112,6 +112,8 @@ package struct HostStorage: Sendable {
     var logOperations: [FileOperation] = []
     /// The end of the log after these operations.
     var logEnd: LogPosition?
+    /// The ends of the last two writes that the disk has synced, oldest first.
+    var syncedEnds: (previous: LogPosition?, last: LogPosition?)
     /// The token of the newest write in progress.
     var logToken: UInt64 = 0
     var isLogBusy = false
@@ -156,6 +158,12 @@ package struct HostStorage: Sendable {
 
     /// The directory was closed cleanly, so recovery detects damage to any byte of the log.
     var isClosed = false
+
+    /// Recovery must detect damage before this position. That covers all writes but the last, even if
+    /// the writer claims less.
+    func guardedEnd(of writer: LogWriter) -> LogPosition {
+        max(writer.guarded, syncedEnds.previous ?? writer.guarded)
+    }
 
     /// Turns the queued writes into one batch, unless the node is down.
     ///

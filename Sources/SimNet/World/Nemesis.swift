@@ -185,7 +185,8 @@ extension World {
             environment.hosts[host].disk.perform(.append(name, identity))
             environment.hosts[host].disk.perform(.sync(name))
             hosts[host].backup = nil
-            hosts[host].wasRestored = true
+            let last = max(hosts[host].highestWritten, nodes[host].raft.log.lastIndex)
+            hosts[host].restoredFrom = max(last, hosts[host].restoredFrom ?? last)
             checkers.diskRolledBack(hosts[host].id)
             if let downtime { push(.restart, after: downtime, host: host) }
         }

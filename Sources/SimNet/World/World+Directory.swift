@@ -19,7 +19,7 @@ extension World {
         checkPacks(host, of: recovered.writer, snapshot: recovered.durable.snapshot)
         let powerLosses = environment.hosts[host].powerLosses
         if recovered.durable.mayLackTail, hosts[host].powerLossesAtCleanStart == powerLosses,
-            !hosts[host].isDamaged, !hosts[host].wasRestored
+            !hosts[host].isDamaged, hosts[host].restoredFrom == nil
         {
             fail("recovery", "\(id) doubts its log, although only its process has crashed")
         }
@@ -112,7 +112,7 @@ extension World {
     /// A compaction must remove all snapshots but the newest and those that are `kept`, and the
     /// segments that `index` covers. A backup keeps only files that existed when it began.
     mutating func checkCompaction(through index: LogIndex, keeping kept: [LogIndex], _ host: Int) {
-        var excused = hosts[host].storage.backup?.files ?? []
+        var excused = hosts[host].storage.backup?.index.fileNames ?? []
         for job in hosts[host].storage.backgroundJobs where job.kind == .removal {
             for case .delete(let name) in job { excused.append(name) }
         }

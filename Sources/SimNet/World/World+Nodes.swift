@@ -145,7 +145,9 @@ extension World {
                 "\(hosts[host].id) says that \(leader) lacks the committed entry "
                     + "\(index.rawValue)")
         case .note(.entriesLost(let last, let through)):
-            guard !hosts[host].wasRestored, !nodes[host].raft.isInRepair else { break }
+            guard through > hosts[host].restoredFrom ?? .zero, !nodes[host].raft.isInRepair else {
+                break
+            }
             fail(
                 "committed-durable",
                 "\(hosts[host].id) says that its disk lost the entries after \(last.rawValue) to "
@@ -170,9 +172,10 @@ extension World {
         return nil
     }
 
-    /// True for a host whose directory was replaced in a run with a rolling upgrade.
+    /// True for a host whose directory was replaced, and that still has the old binary.
     private func isReplacedDuringUpgrade(_ host: Int) -> Bool {
-        options.upgrades && (hosts[host].isWiped || hosts[host].id.formerDirectory != nil)
+        hosts[host].version < NodeConfiguration.newestVersion
+            && (hosts[host].isWiped || hosts[host].id.formerDirectory != nil)
     }
 
     /// Stops a node that has requested a halt.

@@ -190,7 +190,10 @@ extension World {
     private mutating func finishLog(_ host: Int) -> Bool {
         let operations = exchange(&hosts[host].storage.logOperations, with: [])
         guard write(operations, host).isEmpty else { return false }
-        if let end = hosts[host].storage.logEnd { hosts[host].storage.writer?.synced(through: end) }
+        let last = hosts[host].storage.syncedEnds.last
+        guard let end = hosts[host].storage.logEnd, end != last else { return true }
+        hosts[host].storage.writer?.synced(through: end)
+        hosts[host].storage.syncedEnds = (last, end)
         return true
     }
 
@@ -211,7 +214,8 @@ extension World {
     /// cleanly closed log the seal confirms it, so recovery must detect the damage.
     mutating func rotTail(_ host: Int, _ writer: LogWriter) {
         guard mayDamage(host) else { return }
-        let (synced, guarded) = (writer.durable, writer.guarded)
+        let synced = max(writer.durable, hosts[host].storage.syncedEnds.last ?? writer.durable)
+        let guarded = hosts[host].storage.guardedEnd(of: writer)
         var prng = environment.hosts[host].faultStream
         let isCorrupted =
             hosts[host].storage.isClosed
@@ -276,15 +280,16 @@ extension World {
     /// Picks a random file, with the length up to which recovery must detect damage to it.
     mutating func verifiedFile(_ host: Int, logOnly: Bool) -> (name: String, limit: Int)? {
         guard let writer = hosts[host].storage.writer else { return nil }
+        let guarded = hosts[host].storage.guardedEnd(of: writer)
         var files: [(String, Int)] = []
         var newestSnapshot: (name: String, index: LogIndex)?
         for name in environment.hosts[host].disk.listing {
             switch DataFile(name: name) {
             case .log(let segment):
-                if segment < writer.guarded.segment {
+                if segment < guarded.segment {
                     files.append((name, .max))
-                } else if segment == writer.guarded.segment, writer.guarded.offset > 0 {
-                    files.append((name, writer.guarded.offset))
+                } else if segment == guarded.segment, guarded.offset > 0 {
+                    files.append((name, guarded.offset))
                 }
             case .snapshot(let index):
                 if index >= newestSnapshot?.index ?? .zero { newestSnapshot = (name, index) }

@@ -40,6 +40,11 @@ struct StorageModel: StepModel {
         switch step.event {
         case .storage(.entries): isReading = false
         case .storage(.snapshotWritten(.local, let bytes)): writingBytes -= bytes
+        case .storage(.compacted(let index)):
+            // Erasures whose entries were deleted before the start need no further purge.
+            let state = step.node.pointee.core.state
+            let last = state.rooms.lastErasure > .zero ? state.rooms.lastErasure : step.applied
+            if last <= index { purged = state.erasureCount }
         case .tick: checkErasures(step)
         case .peer(_, .raft(let message)):
             if case .snapshotChunk = message.body { observeSize(step) }

@@ -38,6 +38,12 @@ extension Options {
             // The requests of these clients would take a tenth of a small disk.
             let hasLargeRequests = load.hasGreedyCaller || load.lagPeriod > .zero
             if !hasLargeRequests, prng.chance(1, in: 7) { drawSmallDisks(from: &prng) }
+            // The operator may need an intact pack to copy the block back into.
+            if usesPacks, self[.packDamaged] == .zero, prng.chance(1, in: 6),
+                load.archiveBytes + load.streamBytes + load.backlogBytes > 0
+            {
+                self[.blockDestroyed] = drawPeriod(&prng)
+            }
         }
         // The budget of a member that is gone counts for another minute.
         if mayLackSpace { livenessBound = livenessBound + .seconds(60) }

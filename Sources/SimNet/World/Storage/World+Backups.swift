@@ -1,12 +1,16 @@
 /// A backup that a node is sending.
 struct RunningBackup: Sendable {
     let pin: BackupPin
-    /// The node, the index of its files and their names when the backup began. The array has one
-    /// element, and keeps `Host` small.
+    /// The node when the backup began. The array has one element, and keeps `Host` small.
     let node: [Node]
+    /// Its files at that time.
     let index: FileIndex
-    let files: [String]
-    let log: RaftLog
+    /// Nil until the first byte is read.
+    var sections: Backup.Sections?
+    var announcedLength = 0
+    var bytes: [UInt8] = []
+    /// How often it has waited for the repair of a block.
+    var waits = 0
 
     var snapshot: LogIndex { node[0].raft.snapshot?.point.index ?? .zero }
 }
@@ -25,8 +29,20 @@ extension World {
 
     mutating func onBackup(_ host: Int, _ event: Scheduled) {
         guard environment.isWriteDue(event) else { return }
-        guard let backup = hosts[host].storage.backup else { return beginBackup(host) }
-        check(backup, host)
+        guard var backup = hosts[host].storage.backup else { return beginBackup(host) }
+        if let block = read(&backup, host) {
+            backup.waits += 1
+            hosts[host].storage.backup = backup
+            onUnreadable([block], host)
+            perform([.deliver(.blocks(.missing([block], ticket: 0)))], host)
+            if backup.waits < 20 {
+                return push(.backup, after: .milliseconds(250), host: host, epoch: event.epoch)
+            }
+        } else if backup.sections?.hasFailed == false {
+            restoreAndCompare(backup, host)
+        } else if !hosts[host].isDamaged {
+            fail(World.backup, "\(hosts[host].id) cuts a backup short without waiting for a repair")
+        }
         note { "\($0.hosts[host].id) ends a backup" }
         hosts[host].storage.backup = nil
         perform(hosts[host].storage.writer?.release(backup.pin) ?? [], host)
@@ -42,9 +58,7 @@ extension World {
             let pin = hosts[host].storage.writer?.pin(snapshot: snapshot, through: applied)
         else { return scheduleBackup(host) }
         note { "\($0.hosts[host].id) begins a backup" }
-        hosts[host].storage.backup = RunningBackup(
-            pin: pin, node: [node], index: index, files: index.fileNames,
-            log: checkers.writtenLog(of: hosts[host].id))
+        hosts[host].storage.backup = RunningBackup(pin: pin, node: [node], index: index)
         // What a backup pins is not part of any budget.
         if options.disks.areSmall { hosts[host].hasLostSpace = true }
         let longest = Interval.milliseconds(backupStream.pick([10, 1_000, 8_000, 30_000]))
@@ -53,32 +67,59 @@ extension World {
         push(.backup, at: max(end, now), host: host, epoch: environment.hosts[host].processEpoch)
     }
 
-    /// A backup has the announced length, and exactly what the node had applied. Only damage may
-    /// interrupt it.
-    private mutating func check(_ running: RunningBackup, _ host: Int) {
-        let (id, node) = (hosts[host].id, running.node[0])
-        let backup = node.backup(running.index, in: DiskFiles(disk: environment.hosts[host].disk))
-        var (sections, bytes) = (backup.sections, [UInt8]())
-        while let section = sections.next() { bytes += section }
-        guard !sections.hasFailed else {
-            if hosts[host].isDamaged || !hosts[host].packs.struck.isEmpty { return }
-            return fail(World.backup, "\(id) cuts a backup short, although nothing is damaged")
+    /// Reads as far as possible. Returns the block that the backup must wait for, if any.
+    private func read(_ running: inout RunningBackup, _ host: Int) -> BlockName? {
+        let files = DiskFiles(disk: environment.hosts[host].disk)
+        if running.sections == nil {
+            let node = running.node[0]
+            let backup = node.backup(running.index, in: files).orderedByAge(in: node.state)
+            (running.sections, running.announcedLength) = (backup.sections, backup.length)
         }
-        let name = DataFile.snapshotName(running.snapshot)
-        let expected = DurableState(
-            snapshot: try? Snapshot(
-                decoding: environment.hosts[host].disk.read(name) ?? [], file: name,
-                incarnation: hosts[host].incarnation),
-            entries: (0..<node.state.applied.index - running.snapshot).compactMap {
-                running.log.entry(at: running.snapshot.next + $0)
-            })
-        var (found, complete) = (Backup(), Backup(expected))
-        for name in complete.blockNames { try? checkers.blocks[name].map { try complete.add($0) } }
-        guard
-            (try? found.add(sections: bytes)) == nil || found != complete
-                || bytes.count != backup.length,
-            !hosts[host].isDamaged
-        else { return }
-        fail(World.backup, "\(id) reads a wrong backup from its disk")
+        while true {
+            while let section = running.sections?.next() { running.bytes += section }
+            guard let name = running.sections?.awaitedBlock else { return nil }
+            // Only the current index has the blocks that were repaired meanwhile.
+            let read = hosts[host].storage.writer?.files.packs.read([name])
+            guard let copy = read?.perform(on: files).blocks.first else { return name }
+            running.sections?.resume(with: copy)
+        }
+    }
+
+    /// A backup has the announced length, and exactly what the node had applied. Restoring or checking
+    /// it keeps no more blocks in memory than it may.
+    private mutating func restoreAndCompare(_ backup: RunningBackup, _ host: Int) {
+        func require(_ condition: Bool, _ problem: @autoclosure () -> String) {
+            if !condition {
+                fail(World.backup, "a backup of \(backup.node[0].configuration.id) \(problem())")
+            }
+        }
+        let (expected, cacheBytes) = (backup.node[0].state, backupStream.pick([1, 4_096, 65_536]))
+        var reader = BackupReader(
+            store: MemoryBlockStore(keepsAllBlocks: backupStream.chance(2, in: 3)),
+            cacheBytes: cacheBytes, limits: expected.limits,
+            checkpointEntries: options.limits.checkpointEntries)
+        require(backup.bytes.count == backup.announcedLength, "has another length than announced")
+        do {
+            let split = backupStream.int(in: 0..<backup.bytes.count + 1)
+            try reader.add(Array(backup.bytes[..<split]))
+            try reader.add(Array(backup.bytes[split...]))
+            var state = try reader.state()
+            require(
+                reader.peakLoadedBytes <= cacheBytes,
+                "loads \(reader.peakLoadedBytes) bytes at once")
+            require(
+                state.applied == expected.applied && state.rollingDigest == expected.rollingDigest,
+                "has other entries than the node had applied")
+            guard reader.store.keepsAllBlocks else { return }
+            guard state.services.loadAll(reader.store.read) else {
+                return require(false, "lacks a block")
+            }
+            var (found, wanted) = (Digest(), Digest())
+            state.digest(into: &found)
+            checkers.blocks.loaded(expected).digest(into: &wanted)
+            require(found.value == wanted.value, "restores another state than the node had")
+        } catch {
+            require(false, "\(error)")
+        }
     }
 }

@@ -14,8 +14,8 @@ enum StorageChore: Int, CaseIterable {
 /// What the inspections of a running node have found.
 struct StorageInspection: Sendable {
     var nextAt: Int64 = 0
-    /// Since when each chore has been due at every inspection.
-    var dueSince = [Int64?](repeating: nil, count: StorageChore.allCases.count)
+    /// For each chore, the problem that every inspection has found since some time.
+    var due = [(problem: String, since: Int64)?](repeating: nil, count: StorageChore.allCases.count)
     /// The node's applied index, and the cluster's commit index, at the last inspection.
     var progress = (applied: LogIndex.zero, committed: LogIndex.zero)
     var samples: [TextSample] = []
@@ -36,8 +36,9 @@ extension World {
         let isHealthy = isClusterHealthy && mustServe(host)
         for chore in StorageChore.allCases {
             let problem = isHealthy ? problem(chore, host) : nil
-            let since = hosts[host].storage.inspection.dueSince[chore.rawValue] ?? now
-            hosts[host].storage.inspection.dueSince[chore.rawValue] = problem == nil ? nil : since
+            let old = hosts[host].storage.inspection.due[chore.rawValue]
+            let since = old?.problem == problem ? old?.since ?? now : now
+            hosts[host].storage.inspection.due[chore.rawValue] = problem.map { ($0, since) }
             guard let problem, now - since >= choreBound.nanoseconds else { continue }
             fail(
                 chore.checker,
@@ -47,12 +48,13 @@ extension World {
             nodes[host].state.applied.index, checkers.lastCommitted
         )
         inspectTexts(host, isHealthy: isHealthy)
+        attendToDamage(host)
     }
 
     /// True if a run must go on, to show whether these nodes finish their chores.
     func hasChores(_ core: [Int]) -> Bool {
         core.contains { host in
-            zip(StorageChore.allCases, hosts[host].storage.inspection.dueSince).contains {
+            zip(StorageChore.allCases, hosts[host].storage.inspection.due).contains {
                 $1 != nil && !checkers.isMuted($0.checker)
             }
         }
@@ -60,7 +62,9 @@ extension World {
 
     private func problem(_ chore: StorageChore, _ host: Int) -> String? {
         switch chore {
-        case .repairing: return unrepairedBlock(host).map { "has not repaired the block \($0)" }
+        case .repairing:
+            guard let name = hosts[host].packs.noticed.first, hasSpace(host) else { return nil }
+            return "has neither repaired nor freed the block \(name)"
         case .evicting:
             // Mirrors stay in memory. A few blocks are always being filled, read or written.
             let bound =
@@ -71,9 +75,7 @@ extension World {
             else { return nil }
             return "has kept more than \(bound) bytes of blocks in memory"
         case .freeingPages:
-            let disk = environment.hosts[host].disk
-            let bytes = disk.packs.reduce(0) { $0 + disk.emptyPageBytes(of: $1) }
-            return bytes == 0 ? nil : "has kept \(bytes) bytes in empty pages of packs"
+            return wastefulPack(host).map { "has not freed the dead space of \($0)" }
         case .catchingUp:
             let (applied, committed) = hosts[host].storage.inspection.progress
             guard options.disks.areSmall, hasSpace(host), applied < committed,
@@ -86,6 +88,27 @@ extension World {
                 hosts.indices.allSatisfy({ mustServe($0) && hasSpace($0) })
             else { return nil }
             return "has refused writes, although the data fits"
+        }
+    }
+
+    /// A pack in which whole pages are dead, or smaller pieces that take more space than its blocks.
+    private func wastefulPack(_ host: Int) -> String? {
+        let disk = environment.hosts[host].disk
+        guard case let packs = disk.packs, !packs.isEmpty else { return nil }
+        var liveBytes: [String: Int] = [:]
+        for copy in hosts[host].storage.writer?.files.packs.copies ?? [] {
+            liveBytes[copy.file, default: 0] += copy.range.count
+        }
+        // Freeing the smaller pieces takes space for a second copy of the blocks.
+        let mayMove = hasSpace(host) && !options.disks.areSmall
+        return packs.first { pack in
+            guard let size = disk.size(of: pack), !hosts[host].packs.files.contains(pack) else {
+                return false
+            }
+            let live = liveBytes[pack] ?? 0
+            return disk.emptyPageBytes(of: pack) > live / 8
+                || mayMove
+                    && min(size.allocated, size.length) > 2 * live + options.segmentBytes / 256
         }
     }
 

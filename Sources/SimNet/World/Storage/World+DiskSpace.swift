@@ -140,7 +140,11 @@ extension World {
     mutating func onMeasureDisk(_ host: Int, _ event: Scheduled) {
         guard environment.isWriteDue(event) else { return }
         runOtherProgram(host)
-        if isOperatorAddingSpace, percentNeeded(host) > Self.fittingPercent { enlargeDisk(host) }
+        // In the end even the largest request must fit, but more space could hide an overdue chore.
+        let isLate = now > (options.duration + choreBound * 2).nanoseconds
+        if isOperatorAddingSpace, percentNeeded(host) > (isLate ? 30 : Self.fittingPercent) {
+            enlargeDisk(host)
+        }
         measure(host, .periodic)
         let period = Self.measurementPeriod * (isShortOfSpace(host) ? 1 : 4)
         push(

@@ -4,16 +4,27 @@ struct DamagedPacks: Sendable {
     var struck = OrderedMap<BlockName, Nothing>()
     /// Those that the node has, or needs, and still cannot read.
     var unreadable: [BlockName] = []
-    /// Those of them that the node must know of, because a read has failed.
+    /// Those of them that the node must know of, because a read has failed or an operator has asked.
     var noticed: [BlockName] = []
     /// The packs that may hold bytes of no block.
     var files: [String] = []
     /// The node has said that it lacks blocks of its snapshot, in this boot or an earlier one.
     var isIncomplete = false
+    /// The blocks of which a fault has destroyed the copies of all nodes.
+    var destroyed: [BlockName] = []
+    /// The end of the log when the last of them was destroyed.
+    var destroyedAt: LogIndex?
 }
 
 extension Disk {
     var packs: [String] { listing.filter { DataFile.packNumber($0) != nil } }
+
+    /// True if the copy is intact.
+    func holds(_ copy: (name: BlockName, file: String, range: Range<Int>)) -> Bool {
+        DiskFiles(disk: self).read(copy.file, copy.range).flatMap {
+            DataBlock(copy.name, verifying: $0)
+        } != nil
+    }
 }
 
 // Damage to packs strikes any bytes, and lasts until the node repairs it.
@@ -22,7 +33,7 @@ extension World {
         guard phase == .chaos, let packs = hosts[host].storage.writer?.files.packs,
             !environment.hosts[host].disk.packs.isEmpty
         else { return }
-        guard kind != .everywhere else { return }
+        guard kind != .everywhere else { return destroyBlock(host) }
         guard kind == .copy || mayDamage(host) else { return }
         statistics.count(.packDamaged)
         note { "\($0.hosts[host].id)'s packs are damaged: \(kind)" }
@@ -39,13 +50,11 @@ extension World {
             let files = isTotal ? disk.packs : [prng.pick(disk.packs)]
             for file in files { disk.damage(file, kind, &prng) }
             hosts[host].packs.files += files
-            let lost = packs.read(packs.names).perform(on: DiskFiles(disk: disk)).failed
-            let before = packs.read(lost).perform(on: DiskFiles(disk: environment.hosts[host].disk))
-            recordDamage(to: before.blocks.map(\.name), host)
+            let before = environment.hosts[host].disk
+            let hit = packs.copies.filter { before.holds($0) && !disk.holds($0) }
+            recordDamage(to: hit.map(\.name), host)
         case .index:
-            let files = disk.listing.filter {
-                DataFile(name: $0) == .blocks && !disk.packs.contains($0)
-            }
+            let files = PackIndex.fileNames.filter(disk.listing.contains)
             guard !files.isEmpty else { return }
             let struck = prng.chance(1, in: 2) ? files : [prng.pick(files)]
             for file in struck { disk.damage(file, prng.pick([.flip, .truncate, .delete]), &prng) }
@@ -62,7 +71,7 @@ extension World {
         environment.hosts[host].disk = disk
     }
 
-    private mutating func recordDamage(to names: [BlockName], _ host: Int) {
+    mutating func recordDamage(to names: [BlockName], _ host: Int) {
         for name in names { hosts[host].packs.struck[name] = Nothing() }
         hosts[host].packs.unreadable += names
     }
@@ -90,13 +99,6 @@ extension World {
         hosts[host].packs.unreadable = struck.filter { !readable.contains($0) }
         hosts[host].packs.noticed.removeAll { readable.contains($0) || !needed.contains($0) }
         if !hosts[host].packs.unreadable.isEmpty { disturb(lasting: .seconds(1)) }
-    }
-
-    /// A damaged block that the node must know of, and that its state needs.
-    func unrepairedBlock(_ host: Int) -> BlockName? {
-        guard !hosts[host].packs.noticed.isEmpty, hasSpace(host) else { return nil }
-        return nodes[host].state.services.storedBlocks.map(\.name)
-            .first(where: hosts[host].packs.noticed.contains)
     }
 }
 

@@ -12,7 +12,7 @@ struct TextSample: Sendable {
 extension World {
     /// The name in reports.
     static let erasure = "erasure"
-    private static let sampledRooms = ["archive 0", "archive 1", "bot 0", "bot 1"]
+    static let archiveRooms = ["archive 0", "archive 1", "bot 0", "bot 1"]
     private static let maxSamples = 8
 
     mutating func inspectTexts(_ host: Int, isHealthy: Bool) {
@@ -41,7 +41,7 @@ extension World {
 
     /// Picks a message. If it is evicted, its text must be in the block, and so not in memory.
     private mutating func drawSample(_ host: Int, _ rooms: Rooms) -> TextSample? {
-        let present = Self.sampledRooms.compactMap(rooms.room(named:))
+        let present = Self.archiveRooms.compactMap(rooms.room(named:))
         guard !present.isEmpty, case let room = backupStream.pick(present),
             let history = rooms.table[room]?.history, history.count > 0,
             case let sequence = history.firstSequence + backupStream.below(UInt64(history.count)),

@@ -1,0 +1,72 @@
+// A block is destroyed on every node, and an operator responds to damage.
+extension World {
+    /// Picks a block that every node has only in its packs, and changes a byte in all its copies.
+    mutating func destroyBlock(_ host: Int) {
+        let isIdle = hosts.indices.allSatisfy {
+            isHealthy($0) && hosts[$0].storage.backgroundJobs.isEmpty && nodes[$0].pendingCount == 0
+                && nodes[$0].raft.log.lastIndex == checkers.lastCommitted
+        }
+        guard isIdle else { return }
+        let rooms = Self.archiveRooms.compactMap(nodes[host].state.rooms.room(named:))
+        let candidates = nodes[host].state.services.storedBlocks.filter { block in
+            block.room.map(rooms.contains) ?? true
+                && nodes.allSatisfy { $0.state.services.isEvicted(block) }
+        }
+        guard !candidates.isEmpty else { return }
+        let name = environment.hosts[host].faultStream.pick(candidates).name
+        statistics.count(.blockDestroyed)
+        note { _ in "every copy of the block \(name) is destroyed" }
+        disturb(lasting: .seconds(1))
+        for other in hosts.indices {
+            overwriteCopies(of: name, other) { $0[0] ^= 1 }
+            recordDamage(to: [name], other)
+            hosts[other].packs.destroyed.append(name)
+            hosts[other].packs.destroyedAt = checkers.lastCommitted
+        }
+    }
+
+    /// The operator verifies a damaged node from time to time, and tries to give up whatever it
+    /// reports. The node must refuse that for any block of which a copy is left.
+    mutating func attendToDamage(_ host: Int) {
+        guard !hosts[host].packs.unreadable.isEmpty, isHealthy(host),
+            phase != .chaos || backupStream.chance(1, in: 4)
+        else { return }
+        let reported = nodes[host].core.damagedBlocks(limit: 100)
+        for block in reported
+        where block.possibleHolders.isEmpty && !hosts[host].packs.destroyed.contains(block.name) {
+            fail(
+                World.blocks,
+                "\(hosts[host].id) would give up \(block.name), of which a copy is left")
+        }
+        if let entry = nodes[host].core.stalledEntry, let last = hosts[host].packs.destroyedAt,
+            entry > last, nodes.allSatisfy({ $0.core.stalledEntry == entry })
+        {
+            fail(World.blocks, "entry \(entry.rawValue) was proposed although its block was lost")
+        }
+        // Giving up needs all members, and they must be able to apply it. Otherwise the operator
+        // copies the block from a backup.
+        if nodes[host].core.stalledEntry != nil || !environment.hosts.allSatisfy(\.isCore) {
+            for name in hosts[host].packs.destroyed { overwriteCopies(of: name, host) { _ in } }
+        }
+        hosts[host].packs.noticed = hosts[host].packs.unreadable
+        step(host, .verifyBlocks)
+        if !reported.isEmpty { step(host, .giveUpBlocks(reported.map(\.name))) }
+    }
+
+    /// Writes the block's true content, as changed by `change`, wherever the host has stored it.
+    private mutating func overwriteCopies(
+        of name: BlockName, _ host: Int, _ change: (inout [UInt8]) -> Void
+    ) {
+        guard var bytes = checkers.blocks[name]?.bytes else { return }
+        change(&bytes)
+        for copy in hosts[host].storage.writer?.files.packs.copies ?? []
+        where copy.name == name
+            && environment.hosts[host].disk.read(copy.file)?.count ?? 0 >= copy.range.upperBound
+        {
+            environment.hosts[host].disk.damage(copy.file) {
+                $0.replaceSubrange(copy.range, with: bytes)
+            }
+            hosts[host].packs.files.append(copy.file)
+        }
+    }
+}
