@@ -119,10 +119,9 @@ private struct PackDirectory: FileSource {
     mutating func save(_ numbers: [UInt8], at index: UInt64) {
         request(.write(numbers.map(numberedBlock), usedAt: LogIndex(index - 1), damaged: false))
         request(.use(blockNames(numbers), at: LogIndex(index), ticket: 0))
-        var stream = SnapshotWriter()
-        stream.stream.bytes = [BlockManifest.streamVersion] + [UInt8](repeating: 0, count: 8)
-        for name in blockNames(numbers) { stream.refer(to: name) }
-        let snapshot = Snapshot(point: logSnapshot(index).point, chunks: stream.finish())
+        let stream = [BlockManifest.streamVersion, 9, 0, 0, 0, 0, 0, 0, 0]
+        let chunks = [stream] + blockNames(numbers).map { $0.encoded() }
+        let snapshot = Snapshot(point: logSnapshot(index).point, chunks: chunks)
         run(writer.plan(saving: snapshot, PersistToken(boot: Boot(1), sequence: index)))
     }
 
