@@ -2,67 +2,6 @@ import Protocols
 import SimNet
 import Testing
 
-/// A state with one room, which loads blocks for a command as a node does.
-private struct EvictingReplica {
-    var driver: StateDriver
-    private let session: SessionID
-    private var number: UInt64 = 0
-    private var packs: [BlockName: DataBlock] = [:]
-
-    init() {
-        var limits = StateLimits()
-        limits.historyBlockBytes = 300
-        var driver = StateDriver(limits: limits)
-        driver.setClusterVersion(BlockManifest.since)
-        session = driver.openNode()
-        self.driver = driver
-        var create = RoomCommand(.create(description: "", users: nil), by: "ann")
-        (create.requester.role, create.origin.id) = (.moderator, roomID(1))
-        apply(.room("tea", create))
-    }
-
-    var messages: [ChatMessage] {
-        driver.state.room(roomID(1))?.history.page(HistoryRange()).messages ?? []
-    }
-
-    mutating func run(_ action: RoomCommand.Action) {
-        var command = RoomCommand(action, by: "ann")
-        command.requester.role = .user
-        command.origin.id = UniqueID(high: 5, low: number)
-        apply(.room(roomID(1).description, command))
-    }
-
-    private mutating func apply(_ message: ServiceMessage) {
-        for reference in driver.state.blocks(readBy: message) {
-            guard let block = packs[reference.name] else { continue }
-            driver.state.services.chat.rooms.load(block, into: reference)
-        }
-        number += 1
-        driver.run(session, number, .service(message), below: number)
-    }
-
-    /// Evicts all blocks but those that have grown since their eviction.
-    mutating func evict() {
-        var sweep = BlockSweep()
-        let found = driver.state.services.chat.rooms.sweep(&sweep, maxBytes: .max) { _, _ in true }
-        for item in found.written {
-            packs[item.block.name] = item.block
-            driver.state.services.chat.rooms.evict(item.reference)
-        }
-        for reference in found.evictable { driver.state.services.chat.rooms.evict(reference) }
-    }
-
-    mutating func restoreFromSnapshot() throws {
-        let old = driver.state
-        driver.state = try ReplicatedState(snapshotChunks: old.snapshotChunks(), limits: old.limits)
-    }
-
-    mutating func loadAll() -> Bool {
-        let stored = packs
-        return driver.state.services.chat.rooms.loadAll { stored[$0] }
-    }
-}
-
 @Suite("Chat history in packs")
 struct EvictedHistoryTests {
     @Test("eviction changes neither the digest nor the messages", arguments: [false, true])
