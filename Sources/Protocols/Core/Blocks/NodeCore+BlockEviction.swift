@@ -22,6 +22,8 @@ struct NodeBlocks: Equatable, Sendable {
     fileprivate(set) var lap = Lap()
     var stall: Stall?
     var survey = BlockSurvey()
+    /// The lap since which the cache has been exceeded.
+    fileprivate var exceededSince: Int?
     var loads = BlockLoads()
     var exchange = BlockExchange()
     var damage = BlockDamage()
@@ -38,6 +40,8 @@ struct NodeBlocks: Equatable, Sendable {
     /// The sweep can free nothing before this time.
     fileprivate var pausedUntil = Instant.zero
 
+    /// After this many laps, the sweep has freed what it can.
+    static let lapsToEvict = 3
     /// About how many bytes one slice of the sweep writes.
     fileprivate static let sliceBytes = 2 << 20
 
@@ -123,6 +127,12 @@ extension NodeCore {
         state.services.blockSizes.resident - bytes > residentLimit + cacheLimit / 8
     }
 
+    /// True for a limited time after the cache was exceeded.
+    var isEvictingExcess: Bool {
+        exceedsCache(besides: 0)
+            && blocks.exceededSince.map { blocks.lap.number < $0 + NodeBlocks.lapsToEvict } != false
+    }
+
     /// True while the cache is exceeded and the sweep has not reached that lap.
     mutating func awaitsEviction(besides bytes: Int, untilLap lap: Int) -> Bool {
         guard blocks.lap.number < lap, exceedsCache(besides: bytes) else { return false }
@@ -133,6 +143,8 @@ extension NodeCore {
 
     private mutating func evictBlocks(isTick: Bool) {
         let (resident, limit) = (state.services.blockSizes.resident, residentLimit)
+        let isExceeded = resident > limit && exceedsCache(besides: 0)
+        blocks.exceededSince = isExceeded ? blocks.exceededSince ?? blocks.lap.number : nil
         if resident <= limit - limit / 4 { blocks.laps = nil }
         if resident > limit, blocks.laps == nil { blocks.laps = 0 }
         guard resident > 0, blocks.writes.isEmpty, now >= blocks.pausedUntil, restoration.isEmpty,

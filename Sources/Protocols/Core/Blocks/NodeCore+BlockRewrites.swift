@@ -176,6 +176,7 @@ extension NodeCore {
         }
         guard !known.isEmpty else { return nil }
         return BlockRewrites.EntryWait(
-            index: entry.index, cost: cost, loaded: loaded, lastLap: blocks.lap.number + 3)
+            index: entry.index, cost: cost, loaded: loaded,
+            lastLap: blocks.lap.number + NodeBlocks.lapsToEvict)
     }
 }

@@ -80,6 +80,10 @@ extension NodeCore {
         budget.isOverrun =
             usage.isBlocked || room <= 0 || needed > room + max(room, 0) / 4 + budget.margin / 4
             || now - (disk.crampedAt ?? now) >= DiskSpace.crampedLimit && hasHealthyPeers
+        if now < disk.deletingUntil, usage.files < disk.usage?.files ?? 0, blockBytes > 0 {
+            // Freeing many blocks takes a while.
+            disk.deletingUntil = now + .seconds(1)
+        }
         disk.usage = usage
         disk.blockedAt = usage.isBlocked ? disk.blockedAt ?? now : nil
         disk.isFull = usage.isBlocked || budget.isOverrun && usage.free < budget.margin / 2
@@ -275,6 +279,8 @@ extension NodeCore {
     /// Only a purge or a reclaim is sure to free space, so any other snapshot must leave some for one.
     mutating func mayStartSnapshot() -> Bool {
         guard let usage = disk.usage else { return true }
+        // Changed blocks would take their space twice: in the snapshot, and then in the packs.
+        if deadBlockBytes > 0, isEvictingExcess { return false }
         let freesSpace = storage.purge.needsSnapshot && canCoverPurge() || isReclaimDue
         let fits =
             freesSpace
