@@ -238,7 +238,7 @@ public struct Node: Machine {
                 core.proposePending(before: core.now)
             }
             // That node is about to serve, and must not wait for the next measurement.
-            if let usage = core.disk.usage { core.onDiskUsage(usage) }
+            if let usage = core.disk.usage { core.updateDiskBudget(usage) }
         case .nodeSessionEnded(_, let ended):
             if ended == core.session { loseSession() } else { agents.onPeerSessionEnded(&core) }
         // Agents handle all other effects.

@@ -61,7 +61,10 @@ extension NodeCore {
     // MARK: Measurements
 
     package mutating func onDiskUsage(_ measured: DiskUsage) {
-        let usage = blocks.survey.excludingDeadSpace(measured)
+        updateDiskBudget(blocks.survey.excludingDeadSpace(measured))
+    }
+
+    package mutating func updateDiskBudget(_ usage: DiskUsage) {
         let stored = usage.holdsImages ? state.images.storedLength : 0
         var budget = DiskBudget(
             capacity: usage.capacity,
