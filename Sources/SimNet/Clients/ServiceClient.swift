@@ -331,7 +331,8 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
                 results.items.contains(where: { $0.error != nil }),
                 !isSatisfied
             {
-                nextActionAt = now + .seconds(1)
+                let hasProgressed = results.items.contains { $0.error == nil }
+                nextActionAt = now + .milliseconds(hasProgressed ? 200 : 1_000)
                 failOverSometimes()
             }
         case .failed(let error) where isOpeningSession:

@@ -184,6 +184,12 @@ package struct ArchiveWorkload: ServiceWorkload {
                 missingEdits: options.editsEveryMessage ? 1 + Int(sequence % 2) : 0)
         case (.edit(_, let edit)?, .changed(let receipt)?):
             return changed(receipt, to: edit.content ?? "", in: index)
+        // It is lost, and so has neither a revision nor an author. `ModelChecker` knows if it may be.
+        case (.edit(let sequence, _)?, .failed(.unauthorized)?),
+            (.deleteMessage(let sequence)?, .failed(.unauthorized)?):
+            rooms[index].messages[sequence] = nil
+        case (.deleteMessage?, .changed(let receipt)?) where receipt.revision == 0:
+            rooms[index].messages[receipt.sequence] = nil
         case (.deleteMessage?, .changed(let receipt)?):
             return changed(receipt, to: ChatMessage.deletedContent, in: index)
         // It was trimmed, or a moderator has deleted it. No text of it may be read again.
@@ -219,6 +225,7 @@ package struct ArchiveWorkload: ServiceWorkload {
 
     /// Returns false if the message is older than what was confirmed, or differs from it.
     private mutating func read(_ message: ChatMessage, in room: Int) -> Bool {
+        guard !message.isLost else { return true }
         let found = Message(
             author: message.user, content: message.content, revision: message.revision)
         let known = rooms[room].messages[message.sequence] ?? found
