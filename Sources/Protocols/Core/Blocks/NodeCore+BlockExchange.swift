@@ -35,6 +35,8 @@ struct BlockExchange: Equatable, Sendable {
     fileprivate var hasUnsavedBlocks = false
     /// When an incomplete node that is out of space asks for another snapshot.
     fileprivate var requestSnapshotAt: Instant?
+    /// How many snapshots in a row have not fit.
+    fileprivate var oversizedCount = 0
     fileprivate var retryAt = Instant.zero
 
     /// The first cluster version whose members report unavailable blocks, and send snapshots on
@@ -110,7 +112,6 @@ extension NodeCore {
 
     /// Call it before a leader's snapshot is saved.
     mutating func willSaveReceivedSnapshot() {
-        blocks.exchange.arrivingUntil = .zero
         blocks.exchange.requestSnapshotAt = nil
         if blocks.exchange.transfer.hasSkippedBlocks { becomeIncomplete() }
     }
@@ -137,7 +138,7 @@ extension NodeCore {
     }
 
     package mutating func onBlocks(_ received: [DataBlock]) {
-        let repaired = Set(received.map(\.name).filter(isDamaged))
+        let replacesCopies = received.contains { isDamaged($0.name) }
         let isFull = isOutOfSpace
         repair(with: received)
         guard let index = blocks.exchange.fetch.first?.index, !isFull else { return }
@@ -146,8 +147,7 @@ extension NodeCore {
         mark(.blockFetched)
         // Blocks of a snapshot that is already saved must survive a crash, as repairs do.
         let isSaved = blocks.exchange.held.isEmpty
-        let new = fetched.filter { !isSaved || !repaired.contains($0.name) }
-        write(new, usedAt: index, damaged: isSaved)
+        write(fetched, usedAt: index, damaged: isSaved || replacesCopies)
         if isSaved { blocks.exchange.hasUnsavedBlocks = true }
         continueFetch()
     }
@@ -172,8 +172,9 @@ extension NodeCore {
             (blocks.exchange.held, blocks.exchange.fetch) = ([], [])
         }
         if blocks.exchange.fetch.isEmpty {
-            guard raft.condition.isIncomplete, now >= blocks.exchange.arrivingUntil,
-                raft.canTakeSnapshot, restoration.isEmpty
+            guard raft.condition.isIncomplete, raft.canTakeSnapshot, restoration.isEmpty,
+                now >= blocks.exchange.arrivingUntil || raft.incoming == nil
+                    || !raft.followsLiveLeader(at: now)
             else { return }
             let names = state.services.storedBlocks.map(\.name)
             blocks.exchange.fetch = [BlockFetch(names, at: state.applied.index)]
@@ -199,11 +200,11 @@ extension NodeCore {
             if supportsRejoin(held.leader) { blocks.exchange.fetch[0].skipBatch(at: now) }
             return
         }
-        let (time, timeout) = (
-            blocks.exchange.requestSnapshotAt, configuration.limits.requestTimeout
-        )
-        guard let time else {
-            blocks.exchange.requestSnapshotAt = now + timeout
+        guard let time = blocks.exchange.requestSnapshotAt else {
+            // A disk that is too small must not keep the leader busy with snapshots.
+            let factor = Int64(1) << min(blocks.exchange.oversizedCount, 7)
+            blocks.exchange.requestSnapshotAt = now + configuration.raft.electionUpper * 2 * factor
+            blocks.exchange.oversizedCount += 1
             return stepRaft(.trimLog)
         }
         // The data may have shrunk since the snapshot. A newer one also frees the blocks of abandoned
@@ -256,6 +257,7 @@ extension NodeCore {
         if exchange(&blocks.exchange.hasUnsavedBlocks, with: false) { freeBlocks(before: .zero) }
         guard blocks.writes.isEmpty else { return }
         (blocks.exchange.fetch, blocks.exchange.requestSnapshotAt) = ([], nil)
+        blocks.exchange.oversizedCount = 0
         raft.condition.isIncomplete = false
         maintenance.scheduleResume(now)
         if exchange(&blocks.exchange.lacksBlocks, with: false) {
