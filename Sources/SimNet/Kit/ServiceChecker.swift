@@ -11,12 +11,15 @@ public protocol ServiceChecker: Checker {
     /// Called when a client invokes, completes or abandons an operation.
     mutating func observed(_ client: ClientID, _ observation: Observation, at now: Instant)
         throws(Violation)
+    /// Called when the bodies or results of these jobs were in a block of which no copy is left.
+    mutating func lost(jobs: [UInt64])
     /// Called at the end of a run, once all requests are answered. `state` is the converged state.
     mutating func finished(_ state: ReplicatedState) throws(Violation)
 }
 
 extension ServiceChecker {
     public var undecided: Int { 0 }
+    public mutating func lost(jobs: [UInt64]) {}
     public mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {}
     public mutating func answered(
         _ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>

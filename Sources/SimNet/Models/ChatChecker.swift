@@ -22,6 +22,16 @@ package struct ChatChecker: Checker {
         var submissions: UInt64 = 0
         /// A client has requested the room's deletion.
         var mayBeDeleted = false
+        /// The messages that an operator has given up.
+        var lost: [Range<UInt64>] = []
+
+        /// True for the placeholder of such a message.
+        func isLost(_ message: ChatMessage?) -> Bool {
+            guard let message, lost.contains(where: { $0.contains(message.sequence) }) else {
+                return false
+            }
+            return message.isVersion(of: .lost(message.sequence, in: id))
+        }
     }
 
     private struct Acknowledged: Sendable {
@@ -94,6 +104,10 @@ package struct ChatChecker: Checker {
         rooms[roomIndex(of: room)].mayBeDeleted = true
     }
 
+    package mutating func gaveUp(_ range: Range<UInt64>, in room: UniqueID) {
+        rooms[roomIndex(of: room)].lost.append(range)
+    }
+
     /// Compares a node's histories with what clients saw. Messages beyond the retention limits may
     /// be missing.
     package mutating func compare(
@@ -106,7 +120,10 @@ package struct ChatChecker: Checker {
             }
             for known in room.acknowledged {
                 exercised += 1
-                if known.sequence < retained.first { continue }
+                if known.sequence < retained.first || room.isLost(retained.message(known.sequence))
+                {
+                    continue
+                }
                 try Self.require(
                     retained.message(known.sequence)?.id == known.id,
                     "\(node) has lost message \(known.clientMessageID) of room \(room.id), "
@@ -115,7 +132,8 @@ package struct ChatChecker: Checker {
             }
             for case let known? in room.messages where known.sequence >= retained.first {
                 try Self.require(
-                    retained.message(known.sequence)?.isVersion(of: known) == true,
+                    retained.message(known.sequence)?.isVersion(of: known) == true
+                        || room.isLost(retained.message(known.sequence)),
                     "\(node) lost or changed the message that clients received as number "
                         + "\(known.sequence) of room \(room.id)")
             }
@@ -187,6 +205,7 @@ package struct ChatChecker: Checker {
                 + "not \(expected): a "
                 + (message.sequence > expected ? "gap" : "duplicate or reordering"))
         cursors[id][position].next = expected + 1
+        guard !rooms[room].isLost(message) else { return }
         if let known = seen(message.sequence, in: room) {
             exercised += 1
             try Self.require(

@@ -79,18 +79,33 @@ package struct IsolationChecker: Checker {
             case .answered(let answer):
                 try checkKey(answer, request, access)
                 if wasGreedyRefused, access.user == SimUsers.modestUser { exercised += 1 }
-            case .serviceFailed(_, _, .stateFull):
-                exercised += 1
-                if access.user == SimUsers.greedyUser { wasGreedyRefused = true }
-                let limit = node.withNode { $0.core.stateLimit }
-                let isExhausted =
-                    mayHaveTakenReserve && node.pointee.state.byteCount > limit - limit / 64
-                try Self.require(
-                    (access.user != SimUsers.modestUser || isExhausted) && !request.isRecovery,
-                    "\(id) refuses \(request) of \(access.caller), because others filled the state")
+                guard case .service(let sent, _) = request, let results = answer.bulkResults else {
+                    continue
+                }
+                for case (.message(let part), .refused(.stateFull)) in zip(
+                    sent.bulk?.items ?? [], results)
+                {
+                    try checkRefusal(of: .service(part, request: nil), access, id, node)
+                }
+            case .serviceFailed(_, _, .stateFull): try checkRefusal(of: request, access, id, node)
             default: break
             }
         }
+    }
+
+    private mutating func checkRefusal(
+        of request: ClientRequest, _ access: Access, _ id: NodeID, _ node: UnsafePointer<Node>
+    ) throws(Violation) {
+        exercised += 1
+        if access.user == SimUsers.greedyUser { wasGreedyRefused = true }
+        let limit = node.withNode { $0.core.stateLimit }
+        // A disk's limit may also fall below what is already used.
+        let mayLackReserve =
+            mayHaveTakenReserve || limit < node.pointee.configuration.limits.stateBytes
+        let isExhausted = mayLackReserve && node.pointee.state.byteCount > limit - limit / 64
+        try Self.require(
+            (access.user != SimUsers.modestUser || isExhausted) && !request.isRecovery,
+            "\(id) refuses \(request) of \(access.caller), because others filled the state")
     }
 
     private mutating func checkKey(
@@ -112,6 +127,7 @@ extension ClientRequest {
         guard case .service(let message, _) = self else { return false }
         if [Revocations.number, Members.number].contains(message.service) { return true }
         if case .remove? = message.command(to: Cache.self) { return true }
+        if case .deleteMessage? = message.roomCommand?.action { return true }
         if case .release? = message.command(to: Locks.self) { return true }
         switch message.command(to: Queues.self) {
         case .acknowledge?, .purge?, .purgeDead?: return true

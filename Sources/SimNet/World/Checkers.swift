@@ -187,6 +187,12 @@ public struct Checkers: Sendable {
                 id, node.pointer, event, isLeader: summaries[id]?.role == .leader,
                 didApply: applied != before?.applied, localTime: localTime))
         try muted.filter(modelChecker?.stepped(id, node.pointer, event, effects, at: worldTime))
+        for loss in modelChecker?.takeLosses() ?? [] {
+            switch loss {
+            case .jobs(let jobs): for index in services.indices { services[index].lost(jobs: jobs) }
+            case .messages(let room, let range): chat.gaveUp(range, in: room)
+            }
+        }
         try muted.filter(
             modelChecker?.checkChat(id, node.pointer, event, effects, localTime: localTime))
         try muted.filter(readiness.stepped(id, node.pointer, event, localTime: localTime))
@@ -477,22 +483,4 @@ public struct Checkers: Sendable {
 extension NodeEvent {
     fileprivate var isPause: Bool { if case .paused = self { true } else { false } }
     fileprivate var isTick: Bool { if case .tick = self { true } else { false } }
-}
-
-/// The checkers whose violations are ignored.
-///
-/// It is a separate value because a method of `Checkers` could not run a closure that mutates a
-/// checker without first copying all of them.
-private struct MutedCheckers: Sendable {
-    private let names: [String]
-
-    init(_ names: [String]) { self.names = names }
-
-    func contains(_ name: String) -> Bool { names.contains(name) }
-
-    /// Runs a check, muted or not, and rethrows its violation unless its checker is muted.
-    @inline(__always)
-    func filter(_ check: @autoclosure () throws(Violation) -> Void?) throws(Violation) {
-        do { _ = try check() } catch { if !contains(error.checker) { throw error } }
-    }
 }

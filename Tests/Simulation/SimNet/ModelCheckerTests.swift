@@ -225,6 +225,22 @@ struct ModelCheckerTests {
         },
     ]
 
+    @Test(
+        "wrong replies and events are also detected without the chat views",
+        arguments: [
+            "an extra member", "a history that starts too late", "another description",
+            "a room missing in the list", "a dropped leave event", "different message content",
+            "a history that is called incomplete",
+        ])
+    func withoutViews(name: String) throws {
+        var harness = try ModelHarness()
+        harness.checker.usesChatViews = false
+        var unchanged = harness
+        try unchanged.play()
+        harness.mutation = try #require(Self.mutations.first { $0.testDescription == name }).apply
+        #expect(throws: Violation.self) { try harness.play() }
+    }
+
     @Test("a mutated effect is detected", arguments: mutations)
     func mutation(_ mutation: Mutation) throws {
         var harness = try ModelHarness()

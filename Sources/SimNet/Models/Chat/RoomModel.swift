@@ -405,7 +405,8 @@ struct RoomModel: Sendable {
         {
             let first = original.message
             // Different content is noticed only while the history has the original.
-            let isKept = records[number].message(first.sequence, at: index)?.revision == 0
+            let kept = records[number].message(first.sequence, at: index)
+            let isKept = kept?.revision == 0 && kept?.isDeleted == false
             let differs = first.content != new.content || first.data != new.data
             if version >= 8, isKept, differs { throw .messageIDReused }
             return first

@@ -44,6 +44,8 @@ struct RoomRecord: Sendable {
         var readPositions = SortedMap<TextKey, UInt64>()
         /// The number of edits and deletions.
         var revision: UInt64 = 0
+        /// The messages that an operator has given up.
+        var lost: [Range<UInt64>] = []
 
         var isPrivate: Bool { users != nil }
 
@@ -132,6 +134,9 @@ struct RoomRecord: Sendable {
         guard let position = position(at: index), sequence >= states[position].history.first,
             sequence <= states[position].history.last
         else { return nil }
+        if states[position].lost.contains(where: { $0.contains(sequence) }) {
+            return .lost(sequence, in: id)
+        }
         let age = Int(states[position].history.last - sequence)
         return revisions[..<Int(states[position].revision)].last { $0.sequence == sequence }
             ?? messages[states[position].messageCount - 1 - age]

@@ -16,6 +16,7 @@ extension ModelChecker {
             let index = connection.pendingRequests.firstIndex(where: { $0.isAnswered(by: message) })
         else { throw step.violation("\(message) answers no pending request of \(connection.id)") }
         let pending = connection.pendingRequests.remove(at: index)
+        noteUnavailableJobs(at: node)
         try checkServiceReply(message, to: pending, step)
         let isCorrect: Bool
         if let error = message.failure {

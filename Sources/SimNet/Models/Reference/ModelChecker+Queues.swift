@@ -74,12 +74,14 @@ extension ModelChecker {
             return isAcceptable(delivered[...], messages, in: name)
         case (.received(let messages), .empty?): return isAcceptable([], messages, in: name)
         case (.job(let job, let time), .job(let shown, let shownTime)?):
-            let body = model.services.queues.job(job.id, in: name)?.view.body
+            let body =
+                model.lostJobs.contains(job.id)
+                ? nil : model.services.queues.job(job.id, in: name)?.view.body
             return shown.withoutBody == job && shownTime == time && shown.body == body ?? shown.body
         // A sealed result is gone with its job.
         case (.job(let job, _), .notFound?):
             return witness.hasSealedJobs && job.result != nil && job.dueAt != nil
-                && model.services.queues.job(job.id, in: name) == nil
+                && model.services.queues.job(job.id, in: name)?.view.result == nil
         default: return actual == expected
         }
     }
@@ -92,7 +94,8 @@ extension ModelChecker {
             let job = model.services.queues.job(heldWith: message.receipt, in: name)
             guard let delivery = delivered.first, delivery.receipt == message.receipt else {
                 // The client still holds the message, or it was removed on delivery.
-                if job != nil || message.body != nil { return false }
+                if job != nil, !model.lostJobs.contains(message.receipt.message) { return false }
+                if message.body != nil, !model.hasLostJobs { return false }
                 continue
             }
             delivered.removeFirst()

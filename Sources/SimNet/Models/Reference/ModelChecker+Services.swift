@@ -80,7 +80,13 @@ extension ModelChecker {
         _ query: ServiceMessage, _ known: UInt64, _ wait: Interval, _ pending: PendingRequest,
         _ stepTime: StepTime
     ) -> Bool {
-        ServiceModel.covers(query.service) && stepTime.now - pending.arrivedAt < wait - wait / 16
+        switch model.services.tables.answer(to: query, at: .zero)?.answer(of: Queues.self) {
+        // An evicted job has another fingerprint. No response has that, so nobody can rely on it.
+        case .job?, .jobs?, .dead?: if witness.hasSealedJobs { return false }
+        default: break
+        }
+        return ServiceModel.covers(query.service)
+            && stepTime.now - pending.arrivedAt < wait - wait / 16
             && stepTime.interruptedAt.map { $0 < pending.arrivedAt } ?? true
             && model.services.lastChange(of: query) <= pending.appliedIndex
             && model.services.tables.answer(to: query, at: .zero)?.fingerprint == known

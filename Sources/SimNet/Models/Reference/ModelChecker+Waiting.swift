@@ -84,7 +84,10 @@ extension ModelChecker {
         }
         // Only single-key watches are compared. Membership rows also depend on the other nodes.
         guard ServiceModel.covers(query.service), !query.isListQuery else { return true }
-        return node.withNode { $0.state.fingerprint(of: query) } == known
+        // Evicting a job changes its fingerprint, but not the answer.
+        return node.withNode {
+            !$0.state.blocks(readBy: query).isEmpty || $0.state.fingerprint(of: query) == known
+        }
     }
 
     /// Everything that was due at `stamp`, the cluster time of the previous check, must have

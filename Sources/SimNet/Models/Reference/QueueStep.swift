@@ -209,6 +209,21 @@ struct QueueStep {
         deliver()
     }
 
+    /// An unfinished job whose body is lost becomes a dead letter.
+    mutating func giveUp(_ lost: PayloadUsers) {
+        for index in lost.results.compactMap({ queue.index(of: $0) }) {
+            queue.jobs[index].view.result = nil
+            queue.jobs[index].view.isResultDropped = true
+        }
+        for index in lost.bodies.compactMap({ queue.index(of: $0) }) {
+            queue.jobs[index].view.body = Array("null".utf8)
+            queue.jobs[index].view.at = nil
+            guard !queue.jobs[index].isFinished else { continue }
+            fail(index, .failed, JobFailure(error: "payload lost", isFinal: true))
+        }
+        deliver()
+    }
+
     // MARK: The end of a delivery
 
     private mutating func requeue(_ index: Int, after delay: Interval) {

@@ -108,6 +108,11 @@ struct ServiceModel: Sendable {
                 isPartial: isPartial))
     }
 
+    mutating func giveUp(_ jobs: PayloadUsers) {
+        queues.change(TextKey(jobs.key), &entry) { $0.giveUp(jobs) }
+        recordChange(Queues.number, jobs.key)
+    }
+
     /// Passes on the events of a command, or of a whole batch.
     mutating func runSources() {
         guard !rooms.reported.isEmpty else { return }

@@ -6,8 +6,8 @@ extension StateModel {
     /// Applies the next entry. If no permitted choices explain what the witness did, it takes the
     /// closest ones, and the comparison with the node then reports the difference.
     mutating func apply(_ entry: Entry, _ witness: inout Witness) {
-        var choices = witness.apply(entry)
         let commands = entry.kind == .command ? Command.all(in: entry.payload) : []
+        var choices = witness.apply(entry, commands)
         // Keeping a copy makes the next change expensive.
         guard commands.contains(where: { mayGuess($0.operation, choices) }) else {
             return apply(entry, commands, choices)

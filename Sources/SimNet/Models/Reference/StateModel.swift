@@ -20,6 +20,11 @@ struct StateModel: Sendable {
     var starts: [NodeStart] = []
     /// The nodes with a session, as of each entry that changed the set.
     var liveNodes: [(from: LogIndex, nodes: [NodeID])] = []
+    /// The jobs whose body or result was given up, or was in a block that no member could read. Those
+    /// that `ack=auto` had removed are unknown, so only `hasLostJobs` tells of them.
+    var lostJobs = Set<UInt64>()
+    var hasLostJobs = false
+    var losses: [ModelChecker.Loss] = []
     var rooms: RoomModel {
         _read { yield services.rooms }
         _modify { yield &services.rooms }
@@ -83,7 +88,8 @@ struct StateModel: Sendable {
             services.cancel(
                 CommandID(session: command.session, sequence: sequence), of: service, key)
         case .withdrawWaits(let session): services.withdrawWaits(of: session)
-        case .keepAlive, .giveUp: break
+        case .giveUp(let loss): giveUp(loss)
+        case .keepAlive: break
         }
     }
 }

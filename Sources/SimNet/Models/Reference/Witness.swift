@@ -10,11 +10,14 @@ struct Witness: Sendable {
 
     init(limits: StateLimits) { state = ReplicatedState(limits: limits) }
 
-    mutating func apply(_ entry: Entry) -> EntryChoices {
+    mutating func apply(_ entry: Entry, _ commands: [Command]) -> EntryChoices {
+        var choices = EntryChoices()
+        if case .giveUp(.payloads(let block))? = commands.first?.operation {
+            choices.givenUpJobs = state.services.jobs(inBlock: block)
+        }
         effects.removeAll(keepingCapacity: true)
         let report = state.apply(entry, into: &effects)
         hasSealedJobs = hasSealedJobs || report.marks.contains(.payloadsSealed)
-        var choices = EntryChoices()
         choices.hasSealedJobs = hasSealedJobs
         choices.reachesWorkLimit =
             report.work >= state.limits.workPerEntry && state.effectiveVersion >= 14
@@ -36,6 +39,8 @@ struct EntryChoices: Sendable {
     /// The entry may leave work to later ones.
     fileprivate(set) var reachesWorkLimit = false
     fileprivate(set) var hasSealedJobs = false
+    /// The jobs in the block that the entry gives up.
+    fileprivate(set) var givenUpJobs: PayloadUsers?
     /// Empty if the entry has no choices.
     fileprivate var outcomes: [(commandID: CommandID, outcome: Outcome)] = []
     /// The numbers of the guesses to reverse, ascending.

@@ -11,6 +11,7 @@ struct GroupChecker: QueueHistoryChecker {
     }
 
     var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    private var lostJobs: Set<UInt64> = []
     private var leases = DeliveryLeases<Group>(extensionMayEnd: true)
     /// The most recent deliveries of each group.
     private var deliveries: [Group: [QueueReceipt]] = [:]
@@ -21,6 +22,8 @@ struct GroupChecker: QueueHistoryChecker {
     private var revivals: [String: RequestSpan] = [:]
 
     private static let maxDeliveries = 16
+
+    mutating func lost(jobs: [UInt64]) { lostJobs.formUnion(jobs) }
 
     mutating func began(_ request: QueueRequest) {
         leases.began(request)
@@ -47,7 +50,8 @@ struct GroupChecker: QueueHistoryChecker {
                 try checkOrder(delivery.receipt, group)
                 guard
                     let (first, second) = leases.add(
-                        delivery, as: group, options, requestedAt: request.at, by: client, at: now)
+                        delivery, as: group, options, requestedAt: request.at, by: client, at: now),
+                    !lostJobs.contains(first.receipt.message)
                 else { continue }
                 throw Violation(
                     Self.name,

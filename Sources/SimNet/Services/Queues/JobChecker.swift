@@ -20,6 +20,12 @@ struct JobChecker: QueueHistoryChecker {
         var acknowledged: (from: Instant, to: Instant, keep: Interval)?
         /// After this delivery failed, no other may be received before `until`.
         var pause: (delivery: UInt64, until: Instant)?
+        /// It may have become a dead letter without a body, or have lost its result.
+        var isLost = false
+
+        func mayHave(_ body: [UInt8]?) -> Bool {
+            body == sent?.body || isLost && body == Queues.lostBody
+        }
     }
 
     var pendingRequests: [OperationID: [QueueRequest]] = [:]
@@ -27,6 +33,13 @@ struct JobChecker: QueueHistoryChecker {
     private var purges: [String: RequestSpan] = [:]
     /// The queue of each job that a client has been told about.
     private var queueOfJob: [UInt64: String] = [:]
+
+    mutating func lost(jobs ids: [UInt64]) {
+        for id in ids where jobs[id]?.isLost != true {
+            jobs[id, default: Job()].isLost = true
+            jobs[id]?.payloads.append(Array(Queues.lostError.utf8))
+        }
+    }
 
     mutating func began(_ request: QueueRequest) {
         switch request.command {
@@ -89,11 +102,11 @@ struct JobChecker: QueueHistoryChecker {
         if let sent = job.sent {
             let details = DeliveryDetails(attempts: sent.attempts, options: sent.options)
             try Self.require(
-                delivery.body == sent.body && delivery.details ?? details == details
+                job.mayHave(delivery.body) && delivery.details ?? details == details
                     && (1...sent.attempts).contains(delivery.count),
                 "job \(id) was sent as \(sent) and delivered as \(delivery)")
         }
-        if let pause = job.pause, pause.delivery < delivery.receipt.delivery {
+        if let pause = job.pause, !job.isLost, pause.delivery < delivery.receipt.delivery {
             try Self.require(
                 now >= pause.until,
                 "job \(id) is delivered \((pause.until - now).milliseconds) ms before its delay ends"
@@ -156,7 +169,7 @@ struct JobChecker: QueueHistoryChecker {
         }
         guard let sent = job.sent else { return }
         try require(
-            view.body ?? sent.body == sent.body && view.attempts == sent.attempts
+            job.mayHave(view.body ?? sent.body) && view.attempts == sent.attempts
                 && view.priority == sent.priority && view.group == sent.options.group,
             "this job was sent as \(sent)")
         if view.state == .active, sent.options.timeLimit > .zero {
@@ -172,6 +185,7 @@ struct JobChecker: QueueHistoryChecker {
         _ id: UInt64, _ request: QueueRequest, _ now: Instant
     ) throws(Violation) {
         guard let job = jobs[id], let acknowledged = job.acknowledged, !job.mayBeCanceled,
+            !job.isLost,
             queueOfJob[id] == request.queue, acknowledged.to < request.at,
             purges[request.queue]?.mayHaveHappened(since: acknowledged.from) != true
         else { return }

@@ -21,6 +21,7 @@ struct KeyChecker: QueueHistoryChecker {
     }
 
     var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    private var lostJobs: Set<UInt64> = []
     private var keys: [String: Key] = [:]
     private var keyOfJob: [UInt64: String] = [:]
     private var leases = DeliveryLeases<[String]>(extensionMayEnd: true)
@@ -31,6 +32,8 @@ struct KeyChecker: QueueHistoryChecker {
         if case .cancelNamed(let key)? = request.command { return key }
         return request.command?.receipts.first.flatMap { keyOfJob[$0.message] }
     }
+
+    mutating func lost(jobs: [UInt64]) { lostJobs.formUnion(jobs) }
 
     mutating func began(_ request: QueueRequest) {
         leases.began(request)
@@ -75,7 +78,8 @@ struct KeyChecker: QueueHistoryChecker {
                 let overlap = leases.add(
                     delivery, as: group, options, requestedAt: request.at, by: client, at: now)
                 try Self.require(
-                    overlap == nil, "two jobs with the key \(key) run at once: \(overlap as Any)")
+                    overlap.map { lostJobs.contains($0.0.receipt.message) } ?? true,
+                    "two jobs with the key \(key) run at once: \(overlap as Any)")
             }
         default: break
         }
@@ -107,7 +111,8 @@ struct KeyChecker: QueueHistoryChecker {
         guard let state = keys[key], let send = state.lastSend, send.to < request.at else { return }
         exercised += 1
         try Self.require(
-            state.endings.mayHaveHappened(since: send.from),
+            state.endings.mayHaveHappened(since: send.from)
+                || state.jobs.keys.contains(where: lostJobs.contains),
             "nobody has ended the job with the key \(key), but \(request) finds none")
     }
 }

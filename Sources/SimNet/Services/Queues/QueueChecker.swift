@@ -13,6 +13,9 @@ struct QueueChecker: QueueHistoryChecker {
     }
 
     var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    private var lostJobs: Set<UInt64> = []
+    /// From then on, `ack=auto` may remove a job that it cannot deliver.
+    private var hasLostJobs = false
     private var messages = OrderedMap<UInt64, Message>()
     private var leases = DeliveryLeases<UInt64>(extensionMayEnd: false)
     /// The messages that a client may have acknowledged or canceled.
@@ -29,6 +32,11 @@ struct QueueChecker: QueueHistoryChecker {
 
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) {
         deduplicationWindow = node.pointee.configuration.state.deduplicationWindow
+    }
+
+    mutating func lost(jobs: [UInt64]) {
+        lostJobs.formUnion(jobs)
+        hasLostJobs = true
     }
 
     mutating func began(_ request: QueueRequest) {
@@ -68,7 +76,7 @@ struct QueueChecker: QueueHistoryChecker {
                 messages[receipt.message]?.acknowledgedBy = receipt.delivery
             }
         case (.receive(let options)?, _):
-            if options.isFinal, !request.mayRepeat {
+            if options.isFinal, !request.mayRepeat, !hasLostJobs {
                 maybeConsumed[request.queue, default: 0] -= options.count
             }
             guard case .received(let deliveries)? = answer else { return }
@@ -101,6 +109,7 @@ struct QueueChecker: QueueHistoryChecker {
         let (number, queue) = (delivery.receipt.message, request.queue)
         guard let body = delivery.body,
             queue == SourceWorkload.queue || bodies.contains(Self.digest(body))
+                || lostJobs.contains(number) && body == Queues.lostBody
         else {
             throw Violation(Self.name, "message \(number) of \(queue) has a body that nobody sent")
         }
@@ -112,7 +121,8 @@ struct QueueChecker: QueueHistoryChecker {
                     + "\(delivery.receipt.delivery), and it was acknowledged by delivery \(done)")
         }
         if options.isFinal { removed.insert(number) }
-        guard
+        // The loss ends its lease.
+        guard !lostJobs.contains(number),
             let (first, second) = leases.add(
                 delivery, as: number, options, requestedAt: request.at, by: client, at: now)
         else { return }

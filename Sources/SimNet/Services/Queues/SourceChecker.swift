@@ -27,6 +27,8 @@ struct SourceChecker: QueueHistoryChecker {
     }
 
     var pendingRequests: [OperationID: [QueueRequest]] = [:]
+    private var lostJobs: Set<UInt64> = []
+    private var hasUnreadableJob = false
     /// Those of `SourceWorkload.source`, by ID.
     private var jobs = OrderedMap<UInt64, Job>()
     /// The rooms when a node first had the source. Their jobs start there at the latest.
@@ -46,6 +48,8 @@ struct SourceChecker: QueueHistoryChecker {
         start = rooms
     }
 
+    mutating func lost(jobs: [UInt64]) { lostJobs.formUnion(jobs) }
+
     mutating func began(_ request: QueueRequest) {}
 
     mutating func ended(
@@ -58,6 +62,7 @@ struct SourceChecker: QueueHistoryChecker {
     }
 
     private mutating func add(_ id: UInt64, _ body: [UInt8]?, group: String?) throws(Violation) {
+        if lostJobs.contains(id), body == Queues.lostBody { return hasUnreadableJob = true }
         let text = String(decoding: body ?? [], as: UTF8.self)
         // Names come last, so they cannot be taken for one of these fields.
         let members = text.split(separator: ",").map { $0.split { "{}\":".contains($0) } }
@@ -89,6 +94,8 @@ struct SourceChecker: QueueHistoryChecker {
                 after = next
             }
         }
+        // Nothing tells which event a lost job was about. `ModelChecker` knows.
+        guard !hasUnreadableJob else { return }
         for (id, job) in jobs {
             exercised += 1
             // A room that is not in `start` is new, or was deleted just before.
