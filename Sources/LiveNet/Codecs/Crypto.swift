@@ -138,4 +138,11 @@ public func hexString(_ bytes: [UInt8]) -> String {
 }
 
 /// The lowercase hexadecimal digit for a value below 16.
+/// Nil unless the text consists of pairs of hexadecimal digits.
+package func decodeHex(_ digits: [UInt8]) -> [UInt8]? {
+    let values = digits.compactMap(\.hexadecimalValue)
+    guard values.count == digits.count, values.count % 2 == 0 else { return nil }
+    return stride(from: 0, to: values.count, by: 2).map { values[$0] << 4 | values[$0 + 1] }
+}
+
 private func hexDigit(_ value: UInt8) -> UInt8 { value < 10 ? 48 + value : 87 + value }

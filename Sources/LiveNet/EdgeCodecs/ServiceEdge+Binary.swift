@@ -59,18 +59,9 @@ extension ServiceEdge {
     }
 
     private static func message(in reader: JSONReader) -> ServiceMessage? {
-        guard let digits = reader.bytes("data", "message"), digits.count % 2 == 0 else {
-            return nil
-        }
-        var bytes: [UInt8] = []
-        for index in stride(from: 0, to: digits.count, by: 2) {
-            let pair = String(decoding: digits[index..<index + 2], as: UTF8.self)
-            guard let byte = UInt8(pair, radix: 16) else { return nil }
-            bytes.append(byte)
-        }
-        guard let message = try? ServiceMessage(decoding: bytes), message.service == service else {
-            return nil
-        }
+        guard let bytes = reader.bytes("data", "message").flatMap(decodeHex),
+            let message = try? ServiceMessage(decoding: bytes), message.service == service
+        else { return nil }
         return message
     }
 }
