@@ -29,8 +29,11 @@ def room(nodes: Cluster) -> Room:
 
 def flip(nodes: Cluster, marker: bytes, *members: int) -> None:
     """Flips one bit after the marker. A second call undoes that."""
-    for node in members:
-        [pack] = [each for each in packs(nodes, node) if marker in each.read_bytes()]
+
+    def find(node: int) -> list[Path]:
+        return until(lambda: [p for p in packs(nodes, node) if marker in p.read_bytes()], "a pack")
+
+    for [pack] in map(find, members):
         with pack.open("r+b", buffering=0) as file:
             content = file.read()
             offset = file.seek(content.rindex(marker) + 100)
@@ -53,6 +56,16 @@ def test_verifying_repairs_all_packs_of_a_node(nodes: Cluster, room: Room) -> No
     flip(nodes, room.marker(3), 1, 3)
     for node in NODES:
         room.read(nodes, node)
+
+
+def test_a_member_that_has_a_block_only_in_memory_repairs_it(nodes: Cluster) -> None:
+    nodes.kill(3)
+    nodes.settings["STATE_LIMIT"] = "64M"
+    nodes.start(3)
+    room = Room(nodes, "archive", 400)
+    wait_for_packs(nodes, room, 1, 2)
+    flip(nodes, room.marker(3), 1, 2)
+    room.read(nodes, 1)
 
 
 def test_history_that_is_lost_everywhere_is_reported_and_becomes_a_gap(
@@ -120,7 +133,7 @@ def test_only_operators_list_and_verify_blocks(tmp_path: Path) -> None:
     with Cluster(tmp_path, ACCESS="closed") as nodes:
 
         def exit_code(action: str, *scopes: str) -> int:
-            environment = nodes.environment | {"PARLEY_TOKEN": nodes.token("--user", "a", *scopes)}
+            environment = nodes.environment | {"PARLEY_ACCESS": nodes.token(*scopes)}
             command = [str(PROGRAMS / "parley"), "blocks", action]
             return subprocess.run(command, env=environment).returncode
 
