@@ -2861,6 +2861,24 @@ paths:
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
+  /backup/confirm:
+    post:
+      operationId: backup.confirm
+      summary: "Record in this node's metrics that a complete backup was stored"
+      x-ignores-body: true
+      responses:
+        "200": {description: "it is recorded", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["confirmed"]}}}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
   /:
     get:
       operationId: node.greeting
@@ -2976,6 +2994,66 @@ paths:
         "504": {$ref: "#/components/responses/Unknown"}
         "507": {$ref: "#/components/responses/Full"}
         default: {$ref: "#/components/responses/Refused"}
+  /blocks:
+    get:
+      operationId: block.list
+      summary: "The damaged blocks of history and jobs on this node"
+      x-ignores-body: true
+      responses:
+        "200": {description: "what the node has found so far", content: {"application/json": {schema: {type: object, required: [node, stored, verified, damaged, unrecoverable, stalled_entry, blocks], properties: {node: {description: "The name of this node.", type: string}, stored: {description: "The number of blocks in its packs.", type: integer, format: int64}, verified: {description: "How many of them a verification in progress has read.", type: [integer, "null"], format: int64}, damaged: {description: "How many it knows to be damaged.", type: integer, format: int64}, unrecoverable: {description: "How many of those are damaged on all members.", type: integer, format: int64}, stalled_entry: {description: "The log entry that waits for a damaged block.", type: [integer, "null"], format: int64}, blocks: {description: "Up to 100 damaged blocks, the unrecoverable ones first.", type: array, items: {type: object, required: [name, contents, possible_holders], properties: {name: {description: "The name of the block on this node.", type: string}, contents: {description: "What it holds, in words.", type: string}, room_id: {description: "The room whose messages it holds.", type: string}, first: {description: "The sequence number of the first message.", type: integer, format: int64}, last: {description: "That of the last message.", type: integer, format: int64}, queue: {description: "The queue whose bodies or results it holds.", type: string}, jobs: {description: "The IDs of those jobs.", type: array, items: {type: string}}, possible_holders: {description: "The members that may have a copy; empty if the block is unrecoverable.", type: array, items: {type: string}}}}}}}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /blocks/verify:
+    post:
+      operationId: block.verify
+      summary: "Verify all blocks of this node now"
+      x-ignores-body: true
+      responses:
+        "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /blocks/give-up:
+    post:
+      operationId: block.give_up
+      summary: "Give up an unrecoverable block on all members, and lose its contents"
+      parameters:
+        - name: block
+          in: query
+          required: true
+          description: "Its name in this node's `GET /blocks`. A block that is not listed there stays as it is."
+          schema: {type: string, examples: ["9f3c52d1e07a44b8-65210"]}
+      responses:
+        "202": {description: "it will be done; GET /blocks shows how far it is", content: {"application/json": {schema: {type: object, required: [status], properties: {status: {description: "The outcome.", type: string, enum: ["accepted"]}}}}}}
+        "409": {description: "a member may still have a copy, or it cannot be done now", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Unsupported"}
+        "422": {$ref: "#/components/responses/KeyReused"}
+        "429": {$ref: "#/components/responses/Limited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
   /metrics:
     get:
       operationId: node.metrics
@@ -3055,7 +3133,7 @@ components:
   schemas:
     Delivery: {type: object, required: [message, id, deliveries], properties: {message: {description: "The data of the job, as it was sent."}, id: {description: "The ID of the job.", type: string}, receipt: {description: "Identifies this delivery. Absent with `ack=auto`, and for a dead letter.", type: string}, ack_token: {description: "The receipt for `queue.ackToken`.", type: string}, deliveries: {description: "The attempts used so far.", type: integer, format: int64}, provisional: {description: "Confirm the delivery with `queue.extend` within one second.", type: boolean}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: string, x-converts: true, minLength: 1, maxLength: 255}, key: {description: "Names the job until it is done, dead or canceled. Another send with it adds nothing.", type: string, x-converts: true, minLength: 1, maxLength: 255}, time_limit: {description: "Seconds after which a delivery fails, even if its lease is extended.", type: number, minimum: 0.100, maximum: 604800}, backoff: {description: "Seconds to wait after the first failure, doubled after each further one.", type: number, minimum: 0, maximum: 604800}, schedule: {description: "The schedule that created the job.", type: string}, scheduled_at: {description: "The time at which that schedule was due.", type: string, format: date-time}}}
     Job: {type: object, required: [id, queue, state, message, deliveries, attempts, priority, group, schedule, scheduled_at, age, started_ago, finished_ago, due_in, error, progress, result, history], properties: {id: {description: "The ID of the job.", type: string}, queue: {description: "The name of the queue.", type: string}, state: {description: "Only a lookup that waits can see `canceled`.", type: string, enum: ["ready","delayed","active","dead","done","canceled"]}, message: {description: "The data of the job, as it was sent."}, deliveries: {description: "The attempts used so far.", type: integer, format: int64}, attempts: {description: "The number of failed deliveries after which a job becomes a dead letter.", type: integer, format: int64, minimum: 1, maximum: 1000}, priority: {description: "Jobs with a higher priority are delivered first.", type: integer, format: int64, minimum: 0, maximum: 9}, group: {description: "The jobs of a group are delivered one at a time, in order.", type: [string, "null"], x-converts: true, minLength: 1, maxLength: 255}, key: {description: "Names the job until it is done, dead or canceled. Another send with it adds nothing.", type: string, x-converts: true, minLength: 1, maxLength: 255}, at: {description: "The time until which the job is delayed.", type: string, format: date-time}, schedule: {description: "The schedule that created the job.", type: [string, "null"]}, scheduled_at: {description: "The time at which that schedule was due.", type: [string, "null"], format: date-time}, age: {description: "Seconds since the job was sent.", type: number}, started_ago: {description: "Seconds since its last delivery.", type: [number, "null"]}, finished_ago: {description: "Seconds since it became done or dead.", type: [number, "null"]}, due_in: {description: "Seconds until its delay, its lease or its `keep` ends.", type: [number, "null"]}, error: {description: "The last error that a worker reported.", type: [string, "null"]}, progress: {description: "The last progress that a worker reported."}, result: {description: "The result that the worker reported."}, result_dropped: {description: "The result could not be stored.", type: boolean}, history: {description: "The last 5 failed deliveries.", type: array, items: {type: object, required: [delivery, ago, outcome, error], properties: {delivery: {description: "The number of the delivery, from 1.", type: integer, format: int64}, ago: {description: "Seconds since it failed.", type: number}, outcome: {description: "The worker reported a failure, its lease expired, or `time_limit` was reached.", type: string, enum: ["failed","expired","timed_out"]}, error: {description: "The error that the worker reported.", type: [string, "null"]}, worker: {description: "The worker's host and process.", type: string}, trace: {description: "The stack trace of the error.", type: string}}}}}}
-    Message: {type: object, required: [room_id, message_id, sequence_number, username, content, timestamp], properties: {room_id: {description: "The ID of the room.", type: string}, message_id: {description: "The ID of the message.", type: string}, sequence_number: {description: "Counts a room's messages from 1, without gaps.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, username: {description: "The sender.", type: string}, content: {description: "The text; empty once it is deleted.", type: string}, timestamp: {description: "When the message was sent.", type: string, format: date-time}, data: {description: "The application's data."}, revision: {description: "The room's revision at the message's last change.", type: integer, format: int64}, edited_at: {description: "When the message was last edited.", type: string, format: date-time}, deleted: {description: "Present if the message is deleted.", type: boolean}}}
+    Message: {type: object, required: [room_id, message_id, sequence_number, username, content, timestamp], properties: {room_id: {description: "The ID of the room.", type: string}, message_id: {description: "The ID of the message.", type: string}, sequence_number: {description: "Counts a room's messages from 1, without gaps.", type: integer, format: int64}, epoch: {description: "Present after a restore, which may reuse sequence numbers.", type: integer, format: int64}, username: {description: "The sender.", type: string}, content: {description: "The text; empty once it is deleted.", type: string}, timestamp: {description: "When the message was sent.", type: string, format: date-time}, data: {description: "The application's data."}, revision: {description: "The room's revision at the message's last change.", type: integer, format: int64}, edited_at: {description: "When the message was last edited.", type: string, format: date-time}, deleted: {description: "Present if the message is deleted.", type: boolean}, lost: {description: "Present, with `deleted`, if it was lost to disk damage.", type: boolean}}}
     Operation: {type: object, required: [method, path], properties: {method: {description: "The method, such as `POST`.", type: string}, path: {description: "The path, with its query.", type: string}, body: {description: "The body of the request.", type: object}, headers: {description: "Its header fields.", type: object}, query: {description: "Parameters, besides those in the path.", type: object}, idempotency_key: {description: "In a bulk: the operation's `Idempotency-Key`.", type: string}}}
     Problem: {type: object, required: [type, title, status, detail], properties: {type: {description: "Always `about:blank`.", type: string}, title: {description: "A summary that is the same for every occurrence.", type: string}, status: {description: "The status of the response.", type: integer, format: int64}, detail: {description: "What is wrong with this request, and what to do.", type: string}, error_code: {description: "The error code, as over WebSocket.", type: string}, operation: {description: "The index, from 0, of the operation that failed a batch.", type: integer, format: int64}, answer: {description: "The error of that operation."}, room_id: {description: "The room that already has the name, if you may see it.", type: string}, cycle: {description: "The owners in a deadlock.", type: array, items: {type: string}}, owners: {description: "The first holders of the lock.", type: array, items: {type: string}}, owner_count: {description: "The number of the lock's holders.", type: integer, format: int64}, waiters: {description: "The first owners who wait for the lock, in order.", type: array, items: {type: string}}, waiter_count: {description: "The number of requests that wait for the lock.", type: integer, format: int64}, fence: {description: "The fence of the last of `owners`.", type: [integer, "null"], format: int64}, expires_in: {description: "Seconds until the last of their leases ends.", type: [number, "null"]}}}
     Queue: {type: object, required: [queue, node, depth, in_flight, delayed, dead_letters, done, waiting_consumers, oldest_age, oldest_ready_age, bytes, schedules, sources, sent_total, completed_total, failed_total, paused, rate, per], properties: {queue: {description: "The name of the queue.", type: string}, node: {description: "The node that copies the queue to Redis, if one is configured.", type: [string, "null"]}, depth: {description: "The jobs that wait for a worker, or for earlier jobs of their group.", type: integer, format: int64}, in_flight: {description: "The jobs that workers have now.", type: integer, format: int64}, delayed: {description: "The jobs that wait for a delay or a backoff to end.", type: integer, format: int64}, dead_letters: {description: "The jobs that have failed for good.", type: integer, format: int64}, done: {description: "The acknowledged jobs that are still kept.", type: integer, format: int64}, waiting_consumers: {description: "The requests that wait for a job.", type: integer, format: int64}, oldest_age: {description: "Seconds since the oldest job was sent.", type: number}, oldest_ready_age: {description: "Seconds for which the oldest ready job has waited.", type: number}, bytes: {description: "The estimated memory use.", type: integer, format: int64}, schedules: {description: "The number of schedules.", type: integer, format: int64}, sources: {description: "The number of sources.", type: integer, format: int64}, sent_total: {description: "Counts the jobs that were sent.", type: integer, format: int64}, completed_total: {description: "Counts the jobs that were acknowledged.", type: integer, format: int64}, failed_total: {description: "Counts the deliveries that failed.", type: integer, format: int64}, paused: {description: "No jobs are delivered. They can still be sent.", type: boolean}, rate: {description: "The most deliveries in one period, to all workers together. Null means no limit.", type: [integer, "null"], format: int64, minimum: 1, maximum: 1000000}, per: {description: "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.", type: number, minimum: 0.001, maximum: 604800}}}

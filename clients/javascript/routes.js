@@ -405,6 +405,11 @@ export const routes = {
     query: [],
     headers: [], takesKey: false, isShareable: false,
   },
+  "backup.confirm": {
+    method: "POST", path: "/backup/confirm",
+    query: [],
+    headers: [], takesKey: false, isShareable: false,
+  },
   "node.greeting": {
     method: "GET", path: "/",
     query: [],
@@ -433,6 +438,21 @@ export const routes = {
   "cluster.transfer": {
     method: "POST", path: "/cluster/transfer",
     query: ["to"],
+    headers: [], takesKey: false, isShareable: false,
+  },
+  "block.list": {
+    method: "GET", path: "/blocks",
+    query: [],
+    headers: [], takesKey: false, isShareable: false,
+  },
+  "block.verify": {
+    method: "POST", path: "/blocks/verify",
+    query: [],
+    headers: [], takesKey: false, isShareable: false,
+  },
+  "block.give_up": {
+    method: "POST", path: "/blocks/give-up",
+    query: ["block"],
     headers: [], takesKey: false, isShareable: false,
   },
   "node.metrics": {

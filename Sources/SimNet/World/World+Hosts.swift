@@ -307,8 +307,9 @@ extension World: Driver {
     private mutating func sendRareEvents(_ host: Int) {
         guard stepFailures.prng.chance(1, in: 8), nodes[host].isReady else { return }
         if stepFailures.prng.chance(1, in: 8) { return step(host, .found) }
-        let used = nodes[host].state.services.state(of: Queues.self)?.schedules.zoneCounts
-        for zone in SimTimeZone.all where used?.contains(TextKey(zone.name)) == true {
+        let used = nodes[host].state.services.state(of: Queues.self)?.schedules.all
+            .map { $0.value.definition.timing.zone?.name }
+        for zone in SimTimeZone.all where used?.contains(zone.name) == true {
             // A file that is being replaced may be cut short.
             let cut = stepFailures.prng.chance(1, in: 8) ? stepFailures.prng.int(in: 1..<99) : 0
             step(host, .timeZone(zone.name, tzif: zone.file.dropLast(cut)))

@@ -333,6 +333,10 @@ ROUTES: dict[str, Route] = {
         "GET", "/backup",
         [],
         [], False, False),
+    "backup.confirm": Route(
+        "POST", "/backup/confirm",
+        [],
+        [], False, False),
     "node.greeting": Route(
         "GET", "/",
         [],
@@ -356,6 +360,18 @@ ROUTES: dict[str, Route] = {
     "cluster.transfer": Route(
         "POST", "/cluster/transfer",
         ["to"],
+        [], False, False),
+    "block.list": Route(
+        "GET", "/blocks",
+        [],
+        [], False, False),
+    "block.verify": Route(
+        "POST", "/blocks/verify",
+        [],
+        [], False, False),
+    "block.give_up": Route(
+        "POST", "/blocks/give-up",
+        ["block"],
         [], False, False),
     "node.metrics": Route(
         "GET", "/metrics",

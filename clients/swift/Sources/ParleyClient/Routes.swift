@@ -328,6 +328,10 @@ struct Route: Sendable {
             method: "GET", path: "/backup",
             query: [],
             headers: [], takesKey: false, isShareable: false),
+        "backup.confirm": Route(
+            method: "POST", path: "/backup/confirm",
+            query: [],
+            headers: [], takesKey: false, isShareable: false),
         "node.greeting": Route(
             method: "GET", path: "/",
             query: [],
@@ -351,6 +355,18 @@ struct Route: Sendable {
         "cluster.transfer": Route(
             method: "POST", path: "/cluster/transfer",
             query: ["to"],
+            headers: [], takesKey: false, isShareable: false),
+        "block.list": Route(
+            method: "GET", path: "/blocks",
+            query: [],
+            headers: [], takesKey: false, isShareable: false),
+        "block.verify": Route(
+            method: "POST", path: "/blocks/verify",
+            query: [],
+            headers: [], takesKey: false, isShareable: false),
+        "block.give_up": Route(
+            method: "POST", path: "/blocks/give-up",
+            query: ["block"],
             headers: [], takesKey: false, isShareable: false),
         "node.metrics": Route(
             method: "GET", path: "/metrics",
