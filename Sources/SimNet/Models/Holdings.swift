@@ -10,7 +10,7 @@ package enum Holdings {
         "core.failureDetector", "core.ledger", "core.maintenance", "raft.quorum", "raft.others",
         "raft.memberships", "raft.log", "raft.snapshot", "raft.progress", "raft.repair",
         "federation.peerStatuses", "lists.foreign", "lists.reach", "bully", "zones",
-        "core.disk",
+        "core.disk", "blocks.survey",
         // Later charges remove the budgets that are full again.
         "budgets.fullAt", "bytesInPeriod",
         // An abandoned leave may never be applied. Their number is bounded.

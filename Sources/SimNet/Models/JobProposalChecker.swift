@@ -98,13 +98,14 @@ package struct JobProposalChecker: Checker {
         try Self.require(allowed.contains(logged), "\(id) proposes \(logged) instead of \(allowed)")
     }
 
-    /// Whether the state has room for more. Nil if that depends on the caller's share.
+    /// Whether the state has room for more. Nil if that depends on the caller's share or the size.
     private static func room(_ node: UnsafePointer<Node>) -> Bool? {
         let (used, limit) = node.withNode {
-            ($0.state.byteCount, $0.configuration.limits.stateBytes)
+            ($0.state.byteCount, $0.core.stateLimit)
         }
         if used >= limit { return false }
-        return node.pointee.configuration.access == .closed && used + 1 << 20 >= limit ? nil : true
+        let margin = node.pointee.configuration.access == .closed ? 1 << 20 : 4_096
+        return used + margin >= limit ? nil : true
     }
 
     private static func schedules(_ node: UnsafePointer<Node>) -> ScheduleTable? {

@@ -4,6 +4,10 @@
 /// It uses reflection, so that a new property is compared without being listed anywhere. The block
 /// layout of maps and queues is ignored.
 enum StructuralDiff {
+    /// Properties that a snapshot does not keep, and on which no result depends: a map's layout, when
+    /// a block of history was last edited, and the bounds of the search for a block's jobs.
+    private static let hints = ["blockLength", "lastEdit", "bodies", "results"]
+
     /// The path to the first difference, with both values; nil if there is none.
     static func difference(_ a: Any, _ b: Any) -> String? {
         if let a = a as? any Writable { return a.isEqual(to: b) ? nil : ": \(a) and \(b)" }
@@ -18,7 +22,7 @@ enum StructuralDiff {
         for (name, value) in left {
             guard let other = others.next(), other.label == name else { return ": \(a) and \(b)" }
             if isQueue, value is any Sequence || name == "head" { continue }
-            if name == "blockLength" { continue }
+            if hints.contains(name ?? "") { continue }
             if let found = difference(value, other.value) { return ".\(name ?? "some")" + found }
         }
         return nil

@@ -31,6 +31,8 @@ package struct WaiterChecker: RequestChecker {
             throw Violation(Self.name, "\(id) keeps \(work) for a disconnected client")
         }
         for waiter in node.withNode({ $0.state.waiting }) {
+            // The waits of an ended session are removed in slices, even if they were served meanwhile.
+            guard node.pointee.state.session(waiter.ticket.session) != nil else { continue }
             switch waiter.service {
             case Locks.number: try check(lock: waiter.key, waiter.ticket, id, node)
             case Queues.number: try check(queue: waiter.key, id, node)
@@ -46,8 +48,10 @@ package struct WaiterChecker: RequestChecker {
             case .state(let lock) = locks.answer(.state, of: name, at: .zero)
         else { return }
         exercised += 1
+        // An entry may leave further readers to the next one, which is due at once.
+        let isContinued = lock.holderCount > 0 && locks.nextExpiry == .zero
         try Self.require(
-            lock.waiterCount > 0 && !locks.hasGrantableWaiter(name),
+            lock.waiterCount > 0 && (isContinued || !locks.hasGrantableWaiter(name)),
             "at \(id) a client waits for lock \(name), and \(lock)")
         let since = firstSeenAt[ticket] ?? clock
         firstSeenAt[ticket] = since
@@ -67,9 +71,10 @@ package struct WaiterChecker: RequestChecker {
             return
         }
         exercised += 1
-        // The client may also wait for the end of a job.
+        // The client may also wait for the end of a job, or for the entry that reports it.
         try Self.require(
-            queue.waiting + queue.ready + queue.delayed + queue.taken > 0,
+            queue.waiting + queue.ready + queue.delayed + queue.taken > 0
+                || queue.done > 0 && queues.nextExpiry ?? .zero <= node.pointee.state.stamp,
             "at \(id) a client waits on queue \(name), and \(queue)")
         // An entry that has done its share of work leaves the rest to the next, which is due at once.
         guard queue.waiting > 0, queue.ready > 0, queue.settings == QueueSettings(),

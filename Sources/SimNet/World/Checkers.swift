@@ -47,7 +47,7 @@ public struct Checkers: Sendable {
     var rollback: RollbackChecker
     private var steps = StepChecker()
     /// Whether the step models and the chat views run. Set it before the first node starts.
-    var usesStepModels = true
+    var usesStepModels = true { didSet { modelChecker?.usesChatViews = usesStepModels } }
     private var answersChecked = 0
     /// What clients and nodes have sent to each other.
     private(set) var messages = MessageCounts()

@@ -110,7 +110,7 @@ extension ModelChecker {
             }
             // A caller may be refused if one such request on every node could reach into the last
             // tenth of the budget.
-            let size = pending.request.encoded().count + 4_096
+            let size = pending.request.maxGrowth
             return used + size * node.pointee.state.members.count >= limits.stateBytes / 10 * 9
         case (.rateLimited, _):
             limits.callerWork = 0
@@ -134,7 +134,7 @@ extension ModelChecker {
             return true
         case (.overloaded, .service):
             // The requests in flight on all nodes together might reach into the state's reserve.
-            let inFlight = node.pointee.pendingBytes + pending.request.encoded().count + 4_096
+            let inFlight = node.pointee.pendingBytes + pending.request.maxGrowth
             if node.pointee.configuration.access == .closed, node.pointee.pendingBytes > 0,
                 node.pointee.state.byteCount + inFlight * node.pointee.state.members.count
                     >= limits.stateBytes / 10 * 9
@@ -169,6 +169,15 @@ extension ModelChecker.PendingRequest {
             service == sent.service && key == sent.key
         default: false
         }
+    }
+}
+
+extension ClientRequest {
+    /// An upper bound on what a node expects it to add to the state.
+    fileprivate var maxGrowth: Int {
+        guard case .service(let message, _) = self else { return 4_096 }
+        let count = message.operations.reduce(0) { $0 + ($1.batch?.commands.count ?? 1) }
+        return encoded().count + 3_072 + 1_024 * count
     }
 }
 
