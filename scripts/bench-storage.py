@@ -9,6 +9,9 @@ the loop devices, and exits with 1 if a goal is missed. These variables select t
     ANSWERS=200000   of 2 KB, each edited five times
     AWAIT_PURGE=0    1 waits up to 30 minutes for old text to leave the files; 0 restarts the nodes,
                      which makes that due at once
+
+The goals are for the default sizes. With less history, the snapshot and the log take a larger share
+of each backup, and of the free space.
 """
 
 import contextlib
