@@ -181,6 +181,7 @@ public struct PackIndex: Equatable, Sendable {
             }
             packs[number] = pack.entries.isEmpty ? nil : pack
             if pack.entries.isEmpty {
+                survey.deadBytes -= pack.deadBytes
                 operations.append(.delete(DataFile.packName(number)))
             } else {
                 operations += Pack.punch(holes, in: number)

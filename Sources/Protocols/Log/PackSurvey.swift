@@ -18,8 +18,10 @@ struct PackSurvey: Equatable, Sendable {
         var allocated: Int?
     }
 
-    fileprivate static let maxPacks = 128
+    fileprivate static let maxPacks = 64
 
+    /// The sum of `Pack.deadBytes`.
+    var deadBytes = 0
     /// The blocks that preceded the writes since the last survey.
     var probes: [BlockRead.Source] = []
     /// Where to read the blocks whose new copies are still being written.
@@ -87,16 +89,18 @@ extension PackIndex {
             // A pack that has changed meanwhile may have been measured before or after that.
             guard let allocated = size.allocated, (pack.end, pack.bytes) == (size.end, size.bytes)
             else { continue }
+            let previous = pack.deadBytes
             pack.deadBytes = max(min(allocated, size.length) - pack.bytes, 0)
-            if exchange(&pack.mayLackHoles, with: false),
+            if pack.mayLackHoles,
                 pack.deadBytes > (allocated >= size.length ? 0 : pack.bytes / 8)
             {
                 operations += Pack.punch(pack.gaps, in: size.pack)
-                pack.deadBytes = 0
+                (pack.deadBytes, pack.mayLackHoles) = (0, false)
             }
             if pack.deadBytes > max(pack.bytes / 2, size.pack == open ? packLimit / 512 : 0) {
                 survey.sparse[size.pack] = Nothing()
             }
+            survey.deadBytes += pack.deadBytes - previous
             packs[size.pack] = pack
         }
         if survey.nextPack > packs.lastKey ?? 0 { survey.nextPack = 0 }
@@ -123,8 +127,7 @@ extension LogWriter {
             files.packs.packs.update(pack) { $0.isDamaged = true }
         }
         operations += files.packs.move(content.blocks)
-        let deadBytes = files.packs.packs.reduce(0) { $0 + $1.value.deadBytes }
-        let result = BlockResult.surveyed(damaged: damaged, deadBytes: deadBytes)
+        let result = BlockResult.surveyed(damaged: damaged, deadBytes: files.packs.survey.deadBytes)
         // Once per lap, so that a larger index is saved less often.
         let saves = maySave && files.packs.hasUnsavedCopies && files.packs.survey.nextPack == 0
         guard saves || !operations.isEmpty else { return [.deliver(.blocks(result))] }

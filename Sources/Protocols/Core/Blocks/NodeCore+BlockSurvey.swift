@@ -17,8 +17,9 @@ struct BlockSurvey: Equatable, Sendable {
 
 extension NodeCore {
     mutating func surveyBlocksIfDue() {
+        // The budget also needs the dead space of packs that only an old snapshot uses.
         guard let time = blocks.survey.dueAt, time <= now,
-            state.services.blockSizes.stored > 0 || blocks.survey.deadBytes > 0
+            state.services.blockSizes.stored > 0 || disk.usage != nil
         else { return }
         blocks.survey.dueAt = nil
         emit(.storage(.blocks(.survey(room: max(roomForBlocks, 0)))))
