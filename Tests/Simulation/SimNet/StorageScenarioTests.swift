@@ -41,6 +41,48 @@ struct StorageScenarioTests {
         #expect(lines.count { $0.hasSuffix("node3 halts: reloading") } == restoreBytes)
     }
 
+    @Test("a member without room for its blocks abstains after a crash, and needs no leader")
+    func incompleteMember() throws {
+        let padding = String(repeating: "x", count: 1_000)
+        let messages = (0..<60).map { "3.000 client0 say lobby \($0)\(padding)" }
+        var incompleteRuns = 0
+        for seed in 1...12 {
+            let text = """
+                seed \(seed)
+                for 35s
+                log-tail 4096
+                block-cache 1
+                block-idle 0s
+                history-block 1024
+                snapshot-log 2048
+                trailing 0
+                capacity 400000
+                page 256
+                restore-bytes \(seed % 2)
+                0.000 candidates node1
+                2.000 client0 at node1
+                2.000 client0 join lobby
+                2.000 partition node3 | rest for 6s
+                \(messages.joined(separator: "\n"))
+                7.000 fill disk node3 for 9s
+                12.000 crash node3 for 1s
+                14.000 crash node1 for 8s
+                14.000 candidates all
+                expect no leader at 15900ms
+                expect leader node2 by 21s
+                """
+            // In some runs, the other program also takes the space for the snapshot.
+            var scenario = try Scenario.parse(text)
+            scenario.expectations.append(.mark(Mark.installedBeforeBlocks))
+            var run = ScenarioRun(scenario)
+            #expect(run.run().verdict == .held)
+            if run.unmetExpectations.contains("expected mark installedBeforeBlocks") { continue }
+            #expect(run.unmetExpectations == [], "seed \(seed)")
+            incompleteRuns += 1
+        }
+        #expect(incompleteRuns > 0)
+    }
+
     @Test("a follower that has responded recently needs no snapshot")
     func slowFollower() throws {
         let text = lagging("pause node3 for 1s", from: "4.050")

@@ -239,7 +239,8 @@ extension NodeCore {
         if let held = blocks.exchange.held.first { return asked[held.leader] == true }
         // An older program does not answer if it has none of the blocks.
         func lacks(_ peer: NodeID) -> Bool {
-            asked[peer].map { $0 || !supportsRejoin(peer) } ?? (peer == configuration.id)
+            asked[peer].map { $0 || peering.accepts(peer) && !supportsRejoin(peer) }
+                ?? (peer == configuration.id)
         }
         if let leader = raft.leader, raft.followsLiveLeader(at: now) { return lacks(leader) }
         return raft.quorum.voters.count(where: lacks) >= raft.quorum.majority
