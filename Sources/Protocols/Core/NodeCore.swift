@@ -184,6 +184,7 @@ public struct NodeCore: Equatable, Sendable {
     package mutating func onHello(_ hello: PeerHello, from peer: NodeID) {
         switch peering.handleHello(hello, from: peer, state, latestMembers: raft.latestMembers) {
         case .accepted:
+            forgetRepairReplies(of: peer)
             sendDiskBudget(to: peer)
             stepRaft(.peerUp(peer))
         case .waiting: emit(.note(.waitingForMembers(peering.missing)))

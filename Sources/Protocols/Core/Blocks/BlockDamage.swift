@@ -36,9 +36,8 @@ struct BlockDamage: Equatable, Sendable {
     var preferredSource: NodeID?
     /// The record at which the next round begins; nil between two laps over all records.
     var cursor: BlockName?
-    /// When the next lap begins, unless the connected peers differ from `lapPeers`.
+    /// When the next lap begins.
     var lapAt = Instant.zero
-    var lapPeers: [NodeID] = []
     var needsSnapshot = false
     /// The earliest time for that snapshot.
     var snapshotAt = Instant.zero

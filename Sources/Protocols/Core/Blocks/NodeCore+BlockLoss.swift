@@ -50,7 +50,7 @@ extension NodeCore {
         return copyHolders.filter { !record.lackedBy.contains($0) }
     }
 
-    /// Must follow the end of a link.
+    /// Must follow the start and the end of a link. The peer is then asked again.
     package mutating func forgetRepairReplies(of peer: NodeID) {
         guard !blocks.damage.records.isEmpty else { return }
         blocks.damage.records.updateAll { $0.lackedBy.removeAll { $0 == peer } }

@@ -109,10 +109,8 @@ extension NodeCore {
     /// The next blocks of the lap over all records.
     private mutating func advanceLap() -> [BlockName] {
         let records = blocks.damage.records
-        if blocks.damage.cursor == nil,
-            blocks.damage.lapAt <= now || blocks.damage.lapPeers != peering.accepted
-        {
-            (blocks.damage.cursor, blocks.damage.lapPeers) = (records.first?.key, peering.accepted)
+        if blocks.damage.cursor == nil, blocks.damage.lapAt <= now {
+            blocks.damage.cursor = records.first?.key
             // Blocks that nobody has must not keep the disks busy.
             blocks.damage.lapAt = now + .milliseconds(Int64(500 + 10 * records.count))
         }
