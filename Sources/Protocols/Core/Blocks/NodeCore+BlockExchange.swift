@@ -141,7 +141,9 @@ extension NodeCore {
         let replacesCopies = received.contains { isDamaged($0.name) }
         let isFull = isOutOfSpace
         repair(with: received)
-        guard let index = blocks.exchange.fetch.first?.index, !isFull else { return }
+        guard let index = blocks.exchange.fetch.first?.index else { return }
+        // A peer has blocks that do not fit yet, so this round must not end by skipping them.
+        guard !isFull else { return blocks.exchange.fetch[0].beginRound() }
         let fetched = blocks.exchange.fetch[0].accept(received)
         guard !fetched.isEmpty else { return }
         mark(.blockFetched)
