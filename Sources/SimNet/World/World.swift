@@ -51,6 +51,8 @@ public struct World: Sendable {
     var stepFailures: StepFailures
     /// The random stream for backups, and for the messages that `inspectTexts` follows.
     var backupStream: Prng
+    /// The blocks that were destroyed on all nodes, and the end of the log when the last one was.
+    var destroyed = (blocks: [BlockName](), index: LogIndex.zero)
     /// The state of the checks on images.
     var imageChecks = ImageChecks()
     package var hosts: [Host]

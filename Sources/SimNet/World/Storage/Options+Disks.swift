@@ -53,12 +53,12 @@ extension Options {
         .milliseconds(Int64(prng.int(in: 3_000..<15_000))) * load.stretch
     }
 
-    /// Adds a client that stores from half to all of what a disk can hold.
+    /// Adds a client that stores half as much as a disk can hold, or more.
     private mutating func drawSmallDisks(from prng: inout Prng) {
         disks.capacity = prng.int(in: 400..<700) << 10
         disks.isFirstLarge = nodes > 1 && prng.chance(1, in: 3)
         disks.endFull = !disks.isFirstLarge && prng.chance(1, in: 4)
-        let bytes = disks.capacity * prng.int(in: 45..<100) / 100
+        let bytes = disks.capacity * prng.int(in: 50..<115) / 100
         switch prng.below(8) {
         case 0..<4: load.archiveBytes = bytes
         case 4, 5: load.backlogBytes = bytes
@@ -83,6 +83,7 @@ extension Options {
         (state.historyCount, state.historyBytes) = (defaults.historyCount, defaults.historyBytes)
         (state.historyAge, shortHistory, shortHistoryAge) = (.zero, 0, .zero)
         (state.historyBlockBytes, undersizedStateBytes) = (disks.capacity / 64, 0)
+        limits.workUnit = NodeLimits().workUnit
         limits.pendingBytes = NodeLimits().pendingBytes
         raft.uncommittedBytes = RaftConfiguration().uncommittedBytes
     }

@@ -20,33 +20,38 @@ extension World {
         for other in hosts.indices {
             overwriteCopies(of: name, other) { $0[0] ^= 1 }
             recordDamage(to: [name], other)
-            hosts[other].packs.destroyed.append(name)
-            hosts[other].packs.destroyedAt = checkers.lastCommitted
         }
+        destroyed = (destroyed.blocks + [name], checkers.lastCommitted)
     }
 
     /// The operator verifies a damaged node from time to time, and tries to give up whatever it
     /// reports. The node must refuse that for any block of which a copy is left.
     mutating func attendToDamage(_ host: Int) {
+        let since =
+            hosts[host].storage.inspection.due[StorageChore.repairing.rawValue]?.since ?? now
+        let isUrgent = phase != .chaos || now - since >= Interval.seconds(2).nanoseconds
         guard !hosts[host].packs.unreadable.isEmpty, isHealthy(host),
-            phase != .chaos || backupStream.chance(1, in: 4)
+            isUrgent || backupStream.chance(1, in: 4)
         else { return }
         let reported = nodes[host].core.damagedBlocks(limit: 100)
         for block in reported
-        where block.possibleHolders.isEmpty && !hosts[host].packs.destroyed.contains(block.name) {
+        where block.possibleHolders.isEmpty && !destroyed.blocks.contains(block.name) {
             fail(
                 World.blocks,
                 "\(hosts[host].id) would give up \(block.name), of which a copy is left")
         }
-        if let entry = nodes[host].core.stalledEntry, let last = hosts[host].packs.destroyedAt,
-            entry > last, nodes.allSatisfy({ $0.core.stalledEntry == entry })
+        if let entry = nodes[host].core.stalledEntry, !destroyed.blocks.isEmpty,
+            entry > destroyed.index, nodes.allSatisfy({ $0.core.stalledEntry == entry })
         {
             fail(World.blocks, "entry \(entry.rawValue) was proposed although its block was lost")
         }
         // Giving up needs all members, and they must be able to apply it. Otherwise the operator
         // copies the block from a backup.
-        if nodes[host].core.stalledEntry != nil || !environment.hosts.allSatisfy(\.isCore) {
-            for name in hosts[host].packs.destroyed { overwriteCopies(of: name, host) { _ in } }
+        let isAnyoneGone =
+            !environment.hosts.allSatisfy(\.isCore)
+            || !reported.flatMap(\.possibleHolders).allSatisfy(hosts.map(\.id).contains)
+        if isAnyoneGone || nodes[host].core.stalledEntry != nil {
+            for name in destroyed.blocks { overwriteCopies(of: name, host) { _ in } }
         }
         hosts[host].packs.noticed = hosts[host].packs.unreadable
         step(host, .verifyBlocks)

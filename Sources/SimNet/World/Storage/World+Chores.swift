@@ -39,10 +39,15 @@ extension World {
             let old = hosts[host].storage.inspection.due[chore.rawValue]
             let since = old?.problem == problem ? old?.since ?? now : now
             hosts[host].storage.inspection.due[chore.rawValue] = problem.map { ($0, since) }
-            guard let problem, now - since >= choreBound.nanoseconds else { continue }
+            guard let problem else { continue }
+            // With small packs, a survey covers 64 blocks a second, and a move takes two laps.
+            let count =
+                chore == .freeingPages ? hosts[host].storage.writer?.files.packs.count ?? 0 : 0
+            let bound = choreBound + .seconds(Int64(count / 32))
+            guard now - since >= bound.nanoseconds else { continue }
             fail(
                 chore.checker,
-                "for \(choreBound.text), \(hosts[host].id) \(problem): \(describeDisk(host))")
+                "for \(bound.text), \(hosts[host].id) \(problem): \(describeDisk(host))")
         }
         hosts[host].storage.inspection.progress = (
             nodes[host].state.applied.index, checkers.lastCommitted

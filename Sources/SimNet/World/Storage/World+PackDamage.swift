@@ -10,10 +10,6 @@ struct DamagedPacks: Sendable {
     var files: [String] = []
     /// The node has said that it lacks blocks of its snapshot, in this boot or an earlier one.
     var isIncomplete = false
-    /// The blocks of which a fault has destroyed the copies of all nodes.
-    var destroyed: [BlockName] = []
-    /// The end of the log when the last of them was destroyed.
-    var destroyedAt: LogIndex?
 }
 
 extension Disk {
