@@ -13,6 +13,7 @@ package struct FailoverChecker: Checker {
         let leader: NodeID
         let term: Term
         let since: Instant
+        let waitCount: Int
         var checkedAt: Instant
     }
 
@@ -60,9 +61,14 @@ package struct FailoverChecker: Checker {
                 continue
             }
             exercised += 1
+            let count = waiting.count { $0.ticket.session == session }
             var suspicion = Suspicion(
-                dead: member, leader: id, term: term, since: now, checkedAt: now)
-            if let known, known.term == term, now - known.checkedAt <= raft.electionLower {
+                dead: member, leader: id, term: term, since: now, waitCount: count, checkedAt: now)
+            // Each slice of the waits has its own deadline.
+            if let known, known.term == term,
+                count >= known.waitCount || !node.pointee.state.limits.hasShortSlices,
+                now - known.checkedAt <= raft.electionLower
+            {
                 suspicion = known
                 suspicion.checkedAt = now
             }

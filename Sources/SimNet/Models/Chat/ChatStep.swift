@@ -13,6 +13,8 @@ struct ChatStep {
     let now: Instant
     /// The node's session before and after the step.
     let sessions: (before: SessionID?, after: SessionID?)
+    /// The node has put off its decision on the request of this step.
+    var delaysRequest = false
 
     var before: LogIndex { entries.lowerBound }
     var after: LogIndex { entries.upperBound }
@@ -151,7 +153,8 @@ extension ModelChecker {
             id: id, node: node, model: model.rooms, liveNodes: model.liveNodes,
             entries: before...applied,
             snapshot: start > before && applied > before ? min(start, applied) : nil,
-            now: localTime, sessions: (chat.sessions[id], node.pointee.core.session))
+            now: localTime, sessions: (chat.sessions[id], node.pointee.core.session),
+            delaysRequest: marks.delaysRequest)
         chat.sessions[id] = step.sessions.after
         if let difference { throw step.violation(difference) }
         exercised += try chat.observer.check(step, event, effects)

@@ -9,6 +9,8 @@ struct ReplyObserver: Sendable {
         /// The rooms that it has joined, unless it has ever asked to leave them.
         var joined: [UniqueID] = []
         var left: [UniqueID] = []
+        /// The users as whom it has asked to join.
+        var users: Set<String> = []
     }
 
     private var clients = PerConnection(Client())
@@ -37,7 +39,10 @@ struct ReplyObserver: Sendable {
     private mutating func record(_ request: ChatRequest, from id: ConnectionID, _ step: ChatStep) {
         clients.update(step.id, id) {
             switch request {
-            case .getHistory, .watchRoom, .joinRoom, .joinWithUpdates: $0.requests.append(request)
+            case .getHistory, .watchRoom: $0.requests.append(request)
+            case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _):
+                $0.requests.append(request)
+                $0.users.insert(user)
             case .leaveRoom(let room, _):
                 $0.joined.removeAll { $0 == room }
                 $0.left.append(room)
@@ -129,20 +134,23 @@ struct ReplyObserver: Sendable {
         return false
     }
 
-    /// Whoever stays in a room learns of each join and leave in the step that applies it. Messages
+    /// Whoever stays in a room learns of the joins and leaves of other users in the step that applies it. Messages
     /// may come later, and `ChatChecker` misses none of them.
     private func requireEvents(in effects: [NodeEffect], _ step: ChatStep) throws(Violation) {
         for number in step.model.existing
         where step.model.records[number].events.last?.index ?? .zero > step.before {
             let record = step.model.records[number]
             for event in record.events(in: step.entries) where event.removal == nil {
+                let user: String
                 switch event.notification {
-                case .memberJoined, .memberLeft: break
+                case .memberJoined(_, let name, _, _), .memberLeft(_, let name, _, _, _):
+                    user = name
                 default: continue
                 }
                 var missing = (record.state(at: step.before)?.seats ?? []).map(\.client)
                 missing.removeAll {
-                    $0 == event.cause || !clients[step.id, $0].joined.contains(record.id)
+                    $0 == event.cause || clients[step.id, $0].users.contains(user)
+                        || !clients[step.id, $0].joined.contains(record.id)
                 }
                 for index in record.changes(in: step.entries) {
                     missing.removeAll { !record.hasSeat($0, at: index) }

@@ -75,7 +75,9 @@ struct QueueCopyChecker: ServiceChecker {
         let fault =
             prng.chance(1, in: 3) ? Fault.allCases[prng.int(in: 0..<Fault.allCases.count)] : nil
         if let fault { try inject(fault, queues) }
-        let isDamaged = fault == .deletedList || fault == .changedElement
+        // Redis keeps a body that was given up until the list is verified.
+        let hasLostBody = expected.values.contains { $0.contains(Queues.lostBody) }
+        let isDamaged = fault == .deletedList || fault == .changedElement || hasLostBody
         let (start, rebuildsBefore) = (clock, rebuilds)
         // A tick copies or verifies about 1 MiB.
         var ticks = 16 + 12 * (queues.nominalByteCount >> 20) + 4 * packs.count
@@ -95,7 +97,7 @@ struct QueueCopyChecker: ServiceChecker {
             "\(redis.renamedCount) lists were renamed, and other programs had \(foreignCount)")
         let added = expected.keys.count { !known.contains($0) }
         try Self.require(
-            fault != nil || rebuilds - rebuildsBefore <= added,
+            fault != nil || hasLostBody || rebuilds - rebuildsBefore <= added,
             "\(rebuilds - rebuildsBefore) lists were written anew, and only \(added) are new")
         // Two more ticks remove the names of lists that are gone. Then nothing is left to write.
         for _ in 0..<2 { try tick(queues, nil) }

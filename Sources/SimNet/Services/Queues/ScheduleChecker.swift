@@ -66,6 +66,8 @@ struct ScheduleChecker: QueueHistoryChecker {
         let name = Name(queue: queue, id: origin.schedule)
         var schedule = schedules[name] ?? Schedule()
         guard schedule.jobs[id] != origin.due else { return }
+        // `ModelChecker` knows which bodies were given up.
+        let body = body == Queues.lostBody ? nil : body
         exercised += 1
         try Self.require(
             schedule.definitions.reversed().contains {
