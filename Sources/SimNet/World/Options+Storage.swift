@@ -14,15 +14,16 @@ extension Options {
         limits.blockIdleTime = .milliseconds(prng.chance(1, in: 4) ? 0 : 1 << prng.int(in: 4..<13))
         state.historyBlockBytes = min(state.historyBlockBytes, 1 << prng.int(in: 7..<14))
         state.jobBlockBytes = 1 << prng.int(in: 1..<8)
-        if mix != .calm, mix != .clusters { drawWork(from: &prng) }
     }
 
     /// Makes slices short and work expensive.
-    private mutating func drawWork(from prng: inout Prng) {
+    mutating func drawWork(from prng: inout Prng) {
+        guard usesPacks, mix != .calm, mix != .clusters else { return }
         if prng.chance(1, in: 6) { state.itemsPerSlice = prng.int(in: 1..<4) }
-        guard prng.chance(load.tokens ? 4 : 1, in: 8) else { return }
-        limits.workUnit = .microseconds(1 << prng.int(in: 8..<12))
-        limits.callerWork = prng.pick([10, 20, 100])
+        guard prng.chance(load.tokens ? 7 : 1, in: 8) else { return }
+        limits.workUnit = .microseconds(1 << prng.int(in: 8..<10))
+        // An application reads many blocks, and must still finish once the faults have stopped.
+        if load.archiveBytes + load.streamBytes + load.backlogBytes > 0 { limits.callerWork = 100 }
     }
 
     /// Leaves off what such a program need not support, or may not have turned on.
