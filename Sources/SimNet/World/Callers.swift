@@ -136,7 +136,7 @@ extension Options {
 
     /// Sometimes adds a greedy caller, and resets the limits that would reject its large messages.
     mutating func drawGreedyCaller(from prng: inout Prng) {
-        guard load.tokens, load.stretch == 1, prng.chance(1, in: 7) else {
+        guard load.tokens, load.stretch == 1, prng.chance(1, in: bytes ? 14 : 5) else {
             return
         }
         load.hasGreedyCaller = true

@@ -237,10 +237,10 @@ public struct Options: Equatable, Sendable {
         options.drawStorage(from: &storage)
         options.drawCombinations(from: &focus)
         options.drawSources(from: &focus)
-        options.drawWork(from: &storage)
         options.drawApplications(from: &focus)
         var capacities = Stream.capacities.prng(seed)
         options.drawDisks(from: &capacities)
+        options.drawWork(from: &storage)
         options.shorten()
         return options
     }

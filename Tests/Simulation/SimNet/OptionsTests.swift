@@ -83,8 +83,11 @@ struct OptionsTests {
             { $0.hasGreedyCaller }, { $0.usesSources }, { $0.combinesRequests },
             { $0.archiveBytes > 0 }, { $0.streamBytes > 0 }, { $0.backlogBytes > 0 },
         ]
+        let all = (0..<8_000 as Range<UInt64>).map {
+            Options.draw(mix: .swarm, seed: $0, duration: .seconds(60))
+        }
         for isPresent in clients {
-            let runs = Self.drawn.filter { isPresent($0.load) }
+            let runs = all.filter { isPresent($0.load) }
             #expect(runs.contains { $0.load.lagPeriod > .zero })
             #expect(runs.contains { $0.load.replacementAt > .zero })
             #expect(runs.contains { $0.upgrades })

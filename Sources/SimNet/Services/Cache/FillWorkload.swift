@@ -18,12 +18,13 @@ package struct FillWorkload: ServiceWorkload {
 
     package var isSatisfied: Bool { isQuiescing && keys.isEmpty }
     package var plannedCount: Int { planned.count }
-    package var hasFollowUp: Bool { !wasFull && writes < 3 * Self.maxKeys }
+    /// True after a write has succeeded.
+    package private(set) var hasFollowUp = false
 
     package mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng)
         -> ServiceMessage
     {
-        self.isQuiescing = isQuiescing
+        (self.isQuiescing, hasFollowUp) = (isQuiescing, false)
         if planned.isEmpty { planned = plan(operation, &prng) }
         return planned.removeFirst()
     }
@@ -50,7 +51,7 @@ package struct FillWorkload: ServiceWorkload {
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         switch (request.command(to: Cache.self), answer.answer(of: Cache.self)) {
-        case (.put?, .written?): writes += 1
+        case (.put?, .written?): (writes, hasFollowUp) = (writes + 1, true)
         case (.remove?, _?): keys.removeAll { $0 == request.key }
         case (nil, _?): if isQuiescing { readKeys.append(request.key) }
         default: return false

@@ -40,13 +40,14 @@ package struct BacklogWorkload: ServiceWorkload {
         }
         // Other clients may need the space of the jobs that stay behind.
         if isDrained { return [wasFull ? .queue(queue, .purge) : .queues(.state, queue)] }
-        if isQuiescing { return [receive(50, &prng)] }
+        // A throttled worker would lose short leases again and again.
+        if isQuiescing { return [receive(50, seconds: 600, &prng)] }
         if !sent.isEmpty, prng.chance(1, in: 5) { return [inspection(&prng)] }
         if length >= options.itemCount { lowWater = prng.pick([0, 0, length / 2]) }
         if let low = lowWater, length <= low { lowWater = nil }
         // After two turnovers, more of them would only cost time.
         let count = sent.count > 2 * options.itemCount ? 2 : prng.pick([1, 4, 16, 32])
-        guard lowWater == nil else { return [receive(count, &prng)] }
+        guard lowWater == nil else { return [receive(count, seconds: 4, &prng)] }
         return (0..<count).map { .queue(queue, .send(job("\(name).\($0)", &prng))) }
     }
 
@@ -69,10 +70,10 @@ package struct BacklogWorkload: ServiceWorkload {
         return job
     }
 
-    private func receive(_ count: Int, _ prng: inout Prng) -> ServiceMessage {
+    private func receive(_ count: Int, seconds: Int64, _ prng: inout Prng) -> ServiceMessage {
         var receive = ReceiveOptions()
         (receive.count, receive.isFinal) = (count, prng.chance(1, in: 4))
-        receive.visibility = .seconds(4) * options.timeScale
+        receive.visibility = .seconds(seconds) * options.timeScale
         return .queue(queue, .receive(receive))
     }
 
