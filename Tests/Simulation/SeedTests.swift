@@ -53,6 +53,9 @@ func run(
         for mark in [Mark.payloadsEvicted, .workDelayed, .diskLimitHit] {
             #expect(statistics.marks[Int(mark.rawValue)] > 100, "\(mark) is rarely hit")
         }
+        for mark in [Mark.rewriteDelayed, .applyAwaitedRoom] {
+            #expect(statistics.marks[Int(mark.rawValue)] > 5, "\(mark) is rarely hit")
+        }
         // The world counts these marks itself, because they occur before there is a node.
         for mark in [Mark.tornTailCut, .recoveryRefused] {
             #expect(statistics.marks[Int(mark.rawValue)] > 0, "\(mark) was never hit")
