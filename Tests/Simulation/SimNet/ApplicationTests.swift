@@ -57,9 +57,8 @@ struct ApplicationTests {
         let world = run {
             $0.load.replacementAt = .seconds(4)
         } until: {
-            $0.now > Interval.seconds(10).nanoseconds
+            $0.nodes[0].learners == [$0.hosts[0].id] && $0.hosts[0].connected.contains { $0 != 0 }
         }
-        #expect(world.nodes[0].learners == [world.hosts[0].id])
-        #expect(world.hosts[0].connected.contains { $0 != 0 })
+        #expect(world.phase == .chaos && world.verdict == nil)
     }
 }
