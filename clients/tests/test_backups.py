@@ -115,7 +115,8 @@ def test_a_damaged_directory_is_restored_only_if_the_loss_is_accepted(
     nodes: Cluster, room: Room, tmp_path: Path
 ) -> None:
     # The replay needs the first damaged block, but not the second.
-    room.change(nodes, {2: None, 50: "edited later"})
+    room.change(nodes, {2: None})
+    room.change(nodes, {50: "edited later"})
     old, new = nodes.directory / "node1", tmp_path / "new"
     until(lambda: any(b"edited later" in f.read_bytes() for f in old.glob("log-*")), "the log")
     until(lambda: any(f.read_bytes() == IMAGE for f in old.glob("images/*")), "the image")
@@ -126,7 +127,7 @@ def test_a_damaged_directory_is_restored_only_if_the_loss_is_accepted(
         damage(packs(nodes, 1), room.marker(sequence))
     damage(list(old.glob("images/*")), IMAGE[-5:])
     refusal = restore(old, "--data-dir", new, code=1)
-    assert "--accept-loss" in refusal and "tea" in refusal
+    assert "--accept-loss" in refusal and "tea" in refusal and "each batch" in refusal
     assert "--forget-images" in restore(old, "--check", "--accept-loss", code=1)
     for node in NODES:
         options = ["--accept-loss", "--forget-images", "--members", "1,2,3", "--node", node]

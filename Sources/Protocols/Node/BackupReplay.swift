@@ -149,6 +149,10 @@ package struct BackupReplay: Sendable {
     package mutating func salvage(with store: inout some BlockStore) throws -> [String] {
         losses = []
         try run(with: &store)
+        // The result of such a change depended on the lost message, and a batch is atomic.
+        if losses?.isEmpty == false {
+            losses?.append("each batch since the last snapshot that changes one of those messages")
+        }
         for reference in state.services.storedBlocks {
             guard let block = try store.read(reference.name) else {
                 try giveUp(reference)
