@@ -40,7 +40,7 @@ package struct ConversationChecker: Checker {
         guard let held = copies[key]?.bySequence.updateValue(message, forKey: message.sequence)
         else { return }
         try require(
-            held == message || held.revision < message.revision, key,
+            held == message || held.revision < message.revision || message.isLost, key,
             "gets \(message) after \(held)")
     }
 
@@ -57,7 +57,9 @@ package struct ConversationChecker: Checker {
             copies[key]?.revision = message.revision
             if copies[key]?.bySequence[message.sequence] != nil { try store(message, key) }
         case .page(let page):
-            for message in page.messages where message.revision <= known {
+            // Giving a message up is no revision, so a client keeps its copy. `ModelChecker` knows
+            // which messages are lost.
+            for message in page.messages where message.revision <= known && !message.isLost {
                 guard let held = copies[key]?.bySequence[message.sequence] else { continue }
                 try require(
                     held == message, key,
