@@ -8,9 +8,14 @@ extension World {
             until: Instant(nanoseconds: end), isDisturbedIndefinitely: !canBeCalm)
     }
 
-    /// Each fault that has hit a message since the last call is a disturbance.
+    /// Each fault that has hit a message since the last call is a disturbance. So is a message that
+    /// a node drops to keep the space for its compaction.
     @inline(__always)
-    mutating func noteMessageFaults() {
+    mutating func noteMessageFaults(before event: NodeEvent, _ host: Int) {
+        if case .peer(_, .raft(let message)) = event, options.mayLackSpace {
+            var core = nodes[host].core
+            if !core.hasSpace(for: message) { disturb() }
+        }
         guard options.hasMessageFaults else { return }
         func count(_ fault: Fault) -> UInt64 { statistics.faults[Int(fault.rawValue)] }
         let total =

@@ -19,7 +19,7 @@ extension World {
         }
         digest.combine(UInt64(bitPattern: now) << 4 | UInt64(host))
         digest.combine(event)
-        noteMessageFaults()
+        noteMessageFaults(before: event, host)
         if pairs != nil { recordPairs(before: event, host) }
 
         var out = Outbox<NodeEffect>()
