@@ -164,7 +164,8 @@ extension World {
             nodes[$0].raft.leader != nil && nodes[$0].state.applied.term == nodes[$0].raft.term
         }
         return phase == .settling && isServed && isConverged && isCurrent && !hasLostQuorum
-            && missingImages(core).isEmpty && overdueRemovals(core).isEmpty && !hasChores(core)
+            && missingImages(core).isEmpty && overdueRemovals(core).isEmpty
+            && openChores(core).isEmpty
             ? core : nil
     }
 
@@ -251,7 +252,7 @@ extension World {
                     + " \(nodes[host].state.applied.index.rawValue)")
         }
         let core = hosts.indices.filter { environment.hosts[$0].isCore }
-        lines += missingImages(core) + overdueRemovals(core)
+        lines += missingImages(core) + overdueRemovals(core) + openChores(core)
         if options.disks.areSmall { lines += core.map(describeDisk) }
         let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }
         for client in waiting {

@@ -1,9 +1,10 @@
 /// Writes values under keys of its own, until it has `fillBytes` or the cluster is full. Then it
-/// overwrites them twice, which grows the log but not the state.
+/// overwrites them seven times, which grows the log but not the state.
 ///
 /// Once faults stop, it reads all of them back for `CacheChecker`, and removes them.
 package struct FillWorkload: ServiceWorkload {
     private static let maxKeys = 25
+    private static let maxWrites = 8 * maxKeys
 
     private let options: WorkloadOptions
     private var planned: [ServiceMessage] = []
@@ -35,7 +36,7 @@ package struct FillWorkload: ServiceWorkload {
             let unread = keys.filter { !readKeys.contains($0) }.map { ServiceMessage.cached($0) }
             return unread.isEmpty ? keys.map { .cache($0, .remove(ifVersion: nil)) } : unread
         }
-        guard writes < 3 * Self.maxKeys else { return [.cached(prng.pick(keys))] }
+        guard writes < Self.maxWrites else { return [.cached(prng.pick(keys))] }
         return (operation..<operation + prng.pick([1, 1, 3, 12])).map { number in
             let isNew = keys.count < Self.maxKeys && !wasFull
             if isNew { keys.append("\(keys[0]).\(keys.count)") }

@@ -66,7 +66,9 @@ extension Options {
         switch prng.below(8) {
         case 0..<4: load.archiveBytes = bytes
         case 4, 5: load.backlogBytes = bytes
-        default: load.fillBytes = bytes * 2 / 3
+        case 6: load.fillBytes = bytes * 2 / 3
+        // These values fit, so overwriting them fills the disk with the log instead.
+        default: load.fillBytes = disks.capacity / 7
         }
         if nodes > 1, prng.chance(load.backlogBytes > 0 ? 3 : 1, in: 4) {
             disks.outage = drawPeriod(&prng) + .seconds(3)

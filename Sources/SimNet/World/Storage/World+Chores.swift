@@ -1,12 +1,12 @@
 /// Work on its storage that a node may postpone, but must finish while the cluster is healthy.
 enum StorageChore: Int, CaseIterable {
-    case repairing, evicting, freeingPages, catchingUp, acceptingWrites
+    case repairing, evicting, freeingPages, compacting, catchingUp, acceptingWrites
 
     var checker: String {
         switch self {
         case .repairing, .freeingPages: World.blocks
         case .evicting: MemoryChecker.name
-        case .catchingUp, .acceptingWrites: World.diskSpace
+        case .compacting, .catchingUp, .acceptingWrites: World.diskSpace
         }
     }
 }
@@ -56,11 +56,13 @@ extension World {
         attendToDamage(host)
     }
 
-    /// True if a run must go on, to show whether these nodes finish their chores.
-    func hasChores(_ core: [Int]) -> Bool {
-        core.contains { host in
-            zip(StorageChore.allCases, hosts[host].storage.inspection.due).contains {
-                $1 != nil && !checkers.isMuted($0.checker)
+    /// A run goes on while there are any, to show whether these nodes finish them.
+    func openChores(_ core: [Int]) -> [String] {
+        core.flatMap { host in
+            zip(StorageChore.allCases, hosts[host].storage.inspection.due).compactMap {
+                chore, due in
+                checkers.isMuted(chore.checker)
+                    ? nil : due.map { "\(hosts[host].id) \($0.problem)" }
             }
         }
     }
@@ -81,6 +83,14 @@ extension World {
             return "has kept more than \(bound) bytes of blocks in memory"
         case .freeingPages:
             return wastefulPack(host).map { "has not freed the dead space of \($0)" }
+        case .compacting:
+            guard options.disks.areSmall, !hosts[host].hasLostSpace else { return nil }
+            let disk = environment.hosts[host].disk
+            let segments = disk.listing.filter { $0.hasPrefix("log-") }
+            guard segments.compactMap(disk.allocatedBytes).reduce(0, +) > disk.capacity / 2 else {
+                return nil
+            }
+            return segments.min().map { "has kept \($0), although its log takes half of the disk" }
         case .catchingUp:
             let (applied, committed) = hosts[host].storage.inspection.progress
             guard options.disks.areSmall, hasSpace(host), applied < committed,
