@@ -167,8 +167,8 @@ extension DataDirectory {
         let (operations, fault) = try packs.recover(
             names: names, snapshot: snapshot?.point.index ?? .zero,
             manifest: BlockManifest.names(inChunks: chunks.count) { chunks[$0] }, read: read)
-        // The operator may still have the file, whereas starting would free the only copies.
-        if case .lost(let reason) = fault, lostTail == .refuse {
+        // Starting would free the blocks, and the same mistake may have struck every member.
+        if case .lost(let reason) = fault, lostTail != .accept {
             throw .corrupt(file: PackIndex.fileName, offset: 0, reason: reason)
         }
         result.operations += operations

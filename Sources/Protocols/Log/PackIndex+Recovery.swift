@@ -3,7 +3,7 @@ extension PackIndex {
     public enum Fault: Equatable, Sendable {
         /// A file was damaged, outdated or missing, and the index is rebuilt from what was left.
         case repaired
-        /// No file belongs to the newest snapshot, and some of its blocks cannot be located.
+        /// No whole file belongs to the newest snapshot, and some of its blocks cannot be located.
         case lost(Damage)
     }
 
@@ -50,7 +50,7 @@ extension PackIndex {
             return (operations, .repaired)
         }
         return (
-            operations, .lost(files.isEmpty ? .missing : snapshots.isEmpty ? .header : .outdated)
+            operations, .lost(files.isEmpty ? .missing : snapshots.isEmpty ? .malformed : .outdated)
         )
     }
 

@@ -11,7 +11,7 @@
 package struct PackIndexFile: Sequence, IteratorProtocol, Sendable {
     /// What a file lists, which must be verified unless the file is intact.
     struct Content {
-        /// Nil if the header is damaged.
+        /// Nil if the header is damaged, or the file is truncated.
         var snapshot: LogIndex?
         var entries: [(pack: UInt32, entry: Pack.Entry)] = []
         var isIntact = false
@@ -93,8 +93,9 @@ package struct PackIndexFile: Sequence, IteratorProtocol, Sendable {
         }
         do {
             var fields = try FileHeader.open(magic, bytes, fieldBytes: fieldBytes)
-            content.snapshot = LogIndex(try fields.fixed64())
+            let snapshot = LogIndex(try fields.fixed64())
             let (count, checksum) = (try fields.fixed64(), try fields.fixed32())
+            if count <= body.count / entryBytes { content.snapshot = snapshot }
             content.isIntact =
                 count == content.entries.count && checksum == CRC32C.extend(0, bytes, in: body)
         } catch FileHeader.Failure.version(let version) {

@@ -7,9 +7,7 @@ extension DataDirectory {
         // The first result is freed before the second is read.
         do {
             guard let found = try recover(lostTail) else { return nil }
-            let needsPeers =
-                found.durable.mayLackTail || found.packIndexFault ?? .repaired != .repaired
-            guard lostTail == .repairFromPeers, needsPeers, isSoleVoter(found) else {
+            guard lostTail == .repairFromPeers, found.durable.mayLackTail, isSoleVoter(found) else {
                 return found
             }
         }

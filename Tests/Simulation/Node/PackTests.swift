@@ -301,17 +301,18 @@ struct PackIndexFileTests {
     }
 
     @Test(
-        "a lost index is refused only if its copy is lost too, and there are no peers",
-        arguments: [Damage.missing, .header, .outdated])
+        "a lost index is refused only if its copy is lost too, until the loss is accepted",
+        arguments: [Damage.missing, .malformed, .outdated])
     func lostIndex(reason: Damage) throws {
         var directory = try PackDirectory()
         directory.save([1], at: 10)
         let outdated = try #require(directory.disk.read(PackIndex.fileName))
         directory.save([1, 2], at: 20)
+        let truncated = Array(try #require(directory.disk.read(PackIndex.fileName)).prefix(50))
         func lose(_ file: String) -> [FileOperation] {
             reason == .missing
                 ? [.delete(file)]
-                : [.create(file), .append(file, reason == .outdated ? outdated : [])]
+                : [.create(file), .append(file, reason == .outdated ? outdated : truncated)]
         }
         directory.perform(lose(PackIndex.fileName))
         #expect(try directory.restart().packIndexFault == .repaired)
@@ -321,7 +322,7 @@ struct PackIndexFileTests {
         let disk = directory.disk
         #expect(throws: RecoveryError.corrupt(file: PackIndex.fileName, offset: 0, reason: reason))
         {
-            _ = try PackDirectory.recover(disk, lostTail: .refuse)
+            _ = try PackDirectory.recover(disk, lostTail: .repairFromPeers)
         }
         #expect(try directory.restart().packIndexFault == .lost(reason))
         #expect(directory.traces == (reason == .outdated ? [1] : []))
