@@ -155,6 +155,7 @@ def test_stalled_members_wait_for_an_absent_one_and_let_it_lead(nodes: Cluster) 
     nodes.start(2, 3, wait=False)
     for node in (2, 3):
         wait_for_log(nodes, node, "start the absent members")
+        assert "damaged block" in nodes.request_once("GET", "/ready", node=node)[1]["detail"]
     nodes.start(1)
     for node in NODES:
         room.read(nodes, node)

@@ -170,6 +170,8 @@ extension LiveNode {
         case .fetchingBlocks:
             "This node is fetching chat history and jobs from the other members. If that does not "
                 + "end, check that the data fits on the disk below \(settings.dataDirectory)."
+        case .entryStalled:
+            "An entry needs a damaged block that no connected member has: start the absent members."
         case .notAdded:
             "\(settings.node) is not a member yet. On another node, run: \(settings.node.joinCommand)"
         case .noLeader: "There is no leader: a majority of the members must reach each other."

@@ -94,6 +94,7 @@ public struct NodeCore: Equatable, Sendable {
         peering = Peering(configuration, founders: founders)
         maintenance = Maintenance(now, snapshotBytes: durable.snapshot?.size ?? 0)
         if founders.isEmpty, configuration.members.count == 1 { maintenance.mustBootstrap = true }
+        if raft.condition.isIncomplete { beginFetchForState() }
     }
 
     public var wallTime: WallTime { wall.read(now) }

@@ -12,6 +12,8 @@ public enum NotReady: Equatable, Sendable {
     case waitingForRepair([NodeID])
     /// It lacks blocks, and is getting them or a snapshot from the other members.
     case fetchingBlocks
+    /// Its next entry needs a damaged block that no connected member has.
+    case entryStalled
     /// No operator has added it to the cluster.
     case notAdded
     case noLeader
@@ -26,7 +28,7 @@ public enum NotReady: Equatable, Sendable {
     public var lasts: Bool {
         switch self {
         case .waitingForMembers, .diskStalled, .contradicted, .waitingForRepair, .notAdded,
-            .fetchingBlocks:
+            .fetchingBlocks, .entryStalled:
             true
         case .draining, .noLeader, .noSession, .diskFull: false
         }

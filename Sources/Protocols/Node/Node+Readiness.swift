@@ -9,6 +9,7 @@ extension Node {
         let missing = raft.unheardForRepair
         if !missing.isEmpty { return .waitingForRepair(missing) }
         if core.isFetchingBlocks || core.awaitsSnapshot { return .fetchingBlocks }
+        if core.isEntryStalled { return .entryStalled }
         if !raft.quorum.voters.isEmpty, !raft.isVoter { return .notAdded }
         if raft.leader == nil { return .noLeader }
         if core.session == nil { return .noSession }

@@ -167,6 +167,12 @@ extension NodeCore {
 
     // MARK: Fetching
 
+    /// Takes time linear in the state, so a node that starts calls it before its first step.
+    mutating func beginFetchForState() {
+        let names = state.services.storedBlocks.map(\.name)
+        blocks.exchange.fetch = [BlockFetch(names, at: state.applied.index)]
+    }
+
     mutating func continueFetch() {
         if let held = blocks.exchange.held.first,
             !raft.awaits(held.chunk, in: raft.term) || !peering.accepts(held.leader)
@@ -178,8 +184,7 @@ extension NodeCore {
                 now >= blocks.exchange.arrivingUntil || raft.incoming == nil
                     || !raft.followsLiveLeader(at: now)
             else { return }
-            let names = state.services.storedBlocks.map(\.name)
-            blocks.exchange.fetch = [BlockFetch(names, at: state.applied.index)]
+            beginFetchForState()
         }
         if isOutOfSpace { makeSpace() }
         requestBlocks()

@@ -22,6 +22,10 @@ extension NodeCore {
     @inline(__always)
     package var awaitsSnapshot: Bool { blocks.stall?.overtakenAt != nil }
 
+    /// True if the node has waited in vain for a peer that can help it with the next entry.
+    @inline(__always)
+    package var isEntryStalled: Bool { blocks.stall?.isReported == true }
+
     /// Call it whenever a block that the next entry needs could not be read.
     mutating func onEntryStalled() {
         guard restoration.isEmpty, blocks.stall?.applied != state.applied.index else { return }
