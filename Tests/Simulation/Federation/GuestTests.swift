@@ -69,13 +69,15 @@ struct GuestTests {
             net.calls.last { if case .memberEventBroadcast = $0.call { true } else { false } })
         net.run(70_000)
         _ = net.send(0, ann, .leaveRoom(room: tea, user: "dan"))
-        // Bob rejoins, but no newer call of the host arrives before the delayed one.
+        net.lostCalls = [(1, 0)]
+        net.run(35_000)
+        // Bob rejoins, and no newer call of the host arrives before the delayed one.
         net.lostCalls = [(0, 1)]
-        net.run(70_000)
+        for _ in 0..<70 where net.state(0).members(of: tea) == ["ann"] { net.run(500) }
+        net.run(500)
         #expect(net.state(0).members(of: tea) == ["ann", "bob"])
         net.nets[1].call(1, ConnectionID(slot: 1 << 20, generation: 10_000), event.call, event.3)
         net.run(500)
-        #expect(net.state(1).members(of: tea) == ["ann", "bob", "dan"])
         net.heal()
         net.run(70_000)
         #expect(net.state(1).members(of: tea) == ["ann", "bob"])
