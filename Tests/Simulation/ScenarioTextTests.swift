@@ -71,8 +71,10 @@ import Testing
         let plain = Scenario().lines
         for field in OptionField.all {
             let flag = (try? Scenario.parse("\(field.name) yes")) == Scenario() ? "no" : "yes"
-            let texts = [flag, "901ms", "50ms", "500ms", "17", "chat,lock", "compaction", "12"]
-                .map { "\(field.name) \($0)" }
+            let texts = [
+                flag, "901ms", "50ms", "500ms", "17", "chat,lock", "compaction", "12", "256",
+            ]
+            .map { "\(field.name) \($0)" }
             let readable = try #require(texts.first { (try? Scenario.parse($0)) != nil })
             let scenario = try Scenario.parse(readable)
             #expect(scenario.lines.contains(readable))
