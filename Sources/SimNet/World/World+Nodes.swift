@@ -61,15 +61,19 @@ extension World {
         } else if last != nil {
             crashMidStep(host)
         } else {
-            environment.scheduleTick(host)
-            if options.reportsPauses {
-                let deadline = environment.hosts[host].deadline
-                hosts[host].pauses.endIteration(at: reading, deadline: deadline)
-            }
-            let processEpoch = environment.hosts[host].processEpoch
-            for event in deferred where environment.hosts[host].processEpoch == processEpoch {
-                step(host, event)
-            }
+            endStep(host, at: reading, deferred: deferred)
+        }
+    }
+
+    private mutating func endStep(_ host: Int, at reading: Instant, deferred: [NodeEvent]) {
+        environment.scheduleTick(host)
+        if options.reportsPauses {
+            let deadline = environment.hosts[host].deadline
+            hosts[host].pauses.endIteration(at: reading, deadline: deadline)
+        }
+        let processEpoch = environment.hosts[host].processEpoch
+        for event in deferred where environment.hosts[host].processEpoch == processEpoch {
+            step(host, event)
         }
     }
 
