@@ -156,9 +156,11 @@ extension ModelChecker {
         let elapsed = stepTime.now - pending.arrivedAt
         let isBounded = !pending.mayBeRetry && elapsed < stepTime.timeout - stepTime.timeout / 16
         let maxElapsed = isBounded ? (elapsed * 2 + stepTime.timeout) * 17 / 16 : .seconds(1 << 30)
-        // The lease may have begun as soon as the request arrived.
+        // The lease may have begun as soon as the request arrived. But while an answer waits for the
+        // blocks of jobs, a later command may tell the node the time more exactly.
         let isImmediate =
             isBounded && pending.maxWait == .zero && stepTime.isOpen && !pending.wasDelayed
+            && !(witness.hasSealedJobs && pending.receivesJobs)
         let minElapsed = isImmediate ? elapsed - elapsed / 16 : .zero
         switch expected.answer(of: Locks.self) {
         case .granted(var grant)?, .renewed(var grant)?:
@@ -251,6 +253,13 @@ extension ModelChecker.ClientViews {
 }
 
 extension ModelChecker.PendingRequest {
+    fileprivate var receivesJobs: Bool {
+        guard case .service(let message, _) = request else { return false }
+        return message.operations.flatMap { $0.batch?.commands ?? [$0] }.contains {
+            if case .receive? = $0.command(to: Queues.self) { true } else { false }
+        }
+    }
+
     /// True if the request may be a retry, because it has a session number or an idempotency key.
     fileprivate var mayBeRetry: Bool {
         guard case .service(let message, let numbering) = request else { return false }
