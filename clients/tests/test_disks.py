@@ -232,9 +232,10 @@ def test_data_can_be_deleted_after_another_program_has_filled_all_disks(nodes: C
     def has_ballast(node: int) -> bool:
         directory = nodes.directory / f"node{node}"
         for_log = min(shutil.disk_usage(directory).total // 16, 4 << 20)
-        return (directory / "ballast").stat().st_size >= for_log + len(jobs) * len(PADDING)
+        state_bytes = int(nodes.call("GET", "/metrics", node=node)["state_bytes"])
+        return (directory / "ballast").stat().st_size >= for_log + state_bytes
 
-    until(lambda: all(map(has_ballast, NODES)), "the ballast to cover the jobs")
+    until(lambda: all(map(has_ballast, NODES)), "the ballast to cover a snapshot")
     fill_with_foreign_file(nodes, *NODES)
     restart(nodes)
     assert settled(lambda: send_job(Caller(nodes, 1, nodes.access)))[0] == 507
