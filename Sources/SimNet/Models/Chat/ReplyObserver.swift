@@ -134,8 +134,8 @@ struct ReplyObserver: Sendable {
         return false
     }
 
-    /// Whoever stays in a room learns of the joins and leaves of other users in the step that applies it. Messages
-    /// may come later, and `ChatChecker` misses none of them.
+    /// Whoever stays in a room learns of the joins and leaves of other users in the step that applies
+    /// them. Messages may come later, and `ChatChecker` misses none of them.
     private func requireEvents(in effects: [NodeEffect], _ step: ChatStep) throws(Violation) {
         for number in step.model.existing
         where step.model.records[number].events.last?.index ?? .zero > step.before {

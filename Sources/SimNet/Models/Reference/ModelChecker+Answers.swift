@@ -123,28 +123,7 @@ extension ModelChecker {
                     model.rooms.rooms(at: $0).count >= limits.roomLimit - reserve
                 }
         case (.roomLimit, _), (.roomFull, _): return false
-        case (.overloaded, .service(let message, _))
-        where message.createsRoom
-            && (1..<NodeLimits.production.roomLimit).contains(limits.roomLimit)
-            && node.pointee.configuration.access == .closed:
-            return true
-        // Changes of stored messages are paced. `CalmChecker` objects if there is no shortage.
-        case (.overloaded, .service(let message, _))
-        where !message.isQuery && !node.pointee.state.blocks(readBy: message).isEmpty:
-            return true
-        case (.overloaded, .service):
-            // The requests in flight on all nodes together might reach into the state's reserve.
-            let inFlight = node.pointee.pendingBytes + pending.request.maxGrowth
-            if node.pointee.configuration.access == .closed, node.pointee.pendingBytes > 0,
-                node.pointee.state.byteCount + inFlight * node.pointee.state.members.count
-                    >= limits.stateBytes / 10 * 9
-            {
-                return true
-            }
-            // Entries of the same step may have freed some capacity.
-            return node.withNode { $0.pendingCount } * 2 + 8 >= limits.pendingRequests
-                || node.pointee.pendingBytes * 2 + 4_096 >= limits.pendingBytes
-                || node.pointee.waitingBytes * 2 + 4_096 >= limits.pendingBytes
+        case (.overloaded, .service(let message, _)): return isOverloaded(by: message, limits, node)
         case (.invalidRequest, .service(let message, _)):
             return message.service == Members.number
                 || RequestRules.isValid(pending.request) == false
@@ -152,6 +131,31 @@ extension ModelChecker {
             (.overloaded, _), (.alreadyAcknowledged, _):
             return true
         }
+    }
+
+    private func isOverloaded(
+        by message: ServiceMessage, _ limits: NodeLimits, _ node: UnsafePointer<Node>
+    ) -> Bool {
+        if message.createsRoom, (1..<NodeLimits.production.roomLimit).contains(limits.roomLimit),
+            node.pointee.configuration.access == .closed
+        {
+            return true
+        }
+        // Changes of stored messages are paced. `CalmChecker` objects if there is no shortage.
+        if !message.isQuery, !node.pointee.state.blocks(readBy: message).isEmpty { return true }
+        // The requests in flight on all nodes together might reach into the state's reserve.
+        let inFlight =
+            node.pointee.pendingBytes + ClientRequest.service(message, request: nil).maxGrowth
+        if node.pointee.configuration.access == .closed, node.pointee.pendingBytes > 0,
+            node.pointee.state.byteCount + inFlight * node.pointee.state.members.count
+                >= limits.stateBytes / 10 * 9
+        {
+            return true
+        }
+        // Entries of the same step may have freed some capacity.
+        return node.withNode { $0.pendingCount } * 2 + 8 >= limits.pendingRequests
+            || node.pointee.pendingBytes * 2 + 4_096 >= limits.pendingBytes
+            || node.pointee.waitingBytes * 2 + 4_096 >= limits.pendingBytes
     }
 }
 

@@ -160,7 +160,7 @@ extension ModelChecker {
         // blocks of jobs, a later command may tell the node the time more exactly.
         let isImmediate =
             isBounded && pending.maxWait == .zero && stepTime.isOpen && !pending.wasDelayed
-            && !(witness.hasSealedJobs && pending.receivesJobs)
+            && !pending.mayAwaitBlocks
         let minElapsed = isImmediate ? elapsed - elapsed / 16 : .zero
         switch expected.answer(of: Locks.self) {
         case .granted(var grant)?, .renewed(var grant)?:
@@ -253,13 +253,6 @@ extension ModelChecker.ClientViews {
 }
 
 extension ModelChecker.PendingRequest {
-    fileprivate var receivesJobs: Bool {
-        guard case .service(let message, _) = request else { return false }
-        return message.operations.flatMap { $0.batch?.commands ?? [$0] }.contains {
-            if case .receive? = $0.command(to: Queues.self) { true } else { false }
-        }
-    }
-
     /// True if the request may be a retry, because it has a session number or an idempotency key.
     fileprivate var mayBeRetry: Bool {
         guard case .service(let message, let numbering) = request else { return false }
