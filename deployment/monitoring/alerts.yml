@@ -94,8 +94,6 @@ groups:
         annotations:
           summary: "The copy of the queues in Redis is {{ $value | humanizeDuration }} old."
 
-      # Every node reports the same dead letters. The second term covers queues that are omitted from the per-queue
-      # metric because there are too many.
       # A repair usually ends between two scrapes, but the disk still needs attention.
       - alert: ParleyDamagedBlocks
         expr: parley_damaged_blocks > 0 or increase(parley_block_repairs_total[1h]) > 0
@@ -111,6 +109,8 @@ groups:
         annotations:
           summary: "No member has a good copy of {{ $value }} blocks of history or jobs."
 
+      # Every node reports the same dead letters. The second term covers queues that are omitted from the per-queue
+      # metric because there are too many.
       - alert: ParleyDeadLetters
         expr: >-
           max by (queue) (parley_queue_dead_letters) > 0
