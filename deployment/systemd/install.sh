@@ -28,8 +28,17 @@ if ldd bin/parley-node bin/parley | grep -q 'not found' || [ ! -x /bin/kill ] ||
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends ca-certificates libcurl4 \
         libexpat1 libhiredis0.14 libncursesw6 libsimdjson14 libssl3 libstdc++6 libuv1 passwd procps tzdata zlib1g
 fi
-install -t /usr/local/bin bin/parley-node bin/parley parley-backup
-install -D -m 644 -t /etc/systemd/system 'parley@.service' parley-backup.service parley-backup.timer
+install -t /usr/local/bin bin/parley-node bin/parley
+install -D -m 644 -t /etc/systemd/system 'parley@.service'
+# The operator may have a backup job of their own under these names.
+own=$(grep -Ls '^# Shipped with Parley' /usr/local/bin/parley-backup \
+    /etc/systemd/system/parley-backup.service /etc/systemd/system/parley-backup.timer || true)
+if [ -z "$own" ]; then
+    install -t /usr/local/bin parley-backup
+    install -m 644 -t /etc/systemd/system parley-backup.service parley-backup.timer
+else
+    printf 'The backup timer was not installed, because it would replace your files:\n%s\n' "$own"
+fi
 install -D -m 644 parley.bash /usr/share/bash-completion/completions/parley
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 echo "Installed."

@@ -100,7 +100,9 @@ enum BackupCommand {
         -> String
     {
         var output = BackupOutput(to: file, path: path)
+        var hasBegun = false
         func add(_ bytes: [UInt8], isFirst: Bool) throws {
+            hasBegun = true
             if isFirst {
                 let reason = "the download of the backup broke off (the node's log may say why)"
                 try output.rewind(to: BackupOutput(to: file, path: path), because: reason)
@@ -109,7 +111,15 @@ enum BackupCommand {
         }
         var sources = try leaderLast(nodes)
         for index in sources.nodes.indices { sources.nodes[index].onBinaryBody = add }
-        let response = try sources.request("GET", "/backup", maxWait: .seconds(60))
+        let response: HTTPResponse
+        do {
+            response = try sources.request("GET", "/backup", maxWait: .seconds(60))
+        } catch let error as HTTPClient.Failure where hasBegun {
+            Output.error(
+                "parley: a damaged block can end a backup early; see parley blocks list and the node's log"
+            )
+            throw error
+        }
         guard response.status == .ok else { throw BackupError(response.detail) }
         // A proxy may have changed the content type.
         if !response.body.isEmpty { try add(response.body, isFirst: true) }
