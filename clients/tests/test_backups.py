@@ -199,3 +199,11 @@ def test_restic_keeps_only_complete_backups(nodes: Cluster, tmp_path: Path) -> N
     assert back_up("wednesday") == 0
     assert tags() == ["parley-complete"]
     assert b"wednesday" in latest()
+
+
+def test_a_failed_restore_deletes_only_its_own_files(tmp_path: Path) -> None:
+    (tmp_path / "keep").touch()
+    restore("-", "--data-dir", f"{tmp_path}/typo/..", code=1)
+    assert [path.name for path in tmp_path.iterdir()] == ["keep"]
+    for option in ("--data-dir", "--images"):
+        restore("-", "--check", option, "", code=2)

@@ -71,6 +71,9 @@ enum RestoreCommand {
                     }
                 }
             }
+            guard directory != "", images != "" else {
+                throw UsageError("--data-dir and --images must not be empty")
+            }
             if members.isEmpty { members = [node] }
             guard members.contains(node) else { throw UsageError("--members must include \(node)") }
         }
@@ -127,7 +130,16 @@ enum RestoreCommand {
         guard Files.names(in: directory).allSatisfy({ $0 == "lost+found" }) else {
             throw BackupError("\(directory) is not empty; choose another directory")
         }
-        let isNew = access(directory, F_OK) != 0
+        // A failure clears the directory, so it must be known to have been empty. `missing/..` does
+        // not exist yet, but then leads to one that does.
+        let names = directory.split(separator: "/", omittingEmptySubsequences: false)
+        if let last = names.lastIndex(of: ".."),
+            access(names[...last].joined(separator: "/"), F_OK) != 0
+        {
+            throw BackupError(at: directory)
+        }
+        let isNew = access(directory, R_OK) != 0
+        guard !isNew || errno == ENOENT else { throw BackupError(at: directory) }
         do {
             let packs = try OfflinePacks(path: directory)
             let images = RestoredImages(directory: options.images ?? directory + "/images")
