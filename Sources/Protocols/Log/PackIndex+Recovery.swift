@@ -69,11 +69,11 @@ extension PackIndex {
 
     /// Keeps those entries of unusable files whose blocks are where they say. This reads all packs.
     private mutating func salvage(
-        _ listed: [Listed], _ needed: Set<BlockName>?, in existing: Set<UInt32>,
+        _ listed: [Listed], _ wanted: Set<BlockName>?, in present: Set<UInt32>,
         read: (String) -> [UInt8]?
     ) throws(RecoveryError) {
         var candidates = listed.filter {
-            existing.contains($0.pack) && needed?.contains($0.entry.name) ?? !$0.entry.isReplaced
+            present.contains($0.pack) && wanted?.contains($0.entry.name) ?? !$0.entry.isReplaced
         }
         for position in candidates.indices {
             candidates[position].entry.firstUse = snapshot

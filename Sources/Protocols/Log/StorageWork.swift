@@ -18,6 +18,7 @@ public enum StorageWork: Sendable {
 /// Large files are encoded as the operations are requested, on the thread that performs them.
 /// The driver creates a pack that is missing, and `truncate` extends one that is too short.
 public struct StorageJob: Sequence, IteratorProtocol, Sendable {
+    /// What a job is for.
     public enum Kind: Sendable {
         case write
         /// Makes a snapshot durable.
