@@ -111,7 +111,8 @@ func run(
         let result = run(seeds: 0..<10, mix: .calm)
         #expect(result.failures.isEmpty)
         let marks = result.statistics.marks
-        #expect(marks[Int(Mark.electedLeader.rawValue)] <= 14)
+        let requested = marks[Int(Mark.leaderReplaced.rawValue)]
+        #expect(marks[Int(Mark.electedLeader.rawValue)] <= 10 + requested)
         #expect(marks[Int(Mark.steppedDownWithoutQuorum.rawValue)] == 0)
     }
 }

@@ -161,6 +161,8 @@ public struct World: Sendable {
     ) {
         var options = options
         if codecs?.http == nil { options.load.speaksHTTP = false }
+        // Packs need the log on disk, and shrinking resets one option at a time.
+        if options.limits.logTailBytes == 0 { options.limits.blockCacheBytes = 0 }
         self.seed = seed
         self.options = options
         environment = Environment(seed: seed, options: options.faultOptions, plan: plan)
