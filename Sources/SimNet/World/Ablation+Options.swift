@@ -23,7 +23,7 @@ extension Options {
             case .clientGarbage: garbageChance = 0
             case .clockDrift: clockDrift = 0
             case .stepFailed: failingSteps = []
-            case .segmented: bytes = false
+            case .segmented: (bytes, load.speaksHTTP) = (false, false)
             default: break
             }
         }

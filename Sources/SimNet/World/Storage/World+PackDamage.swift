@@ -10,6 +10,8 @@ struct DamagedPacks: Sendable {
     var files: [String] = []
     /// The node has said that it lacks blocks of its snapshot, in this boot or an earlier one.
     var isIncomplete = false
+    /// Its term at that time, and whether it had already voted in it.
+    var lastBallot = (term: Term.zero, hasVoted: false)
 }
 
 extension Disk {

@@ -2,6 +2,7 @@
 extension World {
     mutating func onFetchingBlocks(_ host: Int) {
         hosts[host].packs.isIncomplete = true
+        hosts[host].packs.lastBallot = (nodes[host].raft.term, nodes[host].raft.vote != nil)
         disturb(lasting: options.limits.requestTimeout)
     }
 
@@ -23,7 +24,10 @@ extension World {
 
     /// After a crash, a node may turn out to have all of its blocks, and then votes without notice.
     mutating func checkAbstention(_ message: RaftMessage, _ host: Int) {
+        let (term, hasVoted) = hosts[host].packs.lastBallot
         switch message.body {
+        // It cast this vote while it was complete, and the answer has waited for the disk.
+        case .voteResponse where message.term < term || message.term == term && hasVoted: break
         case .preVoteRequest, .voteResponse(granted: true):
             let lacking = absent(nodes[host].state.services.storedBlocks.map(\.name), host)
             guard let name = lacking.first else { return }
