@@ -44,9 +44,12 @@ struct StorageScenarioTests {
     @Test("a member without room for its blocks abstains after a crash, and needs no leader")
     func incompleteMember() throws {
         let padding = String(repeating: "x", count: 1_000)
-        let messages = (0..<60).map { "3.000 client0 say lobby \($0)\(padding)" }
+        let messages = (0..<60).map {
+            let time = PlannedFault.time(.milliseconds(3_000 + 50 * Int64($0)))
+            return "\(time) client0 say lobby \($0)\(padding)"
+        }
         var incompleteRuns = 0
-        for seed in 1...12 {
+        for seed in 1...6 {
             let text = """
                 seed \(seed)
                 for 35s

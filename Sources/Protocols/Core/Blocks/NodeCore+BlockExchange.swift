@@ -91,11 +91,11 @@ extension NodeCore {
         }
         (blocks.exchange.held, blocks.exchange.fetch) = ([], [])
         blocks.exchange.arrivingUntil = now + configuration.limits.requestTimeout
-        // Not even the snapshot's file fits beside the old blocks. They stay if the cause is another
-        // program, which would take their space too.
+        // Not even the snapshot's file fits beside the old blocks. They stay if another program has
+        // left less than the old data needs, because they might not fit again.
         guard let usage = disk.usage, let pool = diskPool, let size = raft.incoming?.size,
             usage.available + usage.unfinished - size < usage.logBallast / 2,
-            pool.used - DiskBudget.margin(capacity: usage.capacity) <= pool.limit,
+            pool.used - DiskBudget.margin(capacity: usage.capacity) / 8 <= pool.limit,
             raft.leader.map(supportsRejoin) == true, !blocks.exchange.transfer.hasFreedBlocks
         else { return }
         blocks.exchange.transfer.hasFreedBlocks = true
