@@ -43,6 +43,7 @@ struct EvictedHistoryTests {
             6.000 crash node1 for 3s
             11.000 crash node2 for 3s
             16.000 crash node3 for 2s
+            19.000 damage node1 delete
             """)
         var statistics = Statistics()
         for seed in 0..<8 as Range<UInt64> {
