@@ -97,7 +97,9 @@ package struct ArchiveWorkload: ServiceWorkload {
         }
         let edits = messages { $0.missingEdits > 0 }.map { room, sequence, message in
             let bytes = options.itemBytes / message.missingEdits
-            let edit = MessageEdit(content: "[\(name).\(sequence)]".padded(toAbout: bytes, &prng))
+            // Both rooms have the same numbers, and the word must be unique.
+            let word = "[\(name)\(room == rooms[0].id ? "." : ":")\(sequence)]"
+            let edit = MessageEdit(content: word.padded(toAbout: bytes, &prng))
             return ServiceMessage.room(
                 room, RoomCommand(.edit(sequence: sequence, edit), by: message.author))
         }
