@@ -118,10 +118,11 @@ extension ChatJSON {
         else { return nil }
         var message = ChatMessage(id: id, sequence: sequence, user: user, content: content, at: at)
         if let data = object.text("data") { message.data = data }
+        // A lost message is deleted, but has no revision.
+        if object.bool("deleted") == true { message.isDeleted = true }
         guard let revision = object.number("revision") else { return message }
         message.revision = revision
         message.editedAt = object.time("edited_at")
-        message.isDeleted = object.bool("deleted") ?? false
         return message
     }
 
