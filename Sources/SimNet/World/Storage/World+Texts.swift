@@ -23,6 +23,9 @@ extension World {
         let delay = options.limits.erasureDelay
         guard delay > .zero, delay < options.duration else { return }
         if let new, samples.count < Self.maxSamples { samples.append(new) }
+        // A purge needs an entry after the closed segment. In an idle cluster, that is the next
+        // renewal of a session.
+        let awaitsEntry = hosts[host].storage.closed?.highest ?? .zero >= checkers.lastCommitted
         hosts[host].storage.inspection.samples = samples.compactMap { sample in
             var sample = sample
             if sample.erasedAt == nil {
@@ -31,7 +34,7 @@ extension World {
                 guard found != nil || !rooms.table.contains(sample.room) else { return nil }
                 if found?.message.content.utf8.starts(with: sample.text) == true { return sample }
             }
-            let since = isHealthy && hasSpace(host) ? sample.erasedAt ?? now : now
+            let since = isHealthy && hasSpace(host) && !awaitsEntry ? sample.erasedAt ?? now : now
             sample.erasedAt = since
             guard now - since >= (delay + choreBound / 2).nanoseconds else { return sample }
             checkIsGone(sample.text, host)
