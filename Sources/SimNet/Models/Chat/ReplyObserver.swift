@@ -134,7 +134,7 @@ struct ReplyObserver: Sendable {
         return false
     }
 
-    /// Whoever stays in a room learns of the joins and leaves of other users in the step that applies
+    /// A user who stays in a room learns of the joins and leaves of other users in the step that applies
     /// them. Messages may come later, and `ChatChecker` misses none of them.
     private func requireEvents(in effects: [NodeEffect], _ step: ChatStep) throws(Violation) {
         for number in step.model.existing
