@@ -6,8 +6,12 @@ extension NodeCore {
 
     /// True if the next entry must be recorded in the ledger.
     package mutating func needsLedger(adding bytes: Int) -> Bool {
-        configuration.access == .closed
-            && state.byteCount + bytes >= StateLedger.start(limit: stateLimit)
+        guard configuration.access == .closed else { return false }
+        // Evicting a block shrinks the state, but the disk stays as full. A byte in a pack takes a
+        // third of the space that a byte of the state does.
+        let isLimitedByDisk = stateLimit < configuration.limits.stateBytes
+        let stored = isLimitedByDisk ? state.services.blockSizes.stored / 3 : 0
+        return state.byteCount + stored + bytes >= StateLedger.start(limit: stateLimit + stored)
     }
 
     package mutating func updateLedger(_ report: ApplyReport, isMetered: Bool) {
