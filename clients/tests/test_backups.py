@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from cluster import NODES, PROGRAMS, ROOT, Cluster, until
+from ports import free_ports
 from test_history import (
     SETTINGS,
     Room,
@@ -207,3 +208,28 @@ def test_a_failed_restore_deletes_only_its_own_files(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["keep"]
     for option in ("--data-dir", "--images"):
         restore("-", "--check", option, "", code=2)
+
+
+@pytest.mark.usefixtures("room")
+def test_a_killed_restore_starts_no_node_and_can_be_repeated(
+    nodes: Cluster, tmp_path: Path
+) -> None:
+    backup, target = tmp_path / "backup", tmp_path / "target"
+    parley(nodes, "backup", backup, "--timeout", "60s")
+    command = [str(PROGRAMS / "parley"), "restore", "-", "--data-dir", str(target)]
+    with subprocess.Popen(command, stdin=subprocess.PIPE) as first:
+        assert first.stdin
+        first.stdin.write(backup.read_bytes()[:-1])
+        first.stdin.flush()
+        until(lambda: list(target.glob("images/*")), "the image to be restored")
+        assert "another restore" in restore(backup, "--data-dir", target, code=1)
+        first.kill()
+    port, peers = free_ports(2)
+    settings = {"DATA_DIR": str(target), "PORT": str(port), "BIND": f"127.0.0.1:{peers}"}
+    node = subprocess.run(
+        [PROGRAMS / "parley-node"], env=settings, capture_output=True, text=True, timeout=60
+    )
+    assert node.returncode != 0
+    assert "run parley restore again" in node.stderr
+    assert "1 images" in restore(backup, "--data-dir", target)
+    assert "is not empty" in restore(backup, "--data-dir", target, code=1)

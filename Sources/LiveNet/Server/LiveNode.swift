@@ -77,6 +77,7 @@ public final class LiveNode: PeerLinkOwner {
         self.loop = loop
         self.log = log
         admission = Admission(threads: settings.threads)
+        try Restorer.requireComplete(settings.dataDirectory)
         let starting = StartupServer(settings)
         defer { starting.stop() }
         // A recording begins with everything that the directory holds.

@@ -1,5 +1,16 @@
+import Glibc
+
 /// Creates the data directory of a node that bootstraps a new cluster from a backup.
 public enum Restorer {
+    /// An empty file that exists until a restore is complete.
+    package static let markerName = "restore-incomplete"
+
+    static func requireComplete(_ path: String) throws(StartError) {
+        guard access("\(path)/\(markerName)", F_OK) == 0 else { return }
+        throw StartError(
+            "the restore into \(path) has not finished; wait for it, or run parley restore again")
+    }
+
     /// Writes the state into a directory that has at most the packs of its blocks. `images` holds the
     /// IDs of the images whose files exist. `round` distinguishes clusters restored from the same
     /// state.

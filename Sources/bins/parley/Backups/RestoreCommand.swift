@@ -127,36 +127,20 @@ enum RestoreCommand {
     private static func restore(_ source: String, into directory: String, _ options: Options)
         throws(BackupError) -> Content
     {
-        guard Files.names(in: directory).allSatisfy({ $0 == "lost+found" }) else {
-            throw BackupError("\(directory) is not empty; choose another directory")
-        }
-        // A failure clears the directory, so it must be known to have been empty. `missing/..` does
-        // not exist yet, but then leads to one that does.
-        let names = directory.split(separator: "/", omittingEmptySubsequences: false)
-        if let last = names.lastIndex(of: ".."),
-            access(names[...last].joined(separator: "/"), F_OK) != 0
-        {
-            throw BackupError(at: directory)
-        }
-        let isNew = access(directory, R_OK) != 0
-        guard !isNew || errno == ENOENT else { throw BackupError(at: directory) }
+        let target: RestoreTarget
+        do { target = try RestoreTarget(directory) } catch { throw BackupError("\(error)") }
         do {
-            let packs = try OfflinePacks(path: directory)
             let images = RestoredImages(directory: options.images ?? directory + "/images")
-            let content = try read(source, options, packs, images)
+            let content = try read(source, options, target.packs, images)
             try images.finish()
-            try packs.close()
+            try target.packs.close()
             try Restorer.bootstrap(
                 options.node, of: options.members, in: directory, with: content.state,
                 images: content.images, round: UInt64(options.round))
+            try target.finish()
             return content
         } catch {
-            switch error {
-            // The directory is in use, so leave its contents alone.
-            case StorageError.inUse, StorageError.notEmpty: break
-            default: clear(directory)
-            }
-            if isNew { rmdir(directory) }
+            target.discard()
             throw BackupError("\(error)")
         }
     }
@@ -263,13 +247,5 @@ enum RestoreCommand {
         }
         let report = losses.isEmpty ? [] : ["Lost with damaged blocks:"] + losses
         return Content(state: state, images: Set(found), report: (discarded?.report ?? []) + report)
-    }
-
-    /// Removes what a failed restore wrote, so that the next attempt finds the directory empty.
-    private static func clear(_ directory: String) {
-        let images = directory + "/images"
-        for name in Files.names(in: images) { unlink("\(images)/\(name)") }
-        rmdir(images)
-        for name in Files.names(in: directory) { unlink("\(directory)/\(name)") }
     }
 }
