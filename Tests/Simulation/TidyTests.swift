@@ -106,6 +106,16 @@ import Testing
 
     // MARK: All sources
 
+    @Test("a cluster version is compared with a feature, not with a number")
+    func versions() {
+        for source in sources("Sources/Protocols", "Sources/SimNet") {
+            let bare = source.lines.filter {
+                $0.contains("ersion ") && $0.contains(/[vV]ersion (>=|<=|<|>) [1-9]/)
+            }
+            #expect(bare == [], "\(source.path)")
+        }
+    }
+
     @Test("no file exceeds the length limit")
     func lengths() {
         #expect(sources("Sources", "Tests").flatMap(TidyRules.length) == [])

@@ -17,11 +17,9 @@ public struct Cache: Service {
 
     public static let number: UInt8 = 5
     public static let name = "cache"
-    public static let since: UInt32 = 3
-    /// The first cluster version that supports `increment`.
-    public static let incrementSince: UInt32 = 12
-    /// The first cluster version in which the writes of one entry get different versions.
-    public static let versionCounterSince: UInt32 = 13
+    public static let since = ClusterFeature.services.version
+    public static let incrementSince = ClusterFeature.counters.version
+    public static let versionCounterSince = ClusterFeature.cacheVersionCounter.version
     /// A command that fails changes nothing.
     public static let rollsBackSingleCommand = false
     /// Nodes answer queries from their local copy.
@@ -109,7 +107,7 @@ public struct Cache: Service {
             table.remove(key)
             return .done(.removed(version: nextVersion(entry)))
         case .increment(let amount, let lifetime):
-            guard entry.version >= Cache.incrementSince else { throw .malformed }
+            guard entry.version.supports(.counters) else { throw .malformed }
             return .done(increment(key, by: amount, lifetime: lifetime, &entry))
         }
     }
@@ -136,7 +134,7 @@ public struct Cache: Service {
     /// those that a cluster issued after the backup from which this one was restored.
     @inline(__always)
     private mutating func nextVersion(_ entry: borrowing AppliedEntry) -> UInt64 {
-        guard entry.version >= Self.versionCounterSince else { return entry.fence }
+        guard entry.version.supports(.cacheVersionCounter) else { return entry.fence }
         lastVersion = max(lastVersion &+ 1, entry.fence)
         return lastVersion
     }

@@ -149,7 +149,7 @@ extension Chat {
         guard let (old, message) = stored ?? nil else { throw .messageNotFound }
         entry.work += old.decodingWork
         if !old.isDeleted {
-            let isInBlock = entry.version >= History.changesInBlocksSince
+            let isInBlock = entry.version.supports(.editsInBlocks)
             if isInBlock {
                 guard edit == nil || History.fits(message) else { throw .invalidRequest }
                 rooms.change(room) {

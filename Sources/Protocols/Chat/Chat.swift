@@ -13,7 +13,7 @@ public struct Chat: Service {
     public static let name = "chat"
     /// Only for invalid requests: the permissions of the others depend on their room.
     public static let scope = Permission.everything
-    public static let since: UInt32 = 1
+    public static let since = ClusterFeature.chat.version
 
     /// A failed command changes nothing.
     public static var rollsBackSingleCommand: Bool { false }
@@ -63,7 +63,9 @@ public struct Chat: Service {
     func limits(of entry: AppliedEntry) -> StateLimits {
         var limits = entry.limits
         if let historyLimits { limits.history = historyLimits }
-        if entry.version < 7 { limits.messageKeyCount = min(limits.messageKeyCount, 10_000) }
+        if !entry.version.supports(.largeRooms) {
+            limits.messageKeyCount = min(limits.messageKeyCount, 10_000)
+        }
         return limits
     }
 
@@ -86,7 +88,7 @@ public struct Chat: Service {
         _ command: ChatCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ChatAnswer> {
         // The shortcut must name the highest `since` of all commands.
-        guard entry.version >= InitialRole.since || command.since <= max(entry.version, 1) else {
+        guard entry.version.supports(.initialRoles) || command.since <= max(entry.version, 1) else {
             throw .malformed
         }
         let session = entry.ticket.session
@@ -161,7 +163,9 @@ public struct Chat: Service {
 }
 
 extension AppliedEntry {
-    fileprivate var maxEndedMemberships: Int { version >= Work.since ? limits.itemsPerSlice : .max }
+    fileprivate var maxEndedMemberships: Int {
+        version.supports(.slices) ? limits.itemsPerSlice : .max
+    }
 
     /// Emits an event to the chat agent of every node.
     mutating func emit(_ roomEvent: RoomEvent) { effects.append(.chat(roomEvent)) }

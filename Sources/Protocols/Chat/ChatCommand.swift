@@ -31,7 +31,8 @@ public enum ChatCommand: Wire {
     var since: UInt32 {
         switch self {
         case .send(let submission):
-            submission.marksRead ? UserRole.since : submission.data == nil ? 1 : RoomCommand.since
+            submission.marksRead
+                ? ClusterFeature.readEvents.version : submission.data == nil ? 1 : RoomCommand.since
         case .joinAsModerator: RoomCommand.since
         case .room(let command): command.since
         case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,

@@ -24,8 +24,6 @@ public struct History: Equatable, Sendable {
     /// Its revisions are higher than those of `changes`.
     private(set) var revisions = RevisionIndex()
 
-    /// The first cluster version that stores edits and deletions in blocks.
-    package static let changesInBlocksSince: UInt32 = 19
     /// The maximum encoded size of a message, chosen to fit in a snapshot chunk.
     public static let messageLimit = 64 << 10
     static let blockBytes = 128

@@ -131,7 +131,8 @@ public struct Room: Equatable, Sendable {
         if let data = submission.data { message.data = data }
         if let first = lookup?.message, stamp - first.stamp < limits.messageKeyLife {
             // Nothing is left of content that was edited or deleted, not even a hash.
-            if version >= 8, let original = history[first.sequence], original.id == first.id,
+            if version.supports(.messageIDCheck), let original = history[first.sequence],
+                original.id == first.id,
                 original.revision == 0,
                 original.content != message.content || original.data != message.data
             {

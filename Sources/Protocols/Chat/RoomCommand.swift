@@ -80,8 +80,7 @@ public struct RoomCommand: Wire {
     /// For `create`: the roles of some of its `users`. `ChatCommand` encodes these too.
     package var roles: [InitialRole] = []
 
-    /// The first cluster version that supports these commands, data in messages, and signals.
-    public static let since: UInt32 = 13
+    public static let since = ClusterFeature.roomCommands.version
     /// The maximum number of users of a new private room. More can be added later.
     public static let maximumInitialUsers = 1_000
 
@@ -118,7 +117,7 @@ public struct RoomCommand: Wire {
         switch action {
         case .setRole, .setClosed: UserRole.since
         case .create where !roles.isEmpty: InitialRole.since
-        default: marksRead ? UserRole.since : Self.since
+        default: marksRead ? ClusterFeature.readEvents.version : Self.since
         }
     }
 

@@ -7,8 +7,7 @@ public enum UserRole: UInt8, WireCase, CaseIterable {
     /// May read, join and mark messages as read.
     case reader = 2
 
-    /// The first cluster version with roles, closed rooms, and events for read positions.
-    public static let since: UInt32 = 17
+    public static let since = ClusterFeature.roles.version
 }
 
 /// The role that a user has from the moment a room is created.
@@ -16,8 +15,7 @@ public struct InitialRole: Wire {
     public var user: String
     public var role: UserRole
 
-    /// The first cluster version in which a room can be created with roles.
-    public static let since: UInt32 = 18
+    public static let since = ClusterFeature.initialRoles.version
 
     public init(user: String, role: UserRole) {
         self.user = user

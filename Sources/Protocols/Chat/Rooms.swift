@@ -206,7 +206,8 @@ public struct Rooms: Equatable, Sendable {
         // Sorting by room makes events for the same clients adjacent, so a node can send them
         // together.
         let memberships =
-            entry.version < 7 ? memberships : memberships.sorted { $0.room < $1.room }
+            !entry.version.supports(.largeRooms)
+            ? memberships : memberships.sorted { $0.room < $1.room }
         for membership in memberships {
             removeKey(MembershipKey(membership.connection, membership.room))
             didRemoveMembership(
@@ -301,8 +302,8 @@ public struct Rooms: Equatable, Sendable {
 
     /// Counts an erased text, unless snapshots of this cluster version have no place for the count.
     mutating func countErasure(_ entry: borrowing AppliedEntry) {
-        if entry.version >= RoomCommand.since { erasureCount &+= 1 }
-        if entry.version >= BlockManifest.since { lastErasure = entry.index }
+        if entry.version.supports(.roomCommands) { erasureCount &+= 1 }
+        if entry.version.supports(.packs) { lastErasure = entry.index }
     }
 
     /// Changes the history, message keys or users of a room, and keeps the sizes up to date.

@@ -32,8 +32,8 @@ extension ChatAgent: ServiceAgent {
             facts.since = RoomCommand.since
         case .sendAndMarkRead(let room, let user, _, let id, _):
             facts.growth = isDuplicate(id, of: user, in: room, node) ? .none : .full
-            facts.since = UserRole.since
-        case .listenWithPositions: facts.since = UserRole.since
+            facts.since = ClusterFeature.readEvents.version
+        case .listenWithPositions: facts.since = ClusterFeature.readEvents.version
         case .joinRoom, .joinWithUpdates: facts.growth = .small
         case .createPrivateRoom(_, _, _, let users):
             (facts.growth, facts.since) = (.full, RoomCommand.since)

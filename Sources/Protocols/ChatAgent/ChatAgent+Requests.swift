@@ -72,7 +72,7 @@ extension ChatAgent {
             command: .join(room: room, user: user, connection: connection, at: at), start: start,
             wantsUpdates: wantsUpdates)
         pending.isModerator =
-            node.state.effectiveVersion >= RoomCommand.since
+            node.state.effectiveVersion.supports(.roomCommands)
             && node.state.rooms.table.read(room, { $0.isPrivate }) != false
             && node.requester(.read, of: room, as: user, connection).role == .moderator
         submit(

@@ -13,7 +13,7 @@ extension ChatAgent {
     private func reserveRefusal(isKeyed: Bool, _ node: NodeCore) -> RequestError? {
         let limit = node.configuration.limits.roomLimit
         guard node.configuration.access == .closed, let caller = node.caller,
-            node.state.effectiveVersion >= Command.callerSince
+            node.state.effectiveVersion.supports(.callers)
         else { return nil }
         let used = node.state.rooms.table.count
         let held = node.state.rooms.countByOwner[caller.text]

@@ -20,7 +20,8 @@ extension NodeCore {
 
     /// Nil until the cluster version supports `Members`.
     package var desiredMembers: Members? {
-        state.effectiveVersion >= Members.since ? state.services.state(of: Members.self) : nil
+        state.effectiveVersion.supports(.membershipChanges)
+            ? state.services.state(of: Members.self) : nil
     }
 
     /// The nodes that ask to join.

@@ -54,7 +54,7 @@ extension NodeCore {
             session: numbering.session, sequence: numbering.sequence,
             acknowledgedBelow: numbering.acknowledgedBelow,
             operation: rest ?? pending.operation,
-            caller: state.effectiveVersion >= Command.callerSince ? pending.caller?.text : nil)
+            caller: state.effectiveVersion.supports(.callers) ? pending.caller?.text : nil)
         requests.proposed(number, at: now)
         propose(command, claims: rest == nil ? pending.claims : nil)
     }
@@ -118,7 +118,7 @@ extension NodeCore {
 
     /// True if both the service and the cluster version support local reads.
     private func allowsLocalReads(_ query: ServiceMessage) -> Bool {
-        state.services.allowsLocalReads(query) && state.effectiveVersion >= 3
+        state.services.allowsLocalReads(query) && state.effectiveVersion.supports(.localReads)
     }
 
     /// Answers a query locally under a read lease if possible, and otherwise through the leader.

@@ -113,7 +113,7 @@ package struct Peering: Equatable, Sendable {
         }
         guard matchesIncarnation(hello.incarnation, of: peer, state, latestMembers: latestMembers)
         else {
-            return hello.newestVersion >= Members.since
+            return hello.newestVersion.supports(.membershipChanges)
                 ? .needsNewID : .refused(.foreignIncarnation)
         }
         if state.isRemoved(peer) { return .removed }
@@ -162,7 +162,8 @@ package struct Peering: Equatable, Sendable {
     private mutating func handleHelloBeforeBootstrap(_ hello: PeerHello) -> Verdict {
         if !hello.founders.isEmpty {
             let isTooOld =
-                hello.newestVersion < Members.since || versions.upperBound < Members.since
+                !hello.newestVersion.supports(.membershipChanges)
+                || !versions.upperBound.supports(.membershipChanges)
             guard let founder = hello.founders.first(where: { $0.id == id }) else {
                 return isTooOld ? .refused(.membersDiffer) : .bootstrapped(hello.founders)
             }

@@ -78,7 +78,7 @@ extension NodeCore {
     /// Proposes a command, in one entry with others if it has `claims`. Commands keep their order.
     mutating func propose(_ command: Command, claims: EntryClaims?) {
         let limit = configuration.limits.commandsPerEntry
-        guard let claims, limit > 1, state.effectiveVersion >= Command.sharingSince,
+        guard let claims, limit > 1, state.effectiveVersion.supports(.sharedEntries),
             command.operation.estimatedSize <= ProposalBuffer.maxCommandBytes
         else {
             flushProposals()

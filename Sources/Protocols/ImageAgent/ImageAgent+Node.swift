@@ -29,7 +29,7 @@ extension ImageAgent: ServiceAgent {
             guard let new = message.command(to: Images.self)?.newImage else { continue }
             length = (length ?? 0) + new.length
             // The image would have no owner, so the caller could not upload its bytes.
-            if node.state.effectiveVersion < Command.callerSince,
+            if !node.state.effectiveVersion.supports(.callers),
                 node.requiredOwner(of: message.key, for: connection) != nil
             {
                 return .unavailable

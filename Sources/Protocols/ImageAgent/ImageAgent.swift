@@ -201,7 +201,7 @@ public struct ImageAgent: Equatable, Sendable {
     /// True for a voter, once the cluster version supports images.
     @inline(__always)
     func isActive(_ node: NodeCore) -> Bool {
-        node.state.effectiveVersion >= Images.since && node.raft.isVoter
+        node.state.effectiveVersion.supports(.images) && node.raft.isVoter
     }
 
     mutating func stepElection(_ event: Bully.Event, _ node: inout NodeCore) {

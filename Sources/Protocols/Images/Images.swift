@@ -40,9 +40,8 @@ public struct Images: Service {
 
     public static let number: UInt8 = 7
     public static let name = "image"
-    public static let since: UInt32 = 4
-    /// The first cluster version in which an image can be attached to a room.
-    public static let roomsSince = RoomChange.since
+    public static let since = ClusterFeature.images.version
+    public static let roomsSince = ClusterFeature.attachments.version
     /// The maximum length of an image: 64 GiB.
     public static let maxLength: UInt64 = 1 << 36
     public static let maxPiecesPerEntry = 64
@@ -140,7 +139,7 @@ public struct Images: Service {
             var image = Image(
                 new, expiresAt: new.length == 0 ? nil : entry.stamp + entry.limits.uploadExpiry)
             image.owner = entry.caller
-            if entry.version >= Images.roomsSince { image.room = new.room }
+            if entry.version.supports(.attachments) { image.room = new.room }
             set(key, image)
             return .done(.made)
         }
@@ -187,7 +186,8 @@ public struct Images: Service {
             // The membership may have changed since the node counted the holders. If they are no
             // longer a majority, the node must recount.
             let holders = entry.members.count { new.holders.contains($0.id) }
-            guard entry.version < 8 || holders > entry.members.count / 2 else {
+            guard !entry.version.supports(.holderRecount) || holders > entry.members.count / 2
+            else {
                 return .otherEpoch(coordinator.epoch)
             }
             guard new.start == image.offset,

@@ -2,8 +2,6 @@
 ///
 /// They come last. Their size tells them from the shared blocks, which also follow the stream.
 package enum BlockManifest {
-    /// The first cluster version whose snapshots may have one.
-    package static let since: UInt32 = 15
     /// The first byte of a snapshot's stream.
     package static let streamVersion: UInt8 = 6
     /// The size of the smallest shared block. Chunks of the manifest are smaller.

@@ -37,7 +37,7 @@ public struct Locks: Service {
 
     public static let number: UInt8 = 3
     public static let name = "lock"
-    public static let since: UInt32 = 3
+    public static let since = ClusterFeature.services.version
     /// `complete` would answer `stale` for a lock that the same batch has granted and released.
     public static let canUndoInBatch = true
     public static let maxLease = Interval.seconds(24 * 3_600)
@@ -109,12 +109,13 @@ public struct Locks: Service {
             guard var holder = table[name]?.holders[fence] else { return .done(.stale) }
             let id = LockClaimID(name: name, number: fence)
             holder.expiresAt = entry.stamp + lease
-            if entry.version >= 6 {
+            if entry.version.supports(.renewalKeepsLock) {
                 // A renewal proves that the client knows about the lock. Detach the claim from its
                 // ticket, so that it is not revoked when the answer to the original command is
                 // lost, or along with a lock acquired in the same batch as this renewal.
                 claimsByTicket.removeValue(forKey: Pair(holder.ticket, id))
-                holder.ticket = entry.version >= 7 ? .noCommand : entry.ticket
+                holder.ticket =
+                    entry.version.supports(.detachedRenewals) ? .noCommand : entry.ticket
                 claimsByTicket[Pair(holder.ticket, id)] = Nothing()
             }
             table.update(name) { $0.holders[fence] = holder }
@@ -176,7 +177,7 @@ public struct Locks: Service {
         backlog[name] = nil
         while let (number, waiter) = table.read(name, { $0.grantable }) ?? nil {
             // A lock with waiters always has a holder.
-            if entry.settled.count >= entry.limits.grantsPerEntry, entry.version >= Work.since,
+            if entry.settled.count >= entry.limits.grantsPerEntry, entry.version.supports(.slices),
                 table[name]?.holders.isEmpty == false
             {
                 backlog[name] = Nothing()
@@ -299,14 +300,15 @@ public struct Locks: Service {
         var seen = OrderedMap<Pair<TextKey, Int>, UInt64>()
         // An owner's own earlier wait for this lock is not a deadlock: the node that submitted it
         // may have died.
-        let onlyWaits = version >= 7 && firstFence(of: owner, at: name) == nil
+        let onlyWaits =
+            version.supports(.repeatedLockWaits) && firstFence(of: owner, at: name) == nil
         let requestedLock = name
         func find(
             _ lock: Lock, _ name: TextKey, _ claim: LockClaim, before number: UInt64,
             for waiter: TextKey
         ) {
             let lockAndMode = Pair(name, claim.isShared ? 1 : 0)
-            let start = version >= 7 ? seen[lockAndMode] : nil
+            let start = version.supports(.repeatedLockWaits) ? seen[lockAndMode] : nil
             seen[lockAndMode] = max(start ?? 0, number)
             for blocker in lock.blockers(of: claim, from: start, before: number, &budget) {
                 if blocker == owner {

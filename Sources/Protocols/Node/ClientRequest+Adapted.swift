@@ -5,8 +5,8 @@ extension ClientRequest {
     /// a new image carries the node's quota, so that uploads started at several nodes at once
     /// cannot exceed it together. So it does on any node if the disks allow less than the quota.
     func adapted(to node: NodeCore) -> ClientRequest {
-        let knowsOwners = node.state.effectiveVersion >= Command.callerSince
-        let lacksRefunds = node.clusterLacks(Queues.refundSince)
+        let knowsOwners = node.state.effectiveVersion.supports(.callers)
+        let lacksRefunds = node.clusterLacks(.refunds)
         var quota =
             knowsOwners && node.configuration.access == .closed
             ? node.configuration.limits.imageQuota : 0
@@ -34,8 +34,8 @@ extension NodeCore {
     /// A node without a session or a leader may have missed an upgrade, and would hold the reduced
     /// command until it has caught up. It leaves the command intact, so that admission refuses it.
     @inline(__always)  // A call would copy the node.
-    func clusterLacks(_ version: UInt32) -> Bool {
-        state.effectiveVersion < version && session != nil && raft.leader != nil
+    func clusterLacks(_ feature: ClusterFeature) -> Bool {
+        !state.effectiveVersion.supports(feature) && session != nil && raft.leader != nil
     }
 }
 

@@ -26,7 +26,7 @@ struct JobAgent: ServiceAgent {
         _ command: QueueCommand, to queue: String, size: Int, _ connection: ConnectionID,
         _ node: inout NodeCore
     ) -> QueueCommand {
-        let isOlder = node.clusterLacks(Queues.provisionalSince)
+        let isOlder = node.clusterLacks(.provisionalDeliveries)
         let command = isOlder ? command.withoutOptionalFields : command
         if case .schedule(let id, let definition, _, _) = command {
             let schedules = node.state.services.state(of: Queues.self)?.schedules
@@ -57,7 +57,7 @@ struct JobAgent: ServiceAgent {
         }
         guard Queues.traits(of: command).growsIfRoom else { return command }
         // Workers must be able to finish their jobs during a rolling update, and in a full state.
-        if node.clusterLacks(Queues.jobsSince) { return command.plain }
+        if node.clusterLacks(.jobs) { return command.plain }
         guard node.growthRefusal(RequestInfo(growth: .full, size: size)) != nil else {
             return command
         }

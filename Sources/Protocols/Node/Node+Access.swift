@@ -79,7 +79,7 @@ extension Node {
             return error == .forbidden
         }
         // A moderator counts as one only once the node has learned the cluster's version.
-        return core.state.effectiveVersion < RoomCommand.since
+        return !core.state.effectiveVersion.supports(.roomCommands)
             && requirements.permissions.contains { $0.kind == ChatRequest.moderationScope }
     }
 

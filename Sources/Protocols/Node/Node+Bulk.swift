@@ -12,7 +12,7 @@ extension Node {
     mutating func onBulk(
         _ bulk: Bulk, in message: ServiceMessage, from connection: ConnectionID, isCaughtUp: Bool
     ) {
-        guard core.state.effectiveVersion >= Bulk.since else {
+        guard core.state.effectiveVersion.supports(.bulks) else {
             // A node without a session may not have applied the cluster's version yet.
             guard core.session != nil else {
                 return core.refuse(message, .unavailable, to: connection)

@@ -6,7 +6,7 @@ extension RequestInfo {
         messages = batch?.commands ?? [message]
         idempotencyKey = batch?.key
         since =
-            batch.map { max(Services.empty.since($0), Batch.since) }
+            batch.map { max(Services.empty.since($0), ClusterFeature.services.version) }
             ?? Services.since(message.service)
         growth = idempotencyKey == nil ? .none : .transient
         size = message.body.count + messages.count * NodeCore.commandOverhead

@@ -126,7 +126,7 @@ extension ScheduleAgent: ServiceAgent {
         let fits = node.state.byteCount + info.precedingSize < node.stateLimit
         // Other runs or requests are in flight. The job may fit once they are applied.
         guard isRevoked || refusal == .stateFull || refusal == nil && fits else { return }
-        let isOlder = node.state.effectiveVersion < Queues.provisionalSince
+        let isOlder = !node.state.effectiveVersion.supports(.provisionalDeliveries)
         let (zone, grace) = (zone(of: schedule), node.configuration.state.scheduleGrace)
         var schedule = schedule
         // An older cluster cannot record that this node's rules differ from the stored ones.

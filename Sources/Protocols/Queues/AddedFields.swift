@@ -26,7 +26,7 @@ extension QueueCommand {
         }
     }
 
-    /// True if the command needs `PayloadStore.since`.
+    /// True if the command needs `ClusterFeature.jobBlocks`.
     var hasLargeLimit: Bool {
         if case .send(let new) = self { new.limit > Queues.maxLength } else { false }
     }

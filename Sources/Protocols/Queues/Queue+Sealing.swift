@@ -42,7 +42,7 @@ extension Queue {
     @inline(__always)
     func needsSealing(_ entry: borrowing AppliedEntry) -> Bool {
         unsealedBytes / Self.inlineBlocks > entry.limits.jobBlockBytes
-            && entry.version >= PayloadStore.since
+            && entry.version.supports(.jobBlocks)
     }
 
     /// Must follow the addition of a message to a table, or its removal.

@@ -264,7 +264,7 @@ struct Queue: Equatable, Sendable {
     ) {
         // The worker evidently has this message. Detach it from its ticket, so that it is not
         // revoked along with other messages that the same batch received.
-        let ticket = entry.version >= 7 ? Ticket.noCommand : entry.ticket
+        let ticket = entry.version.supports(.detachedRenewals) ? Ticket.noCommand : entry.ticket
         let (stamp, end) = (entry.stamp, entry.stamp + time)
         updateMessage(receipt.message) { message in
             // The handler starts only now, and gets its whole time limit.

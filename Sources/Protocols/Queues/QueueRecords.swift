@@ -124,5 +124,5 @@ struct QueueWork {
 
 extension AppliedEntry {
     /// False while the state must stay exactly what older releases compute.
-    @inline(__always) var hasJobs: Bool { version >= Queues.jobsSince }
+    @inline(__always) var hasJobs: Bool { version.supports(.jobs) }
 }

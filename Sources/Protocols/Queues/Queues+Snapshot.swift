@@ -3,7 +3,7 @@ extension Queues {
     private enum PartKind: UInt8 {
         case lastNumber = 1
         case message, consumer, key, extendedMessage, watcher, hold, control, schedule
-        /// These need `PayloadStore.since`.
+        /// These need `ClusterFeature.jobBlocks`.
         case nextBlock, block
         /// These need `sourcesSince`. A gap belongs to the last source.
         case source, gap

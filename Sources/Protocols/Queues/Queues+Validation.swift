@@ -110,7 +110,7 @@ extension Queues {
     public static func traits(of command: QueueCommand) -> CommandTraits {
         var traits = traits(ofKind: command)
         if command.hasAddedFields { traits.since = provisionalSince }
-        if command.hasLargeLimit { traits.since = PayloadStore.since }
+        if command.hasLargeLimit { traits.since = ClusterFeature.jobBlocks.version }
         if command.needsSourcesVersion { traits.since = sourcesSince }
         return traits
     }

@@ -43,20 +43,12 @@ public struct Queues: Service {
 
     public static let number: UInt8 = 4
     public static let name = "queue"
-    public static let since: UInt32 = 3
-    /// The first cluster version that supports `purgeDead`.
-    public static let purgeDeadSince: UInt32 = 10
-    /// The first cluster version that supports `refund`.
-    public static let refundSince: UInt32 = 11
-    /// The first cluster version that supports `JobOptions` and the commands from `complete` on,
-    /// and that records times, failures and totals.
-    public static let jobsSince: UInt32 = 12
-    /// The first cluster version that supports provisional deliveries, traces of failures, and the
-    /// bounds, pauses and rate limits of schedules.
-    public static let provisionalSince: UInt32 = 14
-    /// The first cluster version that supports sources, names and absolute times of jobs, and delays
-    /// above `maxDelay`.
-    public static let sourcesSince = RoomChange.since
+    public static let since = ClusterFeature.services.version
+    public static let purgeDeadSince = ClusterFeature.deadLetterPurge.version
+    public static let refundSince = ClusterFeature.refunds.version
+    public static let jobsSince = ClusterFeature.jobs.version
+    public static let provisionalSince = ClusterFeature.provisionalDeliveries.version
+    public static let sourcesSince = ClusterFeature.sources.version
     /// A stale receipt may release a group, which must also happen with an idempotency key.
     public static let rollsBackSingleCommand = false
 
@@ -111,9 +103,9 @@ public struct Queues: Service {
         _ command: QueueCommand, to name: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<QueueAnswer> {
         guard Queues.isValid(command, for: name),
-            entry.version >= Queues.provisionalSince || !command.hasAddedFields,
-            entry.version >= PayloadStore.since || !command.hasLargeLimit,
-            entry.version >= Queues.sourcesSince || !command.needsSourcesVersion,
+            entry.version.supports(.provisionalDeliveries) || !command.hasAddedFields,
+            entry.version.supports(.jobBlocks) || !command.hasLargeLimit,
+            entry.version.supports(.sources) || !command.needsSourcesVersion,
             entry.hasJobs || Queues.traits(of: command).since < Queues.jobsSince
         else { throw .malformed }
         let name = TextKey(name)

@@ -108,7 +108,7 @@ extension Queues {
         (schedule.definition, schedule.creator) = (definition, creator)
         let isPaused = definition.isPaused ?? old?.definition.isPaused ?? false
         (schedule.definition.isPaused, schedule.isSuspended) = (isPaused ? true : nil, false)
-        if entry.version >= Self.provisionalSince {
+        if entry.version.supports(.provisionalDeliveries) {
             if let refusal = schedules.rateRefusal(of: schedule, replacing: old) { return refusal }
             if !restarts, schedule.nextOffset == nil {
                 let oldZone = old?.definition.timing.zone

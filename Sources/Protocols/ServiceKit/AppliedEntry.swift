@@ -93,7 +93,9 @@ public struct AppliedEntry: Sendable {
 
     /// The ID of the session that this entry opens. It includes the epoch, because a client may
     /// still use a session that was opened after the backup from which the cluster was restored.
-    package var newSession: SessionID { SessionID(version >= 7 ? fence : index.rawValue) }
+    package var newSession: SessionID {
+        SessionID(version.supports(.sessionEpochs) ? fence : index.rawValue)
+    }
 
     /// Answers a waiting command.
     public mutating func settle(_ ticket: Ticket, _ answer: some Wire) {
@@ -105,7 +107,7 @@ public struct AppliedEntry: Sendable {
     /// Reports a change to the other services. It is not computed unless one may need it.
     @inline(__always)
     package mutating func report(_ kind: RoomChange.Kind, _ change: () -> RoomChange?) {
-        guard reportsAllRoomChanges || kind == .roomDeleted, version >= RoomChange.since,
+        guard reportsAllRoomChanges || kind == .roomDeleted, version.supports(.sources),
             let change = change()
         else { return }
         roomChanges.append(change)
@@ -118,7 +120,7 @@ public struct AppliedEntry: Sendable {
     }
 
     /// If true, whatever can wait must be left to a later entry.
-    public var isWorkSpent: Bool { work >= limits.workPerEntry && version >= Work.since }
+    public var isWorkSpent: Bool { work >= limits.workPerEntry && version.supports(.slices) }
 }
 
 extension AppliedEntry {

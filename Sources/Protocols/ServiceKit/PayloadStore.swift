@@ -72,8 +72,6 @@ public struct PayloadStore: Equatable, Sendable {
     /// The released blocks, by `keptUntil`.
     private var expiries = OrderedMap<Pair<ClusterTime, UInt64>, Nothing>()
 
-    /// The first cluster version whose state may have blocks.
-    package static let since: UInt32 = 16
     /// The memory for a block, here and in the index of the packs.
     private static let blockOverhead = 200
 

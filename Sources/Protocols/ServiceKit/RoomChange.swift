@@ -14,8 +14,7 @@ public struct RoomChange: Equatable, Sendable {
         case roomDeleted = 5
     }
 
-    /// The first cluster version in which chat reports changes.
-    public static let since: UInt32 = 17
+    public static let since = ClusterFeature.sources.version
 
     public var kind: Kind
     public var room: UniqueID

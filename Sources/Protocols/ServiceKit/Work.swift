@@ -3,8 +3,7 @@
 /// A state machine has no clock, so it counts. The count decides where an entry stops, so it must
 /// depend only on the content of the state, and may change only with the cluster version.
 public enum Work {
-    /// The first cluster version in which an entry stops at `StateLimits.workPerEntry`.
-    public static let since: UInt32 = 14
+    public static let since = ClusterFeature.slices.version
 
     /// Decoding a command or query, finding its key, and encoding the answer.
     public static let operation = 2

@@ -1,5 +1,5 @@
 extension RequestRules {
-    package static let bulkVersion: UInt32 = 13
+    package static let bulkVersion = ClusterFeature.bulks.version
 
     /// The validity of each operation of a bulk; nil where no rule covers it.
     package static func validity(ofOperationsIn bulk: Bulk, isQuery: Bool) -> [Bool?] {

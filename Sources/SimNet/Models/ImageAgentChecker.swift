@@ -53,7 +53,7 @@ package struct ImageAgentChecker: Sendable {
             }
             let listens = node.withNode {
                 $0.halted == nil && $0.raft.isVoter && $0.core.peering.accepts(peer)
-                    && $0.state.effectiveVersion >= Images.since
+                    && $0.state.effectiveVersion.supports(.images)
             }
             if listens, !didApply { try checkResponse(to: message, from: peer, id, node, effects) }
         case .request(let connection, .images(.piece)):

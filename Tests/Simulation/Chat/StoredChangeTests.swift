@@ -13,7 +13,7 @@ private func edit(_ sequence: UInt64, length: Int) -> RoomCommand.Action {
 
 @Suite("Changes of stored chat history")
 struct StoredChangeTests {
-    private let version = History.changesInBlocksSince
+    private let version = ClusterFeature.editsInBlocks.version
 
     @Test("a cold edited message takes only a few bytes more than a plain one")
     func coldEdits() {

@@ -62,7 +62,7 @@ import Testing
 
     @Test("an older cluster version gives nothing up")
     func olderVersion() {
-        var fixture = Fixture(version: BlockLoss.since - 1)
+        var fixture = Fixture(version: ClusterFeature.blockLoss.version - 1)
         #expect(fixture.run(.giveUp(.payloads(block: 0))) == .refused(.malformed))
     }
 

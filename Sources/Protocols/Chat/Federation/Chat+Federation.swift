@@ -125,7 +125,7 @@ extension Chat {
         for case .memberEvent(_, var event) in removed ?? [] {
             let user = TextKey(event.user)
             let isMember = members.contains(user)
-            guard entry.version >= 6 || isMember != (event.kind == .joined),
+            guard entry.version.supports(.mirrorRepair) || isMember != (event.kind == .joined),
                 !corrected.contains(user)
             else { continue }
             corrected[user] = Nothing()
@@ -160,7 +160,8 @@ extension Chat {
     ) {
         guard clusters.table.contains(name) else { return }
         var removed: [OutboxItem] = []
-        var keptEvents = entry.version >= 19 ? entry.limits.outboxItems / 2 : 0
+        var keptEvents =
+            entry.version.supports(.keptMemberEvents) ? entry.limits.outboxItems / 2 : 0
         clusters.table.update(name) { cluster in
             cluster.isAway = true
             removed = cluster.outbox.removeAll { _, item in
@@ -250,7 +251,7 @@ extension Chat {
     /// Marks a cluster whose outbox is full as away, and drops its oldest items.
     private mutating func boundOutboxes(_ entry: inout AppliedEntry) {
         // Allow for the burst of joins when a cluster returns and all users of its rooms rejoin.
-        let joins = entry.version >= 7 ? rooms.membershipCount : 0
+        let joins = entry.version.supports(.federatedRejoins) ? rooms.membershipCount : 0
         let limit = entry.limits.outboxItems + joins
         for (name, cluster) in clusters.table where cluster.outbox.items.count > limit {
             entry.marks.insert(.clusterOutboxFull)
@@ -334,12 +335,12 @@ extension Chat {
             // ask again.
             return clusters.push(item, to: name)
         }
-        if entry.version >= 6, let last = hosted.lastSequence, last < since {
+        if entry.version.supports(.mirrorRepair), let last = hosted.lastSequence, last < since {
             // The host was restored from a backup that lacks the mirror's newest messages.
             rooms.discardHistory(of: room, &entry)
             return clusters.push(item, to: name)
         }
-        if entry.version >= 7, hosted.lastSequence == nil {
+        if entry.version.supports(.federatedRejoins), hosted.lastSequence == nil {
             // A legacy system has replaced the cluster. It does not number its calls, so stop
             // expecting numbers.
             clusters.table.update(name) { ($0.watermark, $0.outgoingVisit) = ((0, 0), 0) }
@@ -392,7 +393,8 @@ extension Chat {
         if refusal == .roomNotFound { return endMirror(of: room, UniqueID.minimum, &entry) }
         // A legacy system, which does not number visits, may refuse a user who is already in the
         // room.
-        guard requester == nil, entry.version >= 7, clusters.table[host]?.outgoingVisit ?? 0 > 0
+        guard requester == nil, entry.version.supports(.federatedRejoins),
+            clusters.table[host]?.outgoingVisit ?? 0 > 0
         else {
             return
         }
@@ -450,7 +452,7 @@ extension Chat {
     /// time that copy is applied, the mirror may have been recreated, and the copy would undo the
     /// answer to the new join.
     private mutating func markDone(_ position: CallPosition?, _ entry: AppliedEntry) {
-        guard entry.version >= 7, let position else { return }
+        guard entry.version.supports(.federatedRejoins), let position else { return }
         clusters.table.update(position.caller) { $0.markDone(position) }
     }
 

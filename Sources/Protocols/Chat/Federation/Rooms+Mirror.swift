@@ -52,7 +52,9 @@ extension Rooms {
         _ message: ChatMessage, in id: UniqueID, canSkip: Bool, limits: StateLimits,
         _ entry: inout AppliedEntry
     ) -> Bool {
-        if entry.version >= 6, isDiverged(message, in: id) { discardHistory(of: id, &entry) }
+        if entry.version.supports(.mirrorRepair), isDiverged(message, in: id) {
+            discardHistory(of: id, &entry)
+        }
         let last = table.read(id) { $0.history.lastSequence } ?? 0
         guard Rooms.validSequences.contains(message.sequence), message.sequence > last else {
             return true
@@ -61,7 +63,7 @@ extension Rooms {
         guard canSkip || !isGap else { return false }
         guard History.fits(message) else { return true }
         var limits = limits
-        if entry.version >= BlockManifest.since {
+        if entry.version.supports(.packs) {
             // A mirror stays in memory, so it keeps the default limits instead of none.
             let (none, defaults) = (HistoryLimits.unlimited, StateLimits())
             if limits.historyCount == none { limits.historyCount = defaults.historyCount }

@@ -37,7 +37,7 @@ extension NodeCore {
         let isWait = info.growth == .transient && info.idempotencyKey == nil
         guard used < limit || isWait else { return .stateFull }
         guard configuration.access == .closed, let caller,
-            state.effectiveVersion >= Command.callerSince
+            state.effectiveVersion.supports(.callers)
         else { return nil }
         // The caller may send as much to each of the other nodes at the same time.
         let load = requests.loads[caller]

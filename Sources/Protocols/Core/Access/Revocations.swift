@@ -10,9 +10,7 @@ public struct Revocations: TableService {
     public static let name = "revocation"
     /// Revoking is part of cluster administration.
     public static let scope = Permission.node
-    public static let since: UInt32 = 9
-    /// The first cluster version that can revoke by issue time.
-    static let issuedBeforeSince: UInt32 = 11
+    public static let since = ClusterFeature.revocations.version
     /// The maximum number of revocations. A cluster that needs more should use shorter-lived
     /// tokens.
     static let limit = 100_000
@@ -48,7 +46,7 @@ public struct Revocations: TableService {
             guard table[name] != nil || count < Self.limit else { return .done(.full) }
             table.set(name, Revocation(at: table[name]?.at ?? entry.stamp))
         case .revokeIssued(let time):
-            guard entry.version >= Self.issuedBeforeSince else { throw .malformed }
+            guard entry.version.supports(.revocationByTime) else { throw .malformed }
             guard table[name] != nil || count < Self.limit else { return .done(.full) }
             var revocation = table[name] ?? Revocation(at: entry.stamp, issuedBefore: time)
             revocation.issuedBefore = revocation.issuedBefore.map { max($0, time) }

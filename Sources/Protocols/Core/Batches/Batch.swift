@@ -8,8 +8,6 @@ public struct Batch: Wire {
     /// The client's idempotency key: a retry with the same key gets the first answer and changes nothing.
     public var key: String?
 
-    /// The first cluster version that supports batches and idempotency keys.
-    package static let since = IdempotencyKeys.since
     /// The maximum number of commands in a batch that grant something, such as queue messages.
     /// Their answers may be large.
     package static let maxGrants = 8

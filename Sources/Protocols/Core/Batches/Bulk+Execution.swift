@@ -53,7 +53,7 @@ extension ReplicatedState {
     mutating func execute(
         bulk message: ServiceMessage, after earlier: [Bulk.Item] = [], _ entry: inout AppliedEntry
     ) -> Outcome {
-        guard entry.version >= Bulk.since, let bulk = message.bulk else {
+        guard entry.version.supports(.bulks), let bulk = message.bulk else {
             return .refused(.malformed)
         }
         let ticket = entry.ticket

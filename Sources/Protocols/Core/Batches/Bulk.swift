@@ -43,8 +43,7 @@ public struct Bulk: Wire {
 
     /// The service number of bulks and their answers.
     public static let service = UInt8.max
-    /// The first cluster version that supports bulks.
-    public static let since: UInt32 = 13
+    public static let since = ClusterFeature.bulks.version
     public static let maximumCount = 256
     /// The maximum number of commands that grant something, including those in batches.
     public static let maxGrants = Batch.maxGrants

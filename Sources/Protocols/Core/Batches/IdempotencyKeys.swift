@@ -23,9 +23,7 @@ public struct IdempotencyKeys: TableService {
     public static let name = "idempotency_key"
     /// Clients never address this service directly.
     public static let scope = Permission.everything
-    public static let since: UInt32 = 3
-    /// The first cluster version that supports slots.
-    static let slotsSince: UInt32 = 11
+    public static let since = ClusterFeature.services.version
 
     public init() {}
 
@@ -66,7 +64,7 @@ public struct IdempotencyKeys: TableService {
     /// `fingerprint` identifies the request's commands.
     func lookUp(_ key: TextKey, fingerprint: UInt64, _ entry: borrowing AppliedEntry) -> Lookup {
         var earlier: [TextKey] = []
-        if entry.version >= Self.slotsSince, let slot = IdempotencySlot(key.text) {
+        if entry.version.supports(.idempotencySlots), let slot = IdempotencySlot(key.text) {
             var text = key.text
             let prefix = text.withUTF8 { String(decoding: $0[..<slot.prefixLength], as: UTF8.self) }
             var isOvertaken = false

@@ -5,9 +5,6 @@ public enum BlockLoss: Wire {
     /// A block of the `PayloadStore`.
     case payloads(block: UInt64)
 
-    /// The first cluster version that supports `Operation.giveUp`.
-    package static let since: UInt32 = 19
-
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .messages(let room, let range):

@@ -148,7 +148,7 @@ extension NodeCore {
         if resident <= limit - limit / 4 { blocks.laps = nil }
         if resident > limit, blocks.laps == nil { blocks.laps = 0 }
         guard resident > 0, blocks.writes.isEmpty, now >= blocks.pausedUntil, restoration.isEmpty,
-            state.effectiveVersion >= BlockManifest.since
+            state.effectiveVersion.supports(.packs)
         else { return }
         if isTick, blocks.laps != nil || now >= blocks.sweepAt { sweepBlocks() }
         if blocks.laps != nil, blocks.writes.isEmpty, now >= blocks.pausedUntil {

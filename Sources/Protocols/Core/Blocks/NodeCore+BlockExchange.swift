@@ -39,9 +39,6 @@ struct BlockExchange: Equatable, Sendable {
     fileprivate var oversizedCount = 0
     fileprivate var retryAt = Instant.zero
 
-    /// The first cluster version whose members report unavailable blocks, and send snapshots on
-    /// request.
-    static let since: UInt32 = 19
     fileprivate static let maxRequestCount = 512
 }
 
@@ -53,7 +50,7 @@ extension NodeCore {
     /// This goes by the programs, because a node that lags does not know the cluster's version.
     func supportsRejoin(_ peer: NodeID) -> Bool {
         min(configuration.versions.upperBound, peering.hellos[peer]?.newestVersion ?? 0)
-            >= BlockExchange.since
+            >= ClusterFeature.blockRepair.version
     }
 
     mutating func resumeBlockExchange() {
@@ -223,7 +220,7 @@ extension NodeCore {
     private mutating func requestBlocks() {
         guard !blocks.exchange.fetch[0].wanted.isEmpty else { return }
         let peers = peering.accepted.filter {
-            peering.hellos[$0]?.newestVersion ?? 0 >= BlockManifest.since
+            peering.hellos[$0]?.newestVersion ?? 0 >= ClusterFeature.packs.version
         }
         let sources = peers.filter { $0 == raft.leader } + peers.filter { $0 != raft.leader }
         guard let source = blocks.exchange.fetch[0].chooseSource(among: sources, at: now) else {

@@ -36,7 +36,7 @@ extension NodeCore {
 
     /// Proposes to give up those of the blocks that are unrecoverable.
     package mutating func giveUpBlocks(_ names: [BlockName]) {
-        guard state.effectiveVersion >= BlockLoss.since, session != nil else { return }
+        guard state.effectiveVersion.supports(.blockLoss), session != nil else { return }
         for block in names.compactMap(damagedBlock) where block.possibleHolders.isEmpty {
             guard requests.count < configuration.limits.pendingRequests else { return }
             submit(.giveUp(block.loss))

@@ -133,7 +133,7 @@ extension NodeCore {
             onRepairRequest(request, from: source)
         } else if version > 0, supportsRejoin(source) {
             emit(.send(source, .repairRequest(request)))
-        } else if version >= BlockManifest.since {
+        } else if version.supports(.packs) {
             emit(.send(source, .blockRequest(wanted.map(\.name))))
         } else {
             onRepairReply(RepairReply(id: request.id), from: source)

@@ -18,9 +18,6 @@ public struct DiskBudget: Equatable, Sendable {
     /// stays short of room, and the others can go on without this node.
     var isOverrun = false
 
-    /// The first cluster version whose members exchange budgets.
-    static let since: UInt32 = 14
-
     /// Space for the log's ballast, for requests in flight and for the file system's overhead.
     static func margin(capacity: Int) -> Int { min(capacity / 8, 64 << 20) }
 

@@ -117,7 +117,7 @@ extension NodeCore {
         guard session != nil || disk.usage?.isBlocked == true,
             let budget = disk.reports[configuration.id]?.budget,
             min(configuration.versions.upperBound, peering.hellos[peer]?.newestVersion ?? 0)
-                >= DiskBudget.since
+                >= ClusterFeature.diskBudgets.version
         else { return }
         emit(.send(peer, .diskBudget(budget)))
     }
@@ -160,7 +160,7 @@ extension NodeCore {
         let voters = state.members.map(\.id)
         // All members store the same data, so until one reports, its disk counts like this node's.
         let presumesOverrun =
-            state.effectiveVersion >= DiskBudget.since
+            state.effectiveVersion.supports(.diskBudgets)
             && disk.reports[configuration.id]?.budget.isOverrun == true
         let healthy = voters.count {
             ($0 == configuration.id || peering.accepts($0))
@@ -193,7 +193,7 @@ extension NodeCore {
         DiskBudget.footprint(stateBytes: stateBytes - evictable) + evictable
     }
     private var evictableBytes: Int {
-        configuration.limits.blockCacheBytes > 0 && state.effectiveVersion >= BlockManifest.since
+        configuration.limits.blockCacheBytes > 0 && state.effectiveVersion.supports(.packs)
             ? state.services.blockSizes.resident : 0
     }
     private var blockBytes: Int { state.services.blockSizes.stored }

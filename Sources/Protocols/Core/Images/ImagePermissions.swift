@@ -128,7 +128,7 @@ extension ServiceTable {
     func refusal(ofAttachment command: ServiceMessage, _ entry: borrowing AppliedEntry)
         -> ServiceReply?
     {
-        guard entry.version >= Images.roomsSince,
+        guard entry.version.supports(.attachments),
             let room = command.command(to: Images.self)?.newImage?.room
         else { return nil }
         let moderator = RoomRequester(nil, role: .moderator)

@@ -15,7 +15,7 @@ public struct Members: TableService {
     public static let number: UInt8 = 8
     public static let name = "member"
     public static let scope = Permission.node
-    public static let since: UInt32 = 5
+    public static let since = ClusterFeature.membershipChanges.version
     /// The maximum number of rows.
     static let limit = 1_000
 
@@ -45,11 +45,14 @@ public struct Members: TableService {
         let member = entry.members.first { $0.id == id }
         // A founder may not have announced itself yet.
         let implicitRow =
-            entry.version >= 8 ? member.map { MemberRow(id: id, incarnation: $0.incarnation) } : nil
+            entry.version.supports(.canceledRemovals)
+            ? member.map { MemberRow(id: id, incarnation: $0.incarnation) } : nil
         let known = self[id] ?? implicitRow
         switch command {
         case .announce(let incarnation, let address):
-            if known == nil, count >= Members.limit, entry.version >= 7 { evictCandidate() }
+            if known == nil, count >= Members.limit, entry.version.supports(.candidateEviction) {
+                evictCandidate()
+            }
             guard known != nil || count < Members.limit else { return .done(.refused) }
             var row = known ?? MemberRow(id: id, incarnation: incarnation)
             if row.incarnation == Incarnation(0) { row.incarnation = incarnation }
@@ -58,7 +61,7 @@ public struct Members: TableService {
             set(row)
         case .add(let replaced):
             // Adding a member whose removal is still pending cancels the removal.
-            let mayStay = entry.version >= 8 && member != nil
+            let mayStay = entry.version.supports(.canceledRemovals) && member != nil
             guard var row = known, row.desiredState != .leaves || mayStay else {
                 return .done(.unknown)
             }

@@ -11,8 +11,7 @@ public struct Command: Equatable, Sendable {
     /// See `Access.caller`. Nil without a token, and for a node's own commands.
     public var caller: String?
 
-    /// The first cluster version whose commands include their caller.
-    public static let callerSince = CommandLimits.callerSince
+    public static let callerSince = ClusterFeature.callers.version
 
     public init(
         session: SessionID, sequence: UInt64, acknowledgedBelow: UInt64, operation: Operation,
@@ -49,6 +48,5 @@ public enum Operation: Equatable, Sendable {
     /// An operator accepts that a block is damaged on all members.
     indirect case giveUp(BlockLoss)
 
-    /// The first cluster version that supports `withdrawWaits`.
-    public static let withdrawSince: UInt32 = 11
+    public static let withdrawSince = ClusterFeature.withdrawnWaits.version
 }

@@ -12,8 +12,7 @@ extension Command {
     public static let formatVersion: UInt8 = 2
     /// The first byte of a shared entry.
     package static let sharedFormat: UInt8 = 3
-    /// The first cluster version that supports shared entries.
-    public static let sharingSince: UInt32 = 13
+    public static let sharingSince = ClusterFeature.sharedEntries.version
     /// Precedes the caller; no operation has this kind.
     private static let callerTag: UInt8 = 6
 

@@ -150,7 +150,7 @@ public struct ReplicatedState: Equatable, Sendable {
 
     private mutating func applyMembership(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard let membership = try? MembershipPayload(decoding: payload) else { return }
-        if effectiveVersion >= 8 {
+        if effectiveVersion.supports(.canceledRemovals) {
             // Keep the row consistent if the removal was canceled while this entry was in flight.
             for member in members where !membership.members.contains(member) {
                 services.change(Members.self) { $0.markForRemoval(member.id) }
@@ -206,7 +206,7 @@ public struct ReplicatedState: Equatable, Sendable {
         var reader = ByteReader(payload)
         guard let header = try? RequestNumbering(ofCommand: &reader) else { return }
         entry.ticket = header.ticket
-        if entry.version >= Command.callerSince {
+        if entry.version.supports(.callers) {
             entry.caller = try? Command.caller(from: &reader)
         }
         var operation = try? Operation(from: &reader)
@@ -215,7 +215,7 @@ public struct ReplicatedState: Equatable, Sendable {
             openNode(node, incarnation: incarnation, boot: boot, at: at, &entry)
             return
         }
-        if case .withdrawWaits(let session) = operation, entry.version >= Operation.withdrawSince {
+        if case .withdrawWaits(let session) = operation, entry.version.supports(.withdrawnWaits) {
             return withdrawWaits(of: session, &entry)
         }
         run(header, operation, &entry)
@@ -223,7 +223,7 @@ public struct ReplicatedState: Equatable, Sendable {
 
     /// Applies the commands in order. The entry's other work, such as the digest, is done once.
     private mutating func applySharedEntry(_ payload: [UInt8], _ entry: inout AppliedEntry) {
-        guard entry.version >= Command.sharingSince else { return }
+        guard entry.version.supports(.sharedEntries) else { return }
         entry.marks.insert(.entryShared)
         var commands = SharedCommands(payload)
         while let command = commands.next() {
@@ -314,7 +314,7 @@ public struct ReplicatedState: Equatable, Sendable {
             expire(at: at, &entry)
             return .done
         case .giveUp(let loss):
-            guard entry.version >= BlockLoss.since else { return .refused(.malformed) }
+            guard entry.version.supports(.blockLoss) else { return .refused(.malformed) }
             services.giveUp(loss, &entry)
             return .done
         case .service(let command) where command.service == Bulk.service:

@@ -64,8 +64,6 @@ public struct Sessions: Equatable, Sendable {
 
     static let sessionBytes = 320
     static let nodeBytes = 48
-    /// The first cluster version in which client sessions have owners.
-    static let ownersSince: UInt32 = 14
 
     public init() {}
 
@@ -250,7 +248,7 @@ public struct Sessions: Equatable, Sendable {
             end(longest.id)
             ended.append(longest.id)
         }
-        let owner = entry.version >= Self.ownersSince ? entry.caller.map(TextKey.init) : nil
+        let owner = entry.version.supports(.sessionOwners) ? entry.caller.map(TextKey.init) : nil
         insert(Session(node: nil, lastActive: entry.stamp, owner: owner), as: entry.newSession)
         return ended
     }
@@ -283,11 +281,11 @@ public struct Sessions: Equatable, Sendable {
         while let (since, id) = longestIdleNode, stamp - since >= limits.nodeSessionLife {
             if let session = end(id) { ended.append((id, session.node)) }
         }
-        var budget = version >= Work.since ? limits.itemsPerSlice : .max
+        var budget = version.supports(.slices) ? limits.itemsPerSlice : .max
         while budget > 0, let (id, time) = idleClients.first,
             stamp - time >= limits.clientSessionLife
         {
-            if version >= Members.since, tickets.isWaiting(id) {
+            if version.supports(.membershipChanges), tickets.isWaiting(id) {
                 touch(id, at: stamp)
             } else if let session = end(id) {
                 budget -= 1 + session.outcomes.count / 32

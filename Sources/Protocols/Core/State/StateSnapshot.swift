@@ -181,7 +181,9 @@ extension ReplicatedState {
             stream.write(fixed64: 0)  // the stream's length, known at its end
             stream.write(fields: stamp, applied)
             stream.write(fields: clusterVersion, founders)
-            if effectiveVersion >= Members.since { stream.write(fields: members, learners) }
+            if effectiveVersion.supports(.membershipChanges) {
+                stream.write(fields: members, learners)
+            }
             stream.write(epoch)
             stream.write(fixed64: rollingDigest)
             stream.write(count: checkpoints.count)
@@ -191,7 +193,7 @@ extension ReplicatedState {
             }
         }
         sessions.encodeNodes(into: &writer)
-        if effectiveVersion >= Work.since { writer.item { $0.write(fields: sessions.closing) } }
+        if effectiveVersion.supports(.slices) { writer.item { $0.write(fields: sessions.closing) } }
         writer.item { $0.write(count: sessions.table.count) }
     }
 
@@ -204,7 +206,7 @@ extension ReplicatedState {
         guard clusterVersion <= newestVersion else { throw .malformed }
         founders = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
         members = founders
-        if effectiveVersion >= Members.since {
+        if effectiveVersion.supports(.membershipChanges) {
             members = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
             learners = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
         }
@@ -218,6 +220,6 @@ extension ReplicatedState {
                 CheckpointPayload(index: index, digest: try reader.stream.fixed64()))
         }
         try sessions.readNodes(from: &reader)
-        if effectiveVersion >= Work.since { sessions.closing = try reader.stream.read() }
+        if effectiveVersion.supports(.slices) { sessions.closing = try reader.stream.read() }
     }
 }

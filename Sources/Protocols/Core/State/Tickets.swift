@@ -49,7 +49,7 @@ package struct Tickets: Equatable, Sendable {
         // Large answers would take too much memory. In the rare case that one is needed, the client
         // gets `outcomeUnknown`.
         guard answer.count <= entry.limits.lateAnswerBytes,
-            answeredBytes < entry.limits.lateAnswerTotalBytes || entry.version < Command.callerSince
+            answeredBytes < entry.limits.lateAnswerTotalBytes || !entry.version.supports(.callers)
         else {
             remove(ticket)
             return true

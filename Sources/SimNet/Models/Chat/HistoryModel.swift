@@ -84,7 +84,7 @@ struct HistoryModel: Sendable {
         let content = new.isDeleted ? 0 : new.content.utf8.count
         var message = Message(
             encodedBytes: head + 1, changedBytes: 96 + content + (new.data?.count ?? 0))
-        if version >= 19 {
+        if version.supports(.editsInBlocks) {
             // A marker, the revision, the content, and the optional data and time.
             let revision = Self.encodedSize(Int(new.revision)) - Int(new.revision)
             let optional =
@@ -94,7 +94,8 @@ struct HistoryModel: Sendable {
                 isIndexed: true)
         }
         replace(
-            new.sequence..<new.sequence + 1, with: message, splitting: version >= 19 ? limits : nil)
+            new.sequence..<new.sequence + 1, with: message,
+            splitting: version.supports(.editsInBlocks) ? limits : nil)
     }
 
     /// Returns false unless a block begins with the range.

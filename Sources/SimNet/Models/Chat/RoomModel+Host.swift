@@ -90,7 +90,7 @@ extension RoomModel {
         )
         where !users.contains(TextKey(event.user)) {
             let kind: MemberEvent.Kind = members.contains(TextKey(event.user)) ? .joined : .left
-            guard version >= 6 || kind != event.kind else { continue }
+            guard version.supports(.mirrorRepair) || kind != event.kind else { continue }
             users.append(TextKey(event.user))
             event.kind = kind
             event.memberCount = members.count
@@ -113,7 +113,9 @@ extension RoomModel {
             if case .memberEvent = $0.item { true } else { false }
         }
         let removed = federation[name].remove { $0.join != nil || $0.eventRoom != nil }
-        if version >= 19 { federation[name].outbox += events.prefix(limits.outboxItems / 2) }
+        if version.supports(.keptMemberEvents) {
+            federation[name].outbox += events.prefix(limits.outboxItems / 2)
+        }
         federation[name].outbox.sort { $0.number < $1.number }
         for case .join(let room, let user, let requester) in removed {
             answerJoin(of: requester, room, user, .failure(.hostUnavailable))
@@ -143,7 +145,9 @@ extension RoomModel {
                 }
             }
             // Every user may have to rejoin at once.
-            let seats = version >= 7 ? existing.reduce(0) { $0 + self[$1].seats.count } : 0
+            let seats =
+                version.supports(.federatedRejoins)
+                ? existing.reduce(0) { $0 + self[$1].seats.count } : 0
             let limit = limits.outboxItems + seats
             guard let full = federation.peers.first(where: { $0.outbox.count > limit }) else {
                 break

@@ -53,11 +53,12 @@ extension RoomModel {
         guard since <= mirror.map({ self[$0].history.last }) ?? 0 else {
             return federation[host].push(item)
         }
-        if version >= 6, let mirror, let last = hosted.lastSequence, last < since {
+        if version.supports(.mirrorRepair), let mirror, let last = hosted.lastSequence, last < since
+        {
             discardHistory(of: mirror)
             return federation[host].push(item)
         }
-        if version >= 7, hosted.lastSequence == nil {
+        if version.supports(.federatedRejoins), hosted.lastSequence == nil {
             // A legacy system numbers neither its calls nor its visits.
             (federation[host].stream, federation[host].floor) = (0, 0)
             federation[host].outgoingVisit = 0
@@ -100,7 +101,9 @@ extension RoomModel {
         if refusal == .roomNotFound { return remove(number, isDeleted: true) }
         // A member whom a Parley cluster does not readmit is removed, along with the other users of
         // the same connections.
-        guard version >= 7, requester == nil, federation[host].outgoingVisit > 0 else { return }
+        guard version.supports(.federatedRejoins), requester == nil,
+            federation[host].outgoingVisit > 0
+        else { return }
         let user = TextKey(name)
         let connections = self[number].seats.filter { $0.user == user }.map(\.connection)
         for seat in self[number].seats where connections.contains(seat.connection) {
@@ -198,7 +201,8 @@ extension RoomModel {
 
     /// A different message under a known number means that the host was restored from a backup.
     private mutating func isNew(_ message: ChatMessage, in number: Int) -> Bool {
-        if version >= 6, let known = records[number].message(message.sequence, at: index),
+        if version.supports(.mirrorRepair),
+            let known = records[number].message(message.sequence, at: index),
             known.id != message.id
         {
             discardHistory(of: number)
@@ -280,7 +284,7 @@ extension RoomModel {
 
     /// From now on, even a repetition of this call is out of order.
     private mutating func markDone(_ call: CallPosition?) {
-        guard version >= 7, let call, call.number > 0, call.number < .max,
+        guard version.supports(.federatedRejoins), let call, call.number > 0, call.number < .max,
             let peer = federation.known(call.caller), peer.stream == 0 || peer.stream == call.stream
         else { return }
         federation[call.caller].stream = call.stream

@@ -200,7 +200,8 @@ struct RoomModel: Sendable {
             self[number].seats.map(\.connection).filter(matches).map { ($0, records[number].id) }
         }
         let last =
-            version >= 14 ? seats.sorted(by: <).dropFirst(limits.itemsPerSlice - 1).first : nil
+            version.supports(.slices)
+            ? seats.sorted(by: <).dropFirst(limits.itemsPerSlice - 1).first : nil
         removeSeats(reason, at) { room, seat in
             matches(seat.connection) && last.map { (seat.connection, room) <= $0 } ?? true
         }
@@ -328,7 +329,7 @@ struct RoomModel: Sendable {
                 ended.append((id, number, seat))
             }
         }
-        let isByRoom = version >= 7
+        let isByRoom = version.supports(.largeRooms)
         ended.sort { a, b in
             if isByRoom, a.room != b.room { return a.room < b.room }
             return (a.seat.connection, a.room, a.seat.user) < (
@@ -408,7 +409,7 @@ struct RoomModel: Sendable {
             let kept = records[number].message(first.sequence, at: index)
             let isKept = kept?.revision == 0 && kept?.isDeleted == false
             let differs = first.content != new.content || first.data != new.data
-            if version >= 8, isKept, differs { throw .messageIDReused }
+            if version.supports(.messageIDCheck), isKept, differs { throw .messageIDReused }
             return first
         }
         if let failure = self[number].failure(of: new.user, needing: .poster, .editor) {

@@ -73,7 +73,8 @@ struct ImageModel: Sendable {
     ) -> ExpectedOutcome<ImageAnswer> {
         guard new.lease == current.lease else { return .refused(.superseded) }
         let isMajority = 2 * voters.count(where: new.holders.contains) > voters.count
-        guard new.epoch == coordinator?.epoch, isMajority || entry.version < 8 else {
+        guard new.epoch == coordinator?.epoch, isMajority || !entry.version.supports(.holderRecount)
+        else {
             return .refused(.otherEpoch(coordinator?.epoch ?? 0))
         }
         var image = current

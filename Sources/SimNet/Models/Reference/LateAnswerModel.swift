@@ -23,7 +23,7 @@ struct LateAnswerModel: Sendable {
     mutating func keep(_ answer: [UInt8], to commandID: CommandID, key: String, _ entry: ModelEntry)
     {
         guard answer.count <= entry.limits.lateAnswerBytes,
-            entry.version < 11 || byteCount < entry.limits.lateAnswerTotalBytes
+            !entry.version.supports(.callers) || byteCount < entry.limits.lateAnswerTotalBytes
         else { return }
         let item = Item(
             commandID: commandID, answer: answer,

@@ -52,7 +52,9 @@ struct LockModel: Sendable {
             var holder = lock.holders[index]
             holder.expiresAt = entry.stamp + lease
             // Since version 7, a renewed lock is not revoked when its client disconnects.
-            if entry.version >= 6 { holder.commandID = entry.version >= 7 ? nil : commandID }
+            if entry.version.supports(.renewalKeepsLock) {
+                holder.commandID = entry.version.supports(.detachedRenewals) ? nil : commandID
+            }
             locks.update(key) { $0.holders[index] = holder }
             return .done(.renewed(holder.grant(at: entry.stamp)))
         case .release(let fence):
@@ -82,7 +84,8 @@ struct LockModel: Sendable {
             return .refused(
                 .held(view(of: key, at: entry.stamp, naming: limits.lockOwnersPerAnswer)))
         }
-        let waitsFor = waitForGraph(to: claim, at: key, ignoresSameOwner: entry.version >= 7)
+        let waitsFor = waitForGraph(
+            to: claim, at: key, ignoresSameOwner: entry.version.supports(.repeatedLockWaits))
         if !waitsFor.isEmpty { return .deadlock(waitsFor) }
         claim.expiresAt = entry.stamp + options.wait
         claim.number = nextNumber(entry)
@@ -272,6 +275,6 @@ struct LockModel: Sendable {
 
 extension ModelEntry {
     fileprivate var mayGrant: Bool {
-        version < 14 || settled.count < (limits.itemsPerSlice + 3) / 4
+        !version.supports(.slices) || settled.count < (limits.itemsPerSlice + 3) / 4
     }
 }

@@ -197,7 +197,7 @@ extension ModelChecker {
     mutating func checkUndeliveredGrants(_ clients: ClientViews, _ step: Step) throws(Violation) {
         let before = undeliveredGrants
         undeliveredGrants = [:]
-        guard model.version >= 7 else { return }
+        guard model.version.supports(.detachedRenewals) else { return }
         for (commandID, grant) in model.services.unrenewedGrants {
             guard let session = model.sessions.first(where: { $0.id == commandID.session }),
                 let node = session.node,

@@ -163,7 +163,7 @@ struct QueueModel: Sendable {
 
 extension ModelEntry {
     /// True from the cluster version on that records times, failures and totals of jobs.
-    var hasJobs: Bool { version >= 12 }
+    var hasJobs: Bool { version.supports(.jobs) }
 
     /// How many messages one command or expiry may hand to waiting consumers.
     fileprivate var queueDeliveryBudget: Int { hasJobs ? limits.queueWorkPerEntry : .max }

@@ -146,7 +146,7 @@ struct QueueStep {
             }
             if queue.jobs[index].isProvisional { queue.jobs[index].view.startedAt = stamp }
             queue.jobs[index].isProvisional = false
-            lease(index, for: time, to: entry.version >= 7 ? nil : commandID)
+            lease(index, for: time, to: entry.version.supports(.detachedRenewals) ? nil : commandID)
             return .done(.extended)
         default:
             if case .complete(_, let result) = command {

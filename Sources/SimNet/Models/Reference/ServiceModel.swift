@@ -242,7 +242,7 @@ struct ServiceModel: Sendable {
 
     /// Before cluster version 13, the writes of one entry have the same version.
     private mutating func nextCacheVersion() -> UInt64 {
-        guard entry.version >= 13 else { return entry.fence }
+        guard entry.version.supports(.cacheVersionCounter) else { return entry.fence }
         lastCacheVersion = max(lastCacheVersion + 1, entry.fence)
         return lastCacheVersion
     }
@@ -272,7 +272,8 @@ struct ServiceModel: Sendable {
             let answer = isSame ? known.answer : .keyReused
             return .done(answer.encoded())
         }
-        let slot = entry.version >= 11 ? batch.key.flatMap(RequestRules.slot) : nil
+        let slot =
+            entry.version.supports(.idempotencySlots) ? batch.key.flatMap(RequestRules.slot) : nil
         let earlier = keyedBatches.keys.filter {
             guard let slot, $0.text.utf8.starts(with: slot.name.utf8) else { return false }
             return RequestRules.slot($0.text)?.name == slot.name
@@ -370,7 +371,7 @@ struct ServiceModel: Sendable {
     mutating func withdrawWaits(of session: SessionID, isSliced: Bool = true) {
         let canceled = waiting.filter { $0.commandID.session == session }
             .sorted { $0.commandID.sequence < $1.commandID.sequence }
-        let isSliced = isSliced && entry.version >= 14
+        let isSliced = isSliced && entry.version.supports(.slices)
         let settledCount = entry.settled.count
         for (commandID, command) in canceled.prefix(isSliced ? entry.limits.itemsPerSlice : .max) {
             if isSliced, entry.settled.count > settledCount, entry.choices.guess(false) { break }

@@ -106,7 +106,7 @@ extension StateModel {
         sessions.append(
             OpenSession(
                 id: SessionID(index.rawValue), node: nil, lastActive: stamp,
-                owner: version >= 14 ? caller : nil))
+                owner: version.supports(.sessionOwners) ? caller : nil))
     }
 
     mutating func expireSessions(_ at: WallTime) {
@@ -121,13 +121,15 @@ extension StateModel {
             return stamp - sessions[$0].lastActive >= life
         }
         var expired: [OpenSession] = []
-        var budget = version >= 14 ? limits.itemsPerSlice : .max
+        var budget = version.supports(.slices) ? limits.itemsPerSlice : .max
         for position in idle.sorted(by: { order(sessions[$0]) < order(sessions[$1]) })
         where budget > 0 {
             let session = sessions[position]
             // Since version 5, a client keeps its session for as long as it is waiting for a
             // service.
-            if version >= Members.since, session.node == nil, services.isWaiting(session.id) {
+            if version.supports(.membershipChanges), session.node == nil,
+                services.isWaiting(session.id)
+            {
                 sessions[position].lastActive = stamp
             } else {
                 if session.node == nil { budget -= 1 + session.executed.count / 32 }

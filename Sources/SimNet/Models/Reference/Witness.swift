@@ -20,7 +20,7 @@ struct Witness: Sendable {
         hasSealedJobs = hasSealedJobs || report.marks.contains(.payloadsSealed)
         choices.hasSealedJobs = hasSealedJobs
         choices.reachesWorkLimit =
-            report.work >= state.limits.workPerEntry && state.effectiveVersion >= 14
+            report.work >= state.limits.workPerEntry && state.effectiveVersion.supports(.slices)
         guard choices.reachesWorkLimit || hasSealedJobs || state.limits.hasShortSlices else {
             return choices
         }

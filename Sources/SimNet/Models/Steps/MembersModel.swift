@@ -66,7 +66,7 @@ struct MembersModel: StepModel {
         _ command: MemberCommand, to id: NodeID, at index: LogIndex
     ) -> MemberAnswer {
         // Since version 8, a voter counts as known before it has announced itself.
-        let voter = version >= 8 ? voters.first { $0.id == id } : nil
+        let voter = version.supports(.canceledRemovals) ? voters.first { $0.id == id } : nil
         let known = rows[id] ?? voter.map { Row(incarnation: $0.incarnation) }
         switch command {
         case .announce(let incarnation, let address):
@@ -106,7 +106,9 @@ struct MembersModel: StepModel {
         let waiting = rows.filter {
             $0.value.desiredState == .none && $0.key.formerDirectory != nil
         }
-        if version >= 7, let first = waiting.min(by: { "\($0.key)" < "\($1.key)" }) {
+        if version.supports(.candidateEviction),
+            let first = waiting.min(by: { "\($0.key)" < "\($1.key)" })
+        {
             rows[first.key] = nil
         }
         return rows.count < Self.maxRows

@@ -130,7 +130,8 @@ struct PeeringModel: StepModel {
                 ? .wiped(cluster) : .refuse(.foreignCluster(cluster))
         }
         guard isGenuine(peer, step) else {
-            return hello.newestVersion >= Members.since ? .rename : .refuse(.foreignIncarnation)
+            return hello.newestVersion.supports(.membershipChanges)
+                ? .rename : .refuse(.foreignIncarnation)
         }
         if isRemoved(peer, step) { return .removed }
         programVersions[peer.number] = hello.newestVersion

@@ -77,7 +77,7 @@ extension World {
             let bound =
                 2 * options.limits.blockCacheBytes + 8 * max(checkers.blocks.maxLength, 4_096)
             guard options.usesPacks, remoteClusters == nil, hasSpace(host),
-                nodes[host].state.effectiveVersion >= BlockManifest.since,
+                nodes[host].state.effectiveVersion >= ClusterFeature.packs.version,
                 nodes[host].state.services.blockSizes.resident > bound
             else { return nil }
             return "has kept more than \(bound) bytes of blocks in memory"
