@@ -95,6 +95,27 @@ def metrics(programs: Path) -> str:
     return guide + table(["Metric", "Type", "Meaning"], rows)
 
 
+def limits(programs: Path) -> str:
+    """A node says which limits exist, so that the pattern cannot miss one."""
+    source = (ROOT / "Sources/Protocols/Core/Admission/Limit.swift").read_text()
+    pattern = r'static let (\w+) = Self\(\s*error: \.(\w+),((?:\s*\w+:\s*".*",?)+)'
+    declared = {snake_case(found[1]): found for found in find_all(pattern, source)}
+    rows = []
+    for name in find_all(r'^parley_refusals_total\{limit="(\w+)"', fetch(programs, "/metrics")):
+        _, error, rest = declared[name[1]].groups()
+        info = dict(re.findall(r'(\w+):\s*"(.*?)"', rest))
+        setting = f"`{info['setting']}`" if "setting" in info else ""
+        waiting = f"no: {info['advice']}" if "advice" in info else "yes"
+        code = f"`{snake_case(error).upper()}`"
+        rows.append([f"`{name[1]}`", code, info["cause"], waiting, setting, info["remedy"]])
+    guide = "[Isolation](../Isolation.md#find-the-limit) explains where these names appear.\n\n"
+    return guide + table(["Limit", "Error", "Cause", "Waiting helps", "Setting", "Remedy"], rows)
+
+
+def snake_case(name: str) -> str:
+    return re.sub("([A-Z])", r"_\1", name).lower()
+
+
 def modules() -> str:
     pattern = r'^(?:    // (.*)\n)?    (?:pure|live)\("(\w+)", "(.*?)"(?:, uses: "(.*?)")?'
     rows = []
@@ -131,6 +152,7 @@ def main() -> None:
         ("Settings", "the help of `parley-node`", settings(programs)),
         ("Commands", "the programs' help", commands(programs)),
         ("Metrics", "a node's `/metrics`", metrics(programs)),
+        ("Limits", "`Limit.swift`", limits(programs)),
         ("Modules", "`Package.swift`", modules()),
         ("Checkers", "their documentation comments", checkers()),
     ]

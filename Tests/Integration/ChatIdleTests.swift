@@ -57,10 +57,10 @@ extension Live {
     struct AdmissionTests {
         @Test("the node reserves 128 descriptors, or half of them if there are few")
         func maximum() {
-            let usual = Admission(descriptors: 20_000)
+            let usual = DescriptorLimit(descriptors: 20_000)
             #expect(usual.maximum(.webSocket) == 19_872)
             #expect(usual.maximum(.http) == 19_936)
-            let few = Admission(descriptors: 100)
+            let few = DescriptorLimit(descriptors: 100)
             #expect(few.maximum(.webSocket) == 50)
             #expect(few.maximum(.http) == 75)
         }

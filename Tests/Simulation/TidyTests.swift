@@ -108,9 +108,10 @@ import Testing
 
     @Test("a cluster version is compared with a feature, not with a number")
     func versions() {
+        let comparison = /[vV]ersion (?:>=|<=|<|>) [1-9]/
         for source in sources("Sources/Protocols", "Sources/SimNet") {
-            let bare = source.lines.filter {
-                $0.contains("ersion ") && $0.contains(/[vV]ersion (>=|<=|<|>) [1-9]/)
+            let bare = source.code.filter { $0.utf8.contains { "<>".utf8.contains($0) } }.filter {
+                $0.contains(comparison)
             }
             #expect(bare == [], "\(source.path)")
         }

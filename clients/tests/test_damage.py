@@ -76,6 +76,7 @@ def test_history_that_is_lost_everywhere_is_reported_and_becomes_a_gap(
     status, reply = nodes.request_once("DELETE", deletion, node=1)
     assert status == 503, reply
     assert "damaged" in reply["detail"]
+    assert reply["limit"] == "damaged_data"
     until(lambda: all(metric(nodes, n, "unrecoverable_blocks") for n in NODES), "the gauges")
     room.change(nodes, {100: None})
     assert "of room archive" in failure(nodes, "doctor")

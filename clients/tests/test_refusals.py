@@ -207,7 +207,10 @@ def test_a_429_names_the_limit(setting: str, tmp_path_factory: pytest.TempPathFa
         for _ in range(100):
             socket.send(json.dumps({"type": "register_get", "key": "a"}))
         replies = [str(socket.recv(30)) for _ in range(101)]
-        assert f"exceeds {setting};" in next(r for r in replies if "RATE_LIMITED" in r)
+        refusal = next(r for r in replies if "RATE_LIMITED" in r)
+        assert f"exceeds {setting};" in refusal
+        name = "connection_rate" if setting == "RATE_LIMIT" else "caller_rate"
+        assert json.loads(refusal)["data"]["limit"] == name
 
 
 def test_deployment_scripts_print_their_help_and_do_nothing(tmp_path: Path) -> None:

@@ -60,10 +60,11 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         yield cluster
 
 
-@pytest.mark.parametrize("kind", REQUESTS)
-def test_others_are_served_during_expensive_requests(nodes: Cluster, kind: str) -> None:
-    body = json.dumps({"operations": REQUESTS[kind]}, separators=(",", ":")).encode()
-    greedy = token(nodes, kind.replace(" ", "-"), "queue*:")
+def serve_others(
+    nodes: Cluster, kind: str, greedy: str, path: str, request: object = None, executed: int = 200
+) -> None:
+    """The greedy token repeats a request, until it or an operation has got the status `executed`."""
+    body = None if request is None else json.dumps(request, separators=(",", ":")).encode()
     fields = {"Authorization": f"Bearer {greedy}"}
     stop = threading.Event()
     results: Counter[int] = Counter()
@@ -72,16 +73,16 @@ def test_others_are_served_during_expensive_requests(nodes: Cluster, kind: str) 
         caller = Caller(nodes, node, greedy)
         while not stop.is_set():
             with contextlib.suppress(OSError):
-                caller.connection.request("POST", "/bulk", body, fields)
+                caller.connection.request("POST" if body else "GET", path, body, fields)
                 # Parsing megabytes of JSON would keep the other caller's thread from running.
-                reply = caller.connection.getresponse().read()
-                results.update(map(int, re.findall(rb'\{"status":(\d+)', reply)))
+                response = caller.connection.getresponse()
+                nested = re.findall(rb'\{"status":(\d+)', response.read())
+                results.update(map(int, nested) if path == "/bulk" else [response.status])
                 continue
             caller.connection.close()
 
     ben = [Caller(nodes, node, token(nodes, "ben", "queue:ben")) for node in NODES]
     term = nodes.request("GET", "/cluster")[1]["term"]
-    executed = 200 if kind == "pages" else 409
     statuses: Counter[int] = Counter()
     waits: list[float] = []
     with ThreadPoolExecutor(len(NODES) * CONNECTIONS) as pool:
@@ -89,9 +90,10 @@ def test_others_are_served_during_expensive_requests(nodes: Cluster, kind: str) 
         end = time.monotonic() + SECONDS
 
         def send() -> bool:
-            start = time.monotonic()
-            statuses[ben[len(waits) % 3].request("POST", "/queue/ben", {})[0]] += 1
-            waits.append(1000 * (time.monotonic() - start))
+            for caller in ben:
+                start = time.monotonic()
+                statuses[caller.request("POST", "/queue/ben", {})[0]] += 1
+                waits.append(1000 * (time.monotonic() - start))
             return start > end and statuses[200] > 0 and results[executed] > 0
 
         try:
@@ -101,8 +103,15 @@ def test_others_are_served_during_expensive_requests(nodes: Cluster, kind: str) 
             print(f"\n{kind}: got {dict(results)}; the other caller got {dict(statuses)}")
         for caller in callers:
             caller.result()
-    print(f"it waited {sorted(waits)[len(waits) // 2]:.0f} ms, and at most {max(waits):.0f} ms")
+    median, p99 = (sorted(waits)[len(waits) * percent // 100] for percent in (50, 99))
+    print(f"it waited {median:.0f} ms, {p99:.0f} ms at p99, and at most {max(waits):.0f} ms")
     # On a busy machine an election can fail a request.
     assert set(statuses) <= ({200} if FULL_SIZE else {200, 503, 504})
     assert not FULL_SIZE or nodes.request("GET", "/cluster")[1]["term"] == term
+
+
+@pytest.mark.parametrize("kind", REQUESTS)
+def test_others_are_served_during_expensive_requests(nodes: Cluster, kind: str) -> None:
+    greedy, bulk = token(nodes, kind.replace(" ", "-"), "queue*:"), {"operations": REQUESTS[kind]}
+    serve_others(nodes, kind, greedy, "/bulk", bulk, executed=200 if kind == "pages" else 409)
     assert nodes.request("GET", "/queue/leased/stats")[1]["in_flight"] >= JOBS

@@ -38,6 +38,7 @@ public final class Loop {
     /// Streams that were written to since their last flush.
     private var dirty: [Stream] = []
     private var flushing: [Stream] = []
+    private var flushQueue = FlushQueue()
     /// A pool of empty buffers for streams that have something to write. An idle stream holds no
     /// buffer.
     private var spareBuffers: [[UInt8]] = []
@@ -237,6 +238,7 @@ public final class Loop {
         // takes several rounds. Too many would starve the sockets; the rest waits for the next
         // iteration.
         var rounds = 0
+        if !flushQueue.isEmpty { for stream in flushQueue.nextSlice() { stream.flush() } }
         repeat {
             exchangeMessages()
             // Run the deadline handler only in the first round, so that sockets are not starved.
@@ -250,13 +252,13 @@ public final class Loop {
             flushDirty()
             rounds += 1
         } while rounds < 8
-        if rounds == 8 { uv_async_send(async) }
+        if rounds == 8 || !flushQueue.isEmpty { uv_async_send(async) }
         armTimer()
     }
 
     private func flushDirty() {
         swap(&dirty, &flushing)
-        for stream in flushing { stream.flush() }
+        for stream in flushing where !flushQueue.take(stream) { stream.flush() }
         flushing.removeAll(keepingCapacity: true)
     }
 

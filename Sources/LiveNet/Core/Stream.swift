@@ -59,7 +59,11 @@ public final class Stream: Handle {
     private var partBytes = 0
     /// The length of the copy that libuv is sending; 0 if there is none.
     private var headInFlight = 0
-    private var isDirty = false
+    var isDirty = false
+    /// It is in the `FlushQueue`.
+    var isQueued = false
+    /// Applies until everything that is queued has been sent.
+    package var flushPriority = FlushPriority.normal
     private var isReading = false
     private var reportedBacklog = false
     private var isClosing = false
@@ -374,6 +378,7 @@ public final class Stream: Handle {
         if tls?.hasFailed == true { return fail(UV_EPROTO.rawValue) }
         if unclaimed > 0 { claimShared() }
         let backlog = backlog
+        if backlog == 0 { flushPriority = .normal }
         if backlog > 0 || reportedBacklog {
             reportedBacklog = backlog > 0
             handler?.stream(self, backlog: backlog)
@@ -503,7 +508,7 @@ public final class Stream: Handle {
     /// Sends what is queued, then shuts down the sending side. Reading continues.
     public func endWriting() {
         guard mayWrite else { return }
-        isClosing = true
+        (isClosing, flushPriority) = (true, .high)
         markDirty()
     }
 

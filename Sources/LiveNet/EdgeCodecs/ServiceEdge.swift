@@ -56,7 +56,7 @@ public struct ResponseContext {
     /// For a bulk: the `index` of each answer in `ServiceMessage.indexedQueries`.
     public var indexes: [UInt64] = []
     /// The causes of errors that the node has found, by position in a bulk; 0 for other requests.
-    public var causes: [Int: String] = [:]
+    public var causes: [Int: FailureCause] = [:]
 
     public init(
         request: ServiceMessage, isLocalRead: Bool, leader: NodeID?, live: [NodeID], index: UInt64
@@ -116,6 +116,7 @@ extension HTTPProblem {
         writer.field("status", Int64(status.code))
         writer.field("detail", detail)
         if let code { writer.field("error_code", code.code) }
+        if let limit { writer.field("limit", limit.rawValue) }
         more(&writer)
         writer.endObject()
         var response = HTTPResponse(

@@ -329,6 +329,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     /// Sends a message to this client only, if it has an open WebSocket.
     private func send(text: [UInt8]) {
         guard conversation.status.isOpen, !stream.isClosed else { return }
+        stream.flushPriority = .high
         if text.count < Stream.sharedPayloadLength, !conversation.status.allowsCompression {
             stream.write { WebSocketFrame.append(text: text[...], to: &$0) }
         } else {
@@ -350,7 +351,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     }
 
     /// Sends a reply from the node, annotated with the fields of its request that were ignored.
-    private func send(_ message: ServerMessage, cause: String?) {
+    private func send(_ message: ServerMessage, cause: FailureCause?) {
         // The node may still send events of an upload that was answered before the WebSocket
         // opened.
         if case .images = message { return }

@@ -227,7 +227,17 @@ final class ClientLoop {
 
     private func deliver(_ batch: inout FanOutBatch) {
         guard !batch.receivers.isEmpty else { return }
-        for id in batch.receivers { self[id]?.send(&batch.text, from: batch.sentCounts[id] ?? 0) }
+        // Without work budgets, only the wait for the deliveries slows down their senders.
+        let isSliced =
+            settings.access == .closed && settings.limits.callerWork > 0
+            && FlushQueue.isLarge(batch.text.byteCount, to: batch.receivers.count)
+        for id in batch.receivers {
+            guard let connection = self[id] else { continue }
+            connection.send(&batch.text, from: batch.sentCounts[id] ?? 0)
+            if isSliced, connection.stream.flushPriority == .normal {
+                connection.stream.flushPriority = .low
+            }
+        }
         (batch.receivers, batch.sentCounts) = ([], [:])
         batch.text.removeAll()
     }

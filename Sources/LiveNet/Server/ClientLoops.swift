@@ -41,7 +41,7 @@ final class ClientLoops {
 
     /// The memory that the clients of all loops share.
     let budgets: ClientBudgets
-    private let admission: Admission
+    private let descriptorLimit: DescriptorLimit
     /// The pool of descriptors for clients.
     private var slots: ClientPool
     /// Only callers with tokens can be told apart, so only a closed node evicts for a new
@@ -62,12 +62,12 @@ final class ClientLoops {
     private static let slotsName = "connections"
 
     /// Creates the loops and starts their threads. A single loop shares the node's thread.
-    init(loop: Loop, log: Log, settings: NodeSettings, admission: Admission) {
+    init(loop: Loop, log: Log, settings: NodeSettings, descriptorLimit: DescriptorLimit) {
         self.loop = loop
-        self.admission = admission
+        self.descriptorLimit = descriptorLimit
         budgets = ClientBudgets(settings)
         evictsForNewClients = settings.access == .closed
-        slots = ClientPool(limit: admission.maximum(.webSocket), requiresTokens: true)
+        slots = ClientPool(limit: descriptorLimit.maximum(.webSocket), requiresTokens: true)
         maxWaitingBytes = max(settings.clientMemory / 4, 2 * Mailbox.capacity)
         for number in 1...settings.threads {
             let clientLoop = settings.threads == 1 ? loop : Loop()
@@ -99,7 +99,7 @@ final class ClientLoops {
     /// connection to make room.
     func admit(at port: ClientPort, _ node: LiveNode) -> Bool {
         // An evicted connection keeps its descriptor until its loop has closed it.
-        guard count < admission.maximum(.http) else { return false }
+        guard count < descriptorLimit.maximum(.http) else { return false }
         guard slots.used >= slots.limit else { return true }
         guard evictsForNewClients, let eviction = slots.makeRoom() else {
             return port != .webSocket

@@ -1,15 +1,20 @@
-/// Pairs error replies with their requests, so that the node can name the cause.
+/// Pairs error replies with their requests and with the limits that they have reached.
 ///
 /// Most requests are refused in the step in which they arrive. Those about rooms may also fail
 /// later, so each connection's latest one is kept until the next reply.
 struct FailureExplainer {
     private var current: (connection: ConnectionID, request: ClientRequest)?
     private var pending: [ConnectionID: ClientRequest] = [:]
+    /// For each connection's next reply, by position.
+    private var limits: [ConnectionID: [Int: Limit]] = [:]
+    var refusals = RefusalCounts()
 
     /// Call it before each step.
     mutating func observe(_ event: NodeEvent) {
         current = nil
-        if case .disconnected(let connection) = event { pending[connection] = nil }
+        if case .disconnected(let connection) = event {
+            (pending[connection], limits[connection]) = (nil, nil)
+        }
         guard case .request(let connection, let request) = event else { return }
         current = (connection, request)
         switch request {
@@ -25,29 +30,43 @@ struct FailureExplainer {
         }
     }
 
+    mutating func record(_ hit: LimitHit, at now: Instant) {
+        limits[hit.connection, default: [:]][hit.position] = hit.limit
+        refusals.count(hit.limit, at: now)
+    }
+
     /// The causes of the errors in a reply, by their position in its bulk; 0 for other requests.
     mutating func causes(
-        of reply: ServerMessage, to connection: ConnectionID, marks: MarkSet, _ node: inout Node
-    ) -> [Int: String] {
+        of reply: ServerMessage, to connection: ConnectionID, at now: @autoclosure () -> Instant,
+        _ node: inout Node
+    ) -> [Int: FailureCause] {
         // Events of rooms are replies too, and may precede the answer.
         if case .chat(.newMessage) = reply { return [:] }
         let earlier = pending.isEmpty ? nil : pending.removeValue(forKey: connection)
-        func cause(_ error: RequestError, _ request: ClientRequest) -> String? {
-            node.cause(of: error, for: request, from: connection, marks: marks)
+        let reached = limits.isEmpty ? nil : limits.removeValue(forKey: connection)
+        func cause(_ error: RequestError, _ request: ClientRequest?, at position: Int)
+            -> FailureCause?
+        {
+            // A bulk may still fail as a whole, for another reason.
+            if let limit = reached?[position], limit.info.error == error {
+                return FailureCause(limit)
+            }
+            return request.flatMap { node.cause(of: error, for: $0, from: connection) }.map(
+                FailureCause.init)
         }
-        var causes: [Int: String] = [:]
+        var causes: [Int: FailureCause] = [:]
         if case .answered(let answer) = reply {
             guard case .service(let message, _)? = earlier else { return [:] }
             for (position, error, operation) in Self.failures(in: answer, to: message) {
-                // The limits may have changed since a bulk was admitted.
-                guard current != nil || error != .rateLimited else { continue }
-                causes[position] = cause(error, .service(operation, request: nil))
+                causes[position] = cause(error, .service(operation, request: nil), at: position)
+                // It was admitted, so the answers before it have filled the bulk.
+                guard error == .overloaded, causes[position] == nil else { continue }
+                causes[position] = FailureCause(.bulkSize)
+                refusals.count(.bulkSize, at: now())
             }
-        } else if let error = reply.reportedError,
-            let request = current?.connection == connection ? current?.request : earlier,
-            request.failure(error) == reply
-        {
-            causes[0] = cause(error, request)
+        } else if let error = reply.reportedError {
+            let request = current?.connection == connection ? current?.request : earlier
+            causes[0] = cause(error, request?.failure(error) == reply ? request : nil, at: 0)
         }
         return causes
     }

@@ -16,6 +16,8 @@ final class InputScheduler {
     private let timer: Timer
     /// See `NodeLimits.callerWork`.
     private let percent: Int
+    /// Nil unless `NodeLimits.lendsSpareWork`.
+    private var demand: Demand?
     private var spent = Interval.zero
     private var pausedUntil: [Lane: Instant] = [:]
     private var waiting: [Lane: ArraySlice<ClientConnection>] = [:]
@@ -30,6 +32,7 @@ final class InputScheduler {
     init(loop: Loop, settings: NodeSettings) {
         self.loop = loop
         percent = settings.access == .closed ? settings.limits.callerWork : 0
+        if percent > 0, settings.limits.lendsSpareWork { demand = Demand() }
         timer = Timer(loop: loop)
         loop.onIterationEnd { [unowned self] in spent = .zero }
     }
@@ -69,7 +72,11 @@ final class InputScheduler {
 
     private func parse(_ connection: ClientConnection, in lane: Lane) {
         let start = loop.now
-        let cpuStart = lane.isLarge && percent > 0 ? Self.cpuTime : nil
+        let caller = TextKey(lane.caller ?? "")
+        demand?.record(caller, at: start)
+        let isCharged =
+            lane.isLarge && percent > 0 && demand?.exists(besides: caller, at: start) != false
+        let cpuStart = isCharged ? Self.cpuTime : nil
         let bytes = connection.parseInput()
         if let cost = cpuStart.map({ Self.cpuTime - $0 }), cost > Self.expensiveTime {
             pausedUntil = pausedUntil.filter { $0.value > start }

@@ -9,13 +9,13 @@ extension NodeID {
 /// Log lines for the node's operator.
 extension LiveNode {
     /// Warns at startup if the limit on open files is low.
-    func warnIfFewDescriptors(_ admission: Admission) {
-        guard admission.descriptors < Admission.recommended else { return }
+    func warnIfFewDescriptors(_ descriptorLimit: DescriptorLimit) {
+        guard descriptorLimit.descriptors < DescriptorLimit.recommended else { return }
         log.warning(
             "few files may be open: raise it with ulimit -n, or LimitNOFILE of systemd",
             [
-                "allowed": .int(admission.descriptors),
-                "chat_clients": .int(admission.maximum(.webSocket)),
+                "allowed": .int(descriptorLimit.descriptors),
+                "chat_clients": .int(descriptorLimit.maximum(.webSocket)),
             ])
     }
 

@@ -13,11 +13,8 @@ extension LiveNode {
     func checkPools(_ now: Instant) {
         guard now >= poolsCheckedAt + Self.poolCheckInterval else { return }
         poolsCheckedAt = now
-        for pool in pools where pool.isNearlyExhausted {
-            if let last = poolWarnings[pool.name], now - last < Self.poolWarningInterval {
-                continue
-            }
-            poolWarnings[pool.name] = now
+        logSkippingSources(now)
+        for pool in pools where pool.isNearlyExhausted && isWarningDue(pool.name, now) {
             log.warning(
                 "pool nearly exhausted",
                 [
@@ -25,6 +22,12 @@ extension LiveNode {
                     "used": .int(pool.used), "limit": .int(pool.limit),
                 ])
         }
+    }
+
+    func isWarningDue(_ topic: String, _ now: Instant) -> Bool {
+        if let last = poolWarnings[topic], now - last < Self.poolWarningInterval { return false }
+        poolWarnings[topic] = now
+        return true
     }
 
     /// Writes the `pools` field of `/metrics`.

@@ -17,7 +17,8 @@ extension LiveNode {
             return respond(response(answer, to: request, age: age))
         }
         guard deferredReadCount < Self.maxDeferredReads else {
-            return respond(HTTPProblem(.overloaded).response)
+            explainer.refusals.count(.pendingRequests, at: now)
+            return respond(HTTPProblem(limit: .pendingRequests).response)
         }
         deferredReadCount += 1
         readBlocks(deferred.missing.map(\.name)) { [unowned self] blocks in

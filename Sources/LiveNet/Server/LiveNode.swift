@@ -26,7 +26,7 @@ public final class LiveNode: PeerLinkOwner {
     /// The stale reads that wait for the disk.
     var deferredReadCount = 0
     private var listeners: [Listener] = []
-    private let admission: Admission
+    private let descriptorLimit: DescriptorLimit
     var logLimiter = LogRateLimiter()
     var hasWarnedOfMissingKey = false
     var poolsCheckedAt = Instant.zero
@@ -46,7 +46,7 @@ public final class LiveNode: PeerLinkOwner {
     /// Shows that a peer is still catching up, which can take hours with a large history.
     var blocksSent = 0
     lazy var lastBackupTime = readLastBackupTime()
-    private var explainer = FailureExplainer()
+    var explainer = FailureExplainer()
     private var trimmer = HeapTrimmer()
     private var pauses = PauseDetector()
     private var recorder: Recorder?
@@ -76,7 +76,7 @@ public final class LiveNode: PeerLinkOwner {
     public init(loop: Loop, log: Log, settings: NodeSettings) throws(StartError) {
         self.loop = loop
         self.log = log
-        admission = Admission(threads: settings.threads)
+        descriptorLimit = DescriptorLimit(threads: settings.threads)
         try Restorer.requireComplete(settings.dataDirectory)
         let starting = StartupServer(settings)
         defer { starting.stop() }
@@ -166,7 +166,7 @@ public final class LiveNode: PeerLinkOwner {
                 "members": .int(settings.members.count), "threads": .int(settings.threads),
                 "data_dir": .text(settings.dataDirectory),
             ])
-        warnIfFewDescriptors(admission)
+        warnIfFewDescriptors(descriptorLimit)
         warnIfOpen()
     }
 
@@ -238,7 +238,8 @@ public final class LiveNode: PeerLinkOwner {
         for signal in [SIGTERM, SIGINT] {
             loop.onSignal(signal) { [unowned self] in isDraining ? end(.stopped) : drain() }
         }
-        clients = ClientLoops(loop: loop, log: log, settings: settings, admission: admission)
+        clients = ClientLoops(
+            loop: loop, log: log, settings: settings, descriptorLimit: descriptorLimit)
         loop.onMessageExchange { [unowned self] in
             publishClusterView()
             clients.exchange(with: self)
@@ -267,7 +268,7 @@ public final class LiveNode: PeerLinkOwner {
         counters.connectionsRefused += 1
         logRateLimited(
             .warning, "connections are refused: too few files may be open (ulimit -n)",
-            ["allowed": .int(admission.descriptors)])
+            ["allowed": .int(descriptorLimit.descriptors)])
         stream.close()
     }
 
@@ -329,7 +330,13 @@ public final class LiveNode: PeerLinkOwner {
         node.step(event, at: now, into: &outbox)
         if let recorder, recorder.stepped(outbox.effects) { recorder.endBlock(node) }
         counters.count(outbox.marks)
-        for position in outbox.effects.indices { perform(outbox.effects[position]) }
+        var performed = 0
+        for hit in withNode({ $0.core.limitHits }) {
+            for position in performed..<hit.effectCount { perform(outbox.effects[position]) }
+            performed = hit.effectCount
+            explainer.record(hit, at: now)
+        }
+        for position in performed..<outbox.effects.count { perform(outbox.effects[position]) }
         outbox.removeAll()
     }
 
@@ -416,7 +423,7 @@ public final class LiveNode: PeerLinkOwner {
         } else if case .answered(let answer) = message, answer.service == Bulk.service {
             info.indexes = withNode { answer.indexedQueries.map($0.state.fingerprint) }
         }
-        info.causes = explainer.causes(of: message, to: id, marks: outbox.marks, &node)
+        info.causes = explainer.causes(of: message, to: id, at: loop.now, &node)
         guard clients.reply(id, message, info) else { return dropSlowClient(id) }
         // Hold back the next history batch until the loop has reported the client's backlog for
         // this one.

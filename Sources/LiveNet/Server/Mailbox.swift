@@ -29,7 +29,7 @@ struct AnswerInfo {
     /// See `ResponseContext.indexes`.
     var indexes: [UInt64] = []
     /// See `ResponseContext.causes`.
-    var causes: [Int: String] = [:]
+    var causes: [Int: FailureCause] = [:]
     /// What the connection is charged for the answer until its loop takes it.
     var chargedBytes = 0
 }

@@ -145,6 +145,8 @@ extension LiveNode {
             writer.value(service.bytes)
         }
         writePools(to: &writer)
+        explainer.refusals.write(to: &writer, at: loop.now)
+        writeSkippingSources(to: &writer)
         for (name, histogram, _) in histograms {
             writer.key(name)
             writer.beginObject()
@@ -195,6 +197,13 @@ extension LiveNode {
             text += "parley_service_bytes{service=\"\(service.name)\"} \(service.bytes)\n"
         }
         text += poolMetrics
+        begin("refusals_total", "counter", "Requests and operations that each limit has refused.")
+        text += explainer.refusals.samples
+        let sources = sourceSamples
+        begin("source_skipped_total", "counter", "Events that got no job of their own, by source.")
+        text += sources.skipped
+        begin("source_skipping", "gauge", "1 while a source skips events, labeled with the reason.")
+        text += sources.skipping
         let now = loop.now
         text += QueueMetrics.text { first in
             withNode { $0.answer(.queues(.list, first), at: now) }?.answer(of: Queues.self)

@@ -35,6 +35,7 @@ struct OutgoingMessages {
     init() {}
 
     var count: Int { texts.count }
+    var byteCount: Int { texts.bytes.count }
     /// True when adding more messages would only delay the first.
     var isFull: Bool { texts.bytes.count >= 64 << 10 }
 

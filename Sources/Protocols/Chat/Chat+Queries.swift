@@ -2,7 +2,7 @@
 extension Chat {
     /// `admin` returns the node that currently administers the rooms that a node has created.
     package func answer(
-        _ query: ChatQuery, of key: String, admin: (NodeID) -> NodeID
+        _ query: ChatQuery, of key: String, examined: inout Int, admin: (NodeID) -> NodeID
     ) -> RoomAnswer {
         let user = query.requester.user
         func read(_ answer: (borrowing Room) -> RoomAnswer) -> RoomAnswer {
@@ -18,7 +18,8 @@ extension Chat {
         }
         switch query.subject {
         case .rooms(let name, let paging, let visibility):
-            return page(named: name, visibility, paging, for: user, admin: admin)
+            return page(
+                named: name, visibility, paging, for: user, examined: &examined, admin: admin)
         case .room: return read { .room($0.info(for: user, admin: admin($0.admin))) }
         case .history(let range):
             return range.isValid
@@ -34,16 +35,17 @@ extension Chat {
         case .changes(let revision, let limit):
             return read { .history($0.history.page(changedAfter: revision, limit: limit)) }
         case .inbox(let prefix, let paging, let visibility):
-            return rooms.inbox(prefix, paging, visibility, of: user, admin: admin)
+            return rooms.inbox(
+                prefix, paging, visibility, of: user, examined: &examined, admin: admin)
         }
     }
 
     /// About how many rooms a page of a list may examine. Nothing paces these queries.
-    private static let maxExaminedRooms = 2_000
+    static let maxExaminedRooms = 2_000
 
     private func page(
         named name: String?, _ visibility: RoomVisibility, _ paging: Paging, for user: String?,
-        admin: (NodeID) -> NodeID
+        examined: inout Int, admin: (NodeID) -> NodeID
     ) -> RoomAnswer {
         guard var cursor = paging.after.map({ RoomCursor($0) }) ?? RoomCursor() else {
             return .failed(.invalidRequest)
@@ -61,19 +63,21 @@ extension Chat {
         let start = cursor.hosted
         let selection = RoomSelection(
             rooms, named: name, visibility, user: user, maxCost: Self.maxExaminedRooms)
+        examined += selection.cost
         guard selection.isTruncated else {
             let isComplete = selection.forEach(after: start, add)
             return .rooms(page, next: isComplete ? nil : cursor.description)
         }
         // So many rooms are visible that filtering all rooms in order is cheaper than sorting them.
-        var (examined, lastIndex) = (0, start.first)
+        var (scanned, lastIndex) = (0, start.first)
+        defer { examined += scanned }
         for (position, _) in rooms.positions.elements(from: start) where position != start {
-            if examined >= Self.maxExaminedRooms, position.first > lastIndex {
+            if scanned >= Self.maxExaminedRooms, position.first > lastIndex {
                 // The cursor must not reveal the ID of an invisible room.
                 cursor.hosted = RoomPosition(position.first, .minimum)
                 return .rooms(page, next: cursor.description)
             }
-            (examined, lastIndex) = (examined + 1, position.first)
+            (scanned, lastIndex) = (scanned + 1, position.first)
             let isVisible = rooms.table.read(position.second) { visibility.includes($0, for: user) }
             if isVisible == true, !add(position) { return .rooms(page, next: cursor.description) }
         }

@@ -136,7 +136,8 @@ public struct Chat: Service {
 
     /// Names the node that created a room as its administrator. `ReplicatedState` knows better.
     public func answer(_ query: ChatQuery, of key: String, at time: ClusterTime) -> ChatAnswer {
-        .room(answer(query, of: key) { $0 })
+        var examined = 0
+        return .room(answer(query, of: key, examined: &examined) { $0 })
     }
 
     /// Ends a slice of the memberships of a session.

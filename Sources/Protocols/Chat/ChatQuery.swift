@@ -33,14 +33,6 @@ public struct ChatQuery: Wire {
         requester = RoomRequester(user)
     }
 
-    /// True if even a short page may examine thousands of rooms.
-    package var scansRooms: Bool {
-        switch subject {
-        case .rooms(name: nil, _, _), .inbox: true
-        default: false
-        }
-    }
-
     public func write(to writer: inout ByteWriter) {
         switch subject {
         case .rooms(let name, let paging, let visibility):

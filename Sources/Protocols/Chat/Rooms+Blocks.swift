@@ -122,7 +122,7 @@ extension Rooms {
 
     /// False also for a block that has changed or is gone.
     package func isEvicted(_ reference: BlockReference) -> Bool {
-        guard let block = block(reference.room, reference.number) else { return false }
+        guard let block = block(reference.owner, reference.number) else { return false }
         return block.stored == reference.name && block.evictedCount > 0
     }
 
@@ -130,14 +130,15 @@ extension Rooms {
 
     /// The messages in a copy; nil if the block has changed or is gone.
     package func sequences(in reference: BlockReference) -> Range<UInt64>? {
-        guard let block = block(reference.room, reference.number), block.stored == reference.name
+        guard let block = block(reference.owner, reference.number), block.stored == reference.name
         else { return nil }
         return block.firstSequence..<block.firstSequence + UInt64(block.storedCount)
     }
 
     /// Makes any member's copy from this node's block, which must be loaded. Nil if it has changed.
     package func copy(of reference: BlockReference) -> DataBlock? {
-        reference.room.flatMap { block($0, reference.number)?.copy(named: reference.name, in: $0) }
+        guard case .history(let room) = reference.owner else { return nil }
+        return block(reference.owner, reference.number)?.copy(named: reference.name, in: room)
     }
 
     /// The stored block that `giveUp` reads, if this node's copy extends beyond the range.
@@ -163,8 +164,8 @@ extension Rooms {
         return range.count
     }
 
-    private func block(_ room: UniqueID?, _ sequence: UInt64) -> HistoryBlock? {
-        guard let room else { return nil }
+    private func block(_ owner: BlockReference.Owner, _ sequence: UInt64) -> HistoryBlock? {
+        guard case .history(let room) = owner else { return nil }
         let block = table.read(room) { room in
             room.history.contains(sequence)
                 ? room.history.blocks[room.history.blockIndex(of: sequence)] : nil
@@ -175,12 +176,12 @@ extension Rooms {
     // MARK: Moving
 
     package mutating func load(_ block: DataBlock, into reference: BlockReference) {
-        update(reference.room, reference.number) { $0.load(block) }
+        update(reference.owner, reference.number) { $0.load(block) }
     }
 
     /// The copy must be durable.
     package mutating func evict(_ reference: BlockReference) {
-        update(reference.room, reference.number) { $0.evict(reference.name) }
+        update(reference.owner, reference.number) { $0.evict(reference.name) }
     }
 
     /// Makes the rooms independent of packs. Returns false if `read` lacks a block.
@@ -189,15 +190,15 @@ extension Rooms {
             if isEvicted(reference), let block = read(reference.name) {
                 load(block, into: reference)
             }
-            update(reference.room, reference.number) { $0.forgetCopy() }
+            update(reference.owner, reference.number) { $0.forgetCopy() }
         }
         return blockSizes.stored == 0
     }
 
     private mutating func update(
-        _ room: UniqueID?, _ sequence: UInt64, _ body: (inout HistoryBlock) -> Void
+        _ owner: BlockReference.Owner, _ sequence: UInt64, _ body: (inout HistoryBlock) -> Void
     ) {
-        guard let room else { return }
+        guard case .history(let room) = owner else { return }
         change(room) { room in
             guard room.history.contains(sequence) else { return }
             room.history.update(room.history.blockIndex(of: sequence), body)
@@ -253,9 +254,10 @@ extension Rooms {
             }
         }
         for (room, sequence) in unstored {
-            update(room, sequence) { block in
+            update(.history(room: room), sequence) { block in
                 let copy = block.store(in: room)
-                let reference = BlockReference(room: room, number: sequence, name: copy.name)
+                let reference = BlockReference(
+                    .history(room: room), number: sequence, name: copy.name)
                 found.written.append((reference, copy))
             }
         }
@@ -265,6 +267,6 @@ extension Rooms {
 
 extension HistoryBlock {
     fileprivate func reference(in room: UniqueID) -> BlockReference? {
-        stored.map { BlockReference(room: room, number: firstSequence, name: $0) }
+        stored.map { BlockReference(.history(room: room), number: firstSequence, name: $0) }
     }
 }

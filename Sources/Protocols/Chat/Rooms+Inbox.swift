@@ -56,11 +56,13 @@ extension Rooms {
 
     func inbox(
         _ prefix: String, _ paging: Paging, _ visibility: RoomVisibility, of user: String?,
-        admin: (NodeID) -> NodeID
+        examined: inout Int, admin: (NodeID) -> NodeID
     ) -> RoomAnswer {
         guard let page = inboxPage(prefix, paging, visibility, of: user) else {
+            examined += min(table.count, Self.maxInboxRooms)
             return .failed(.invalidRequest)
         }
+        examined += page.examined
         var (entries, bytes) = ([InboxEntry](), 0)
         for position in page.positions {
             guard bytes < HistoryPage.maximumBytes, let room = table[position.room] else { break }
@@ -76,7 +78,7 @@ extension Rooms {
     /// Nil if the cursor is invalid, or there are too many rooms.
     func inboxPage(
         _ prefix: String, _ paging: Paging, _ visibility: RoomVisibility, of user: String?
-    ) -> (positions: [InboxPosition], hasMore: Bool)? {
+    ) -> (positions: [InboxPosition], hasMore: Bool, examined: Int)? {
         let prefix = RoomVisibility.Pattern(prefix, isPrefix: true)
         let start = paging.after.flatMap { InboxPosition($0) }
         guard start != nil || paging.after == nil,
@@ -101,16 +103,16 @@ extension Rooms {
         var page: [InboxPosition] = []
         for position in positions.sorted() where position != page.last && isIncluded(position) {
             guard page.count < min(paging.limit, ChatQuery.maximumScatteredItems) else {
-                return (page, true)
+                return (page, true, candidates.count)
             }
             page.append(position)
         }
-        return (page, false)
+        return (page, false, candidates.count)
     }
 
     /// Includes all rooms of the inbox, some perhaps twice. They are looked up by user and by
     /// permission, or if that finds too many, by prefix alone.
-    private func candidates(
+    func candidates(
         _ prefix: RoomVisibility.Pattern, _ visibility: RoomVisibility, of user: String?
     ) -> [UniqueID]? {
         var ids: [UniqueID] = []

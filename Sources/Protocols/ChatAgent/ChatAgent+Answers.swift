@@ -9,11 +9,11 @@ extension ChatAgent {
                 fanOut.begin(with: message.sequence, in: room, revision: revision, node.now)
             }
             node.deliver(
-                .newMessage(room: room, message),
+                .newMessage(room: room, message), with: message,
                 to: fanOut.receivers(of: message.sequence, in: room))
         case .messageChanged(let room, let message):
             node.deliver(
-                .messageChanged(room: room, message),
+                .messageChanged(room: room, message), with: message,
                 to: fanOut.receivers(ofRevision: message.revision, in: room))
         case .markedRead(let room, let position): deliver(position, in: room, &node)
         case .userRemoved(let room, let event, let connections):

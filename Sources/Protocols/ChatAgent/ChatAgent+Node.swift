@@ -25,14 +25,10 @@ extension ChatAgent: ServiceAgent {
             let limit = query?.name == nil ? Int(clamping: query?.limit ?? .max) : 1
             facts.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
         case .createRoom: facts.growth = .full
-        case .sendMessage(let room, let user, _, let id):
-            facts.growth = isDuplicate(id, of: user, in: room, node) ? .none : .full
-        case .sendMessageWithData(let room, let user, _, let id, _):
-            facts.growth = isDuplicate(id, of: user, in: room, node) ? .none : .full
-            facts.since = RoomCommand.since
-        case .sendAndMarkRead(let room, let user, _, let id, _):
-            facts.growth = isDuplicate(id, of: user, in: room, node) ? .none : .full
-            facts.since = ClusterFeature.readEvents.version
+        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            guard let message = request.send else { break }
+            facts.growth = isDuplicate(message, node) ? .none : .full
+            facts.since = message.feature.version
         case .listenWithPositions: facts.since = ClusterFeature.readEvents.version
         case .joinRoom, .joinWithUpdates: facts.growth = .small
         case .createPrivateRoom(_, _, _, let users):
@@ -51,15 +47,14 @@ extension ChatAgent: ServiceAgent {
     }
 
     /// True if the state is nearly full and already has this message, so the retry needs no space.
-    private func isDuplicate(
-        _ clientMessageID: String?, of user: String, in room: UniqueID, _ node: NodeCore
-    ) -> Bool {
+    private func isDuplicate(_ message: MemberMessage, _ node: NodeCore) -> Bool {
         guard
             node.state.byteCount >= StateLedger.start(limit: node.stateLimit),
-            let clientMessageID
+            let clientMessageID = message.clientMessageID
         else { return false }
-        let keys = node.state.room(room)?.keys
-        return keys?.find(user: TextKey(user), clientMessageID: TextKey(clientMessageID)).message
+        let keys = node.state.room(message.room)?.keys
+        return keys?.find(user: TextKey(message.user), clientMessageID: TextKey(clientMessageID))
+            .message
             != nil
     }
 
@@ -71,6 +66,7 @@ extension ChatAgent: ServiceAgent {
             info.validationError == nil, case .service(let message, let numbering) = request
         else { return }
         info.messages = info.messages.map { node.resolve(chat: $0, from: connection) }
+        for command in info.messages { reserveWork(for: command, &info, &node) }
         let batch = message.batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
         request = .service(batch ?? info.messages[0], request: numbering)
     }
@@ -78,7 +74,7 @@ extension ChatAgent: ServiceAgent {
     public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
-    ) -> RequestError? {
+    ) -> Rejection? {
         if case .chat(let request) = request { return refusal(of: request, from: connection, node) }
         for message in info.messages where message.service == Chat.number {
             guard let command = message.roomCommand,

@@ -24,26 +24,8 @@ extension ChatAgent {
                 .leave(room: room, user: user, connection: connection, at: at), for: connection,
                 &node)
         case .deleteRoom(let room, let user): delete(room, as: user, for: connection, &node)
-        case .sendMessage(let room, let user, let content, let name):
-            if let host = federation.host(of: room, node) {
-                return federation.forward(
-                    room, user, content, name, to: host, for: connection, &node)
-            }
-            let submission = MessageSubmission(
-                room: room, user: user, connection: connection,
-                id: UniqueID(drawing: &node.prng), content: content, clientMessageID: name, at: at)
-            submit(.send(submission), for: connection, &node)
-        case .sendMessageWithData(let room, let user, _, _, _),
-            .sendAndMarkRead(let room, let user, _, _, _):
-            guard case .publish(let content, let data, let name)? = request.publication else {
-                preconditionFailure("\(request) is not a message")
-            }
-            var submission = MessageSubmission(
-                room: room, user: user, connection: connection,
-                id: UniqueID(drawing: &node.prng), content: content, clientMessageID: name, at: at)
-            submission.data = data
-            if case .sendAndMarkRead = request { submission.marksRead = true }
-            submit(.send(submission), for: connection, &node)
+        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            if let message = request.send { send(message, for: connection, &node) }
         case .createPrivateRoom, .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
             submitRoomCommand(of: request, for: connection, &node)
         case .watchRoom, .getHistory: catchUp(before: request, for: connection, &node)
@@ -59,6 +41,21 @@ extension ChatAgent {
             node.reply(connection, .stoppedListening(user: user))
         case .call: preconditionFailure("a call from another cluster is not a client request")
         }
+    }
+
+    private mutating func send(
+        _ message: MemberMessage, for connection: ConnectionID, _ node: inout NodeCore
+    ) {
+        let (room, user, name) = (message.room, message.user, message.clientMessageID)
+        if message.data == nil, !message.marksRead, let host = federation.host(of: room, node) {
+            return federation.forward(
+                room, user, message.content, name, to: host, for: connection, &node)
+        }
+        var submission = MessageSubmission(
+            room: room, user: user, connection: connection, id: UniqueID(drawing: &node.prng),
+            content: message.content, clientMessageID: name, at: node.wallTime)
+        (submission.data, submission.marksRead) = (message.data, message.marksRead)
+        submit(.send(submission), for: connection, &node)
     }
 
     private mutating func join(
@@ -79,7 +76,7 @@ extension ChatAgent {
             pending.isModerator
                 ? .joinAsModerator(room: room, user: user, connection: connection, at: at)
                 : pending.command,
-            for: pending, &node)
+            for: pending, by: node.caller(of: connection), &node)
     }
 
     /// Why a valid request must be refused now, if at all.
@@ -88,38 +85,38 @@ extension ChatAgent {
     /// may be configured with different limits but must apply the log identically.
     func refusal(
         of request: ChatRequest, from connection: ConnectionID, _ node: NodeCore
-    ) -> RequestError? {
+    ) -> Rejection? {
         switch request {
         case .createRoom(let name, _, _), .createPrivateRoom(let name, _, _, _),
             .createRoomWithRoles(let name, _, _, _, _):
-            return refusal(ofRoom: name, node)
+            return refusal(ofRoom: name, by: node.caller(of: connection), node).map(Rejection.limit)
         case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
-            if fanOut.isExpiring(connection) { return .unavailable }
+            if fanOut.isExpiring(connection) { return .error(.unavailable) }
             // Joining a room of another cluster copies its history into the state.
             let isNew = node.state.room(room) == nil
             if isNew, node.state.byteCount >= node.stateLimit {
-                return .stateFull
+                return .limit(node.storageLimit)
             }
-            return node.isFull(room, for: user) ? .roomFull : nil
+            return node.isFull(room, for: user) ? .limit(.roomMembers) : nil
         case .sendMessageWithData(let room, _, _, _, _), .sendAndMarkRead(let room, _, _, _, _):
             if node.state.rooms.table.read(room, { $0.host != nil }) == true {
-                return .invalidState
+                return .error(.invalidState)
             }
             fallthrough
         case .leaveRoom, .sendMessage:
-            return fanOut.isExpiring(connection) ? .unavailable : nil
+            return fanOut.isExpiring(connection) ? .error(.unavailable) : nil
         case .listRooms, .discoverRooms, .findRooms:
             return node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
-                ? nil : .overloaded
+                ? nil : .limit(.connectionRequests)
         case .editMessage, .deleteMessage, .markRead:
             guard let (key, command) = request.roomCommand else { return nil }
             return refusal(of: command, for: key, among: 1, from: connection, node)
         case .signal(let signal), .postSignal(let signal):
-            return node.hasValidActingUser(signal.user, connection) ? nil : .invalidRequest
+            return node.hasValidActingUser(signal.user, connection) ? nil : .error(.invalidRequest)
         case .listen(let user), .listenWithPositions(let user):
             let users = fanOut.followers.listenedUsers(of: connection)
             return users.count < ChatAgent.maxListenedUsers || users.contains(TextKey(user))
-                ? nil : .overloaded
+                ? nil : .limit(.listenedUsers)
         case .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .unlisten: return nil
         }
     }
@@ -128,12 +125,16 @@ extension ChatAgent {
     func refusal(
         of command: RoomCommand, for key: String, among count: Int, from connection: ConnectionID,
         _ node: NodeCore
-    ) -> RequestError? {
+    ) -> Rejection? {
         guard !command.needsUser || node.hasValidActingUser(command.requester.user, connection)
-        else { return .invalidRequest }
+        else { return .error(.invalidRequest) }
         switch command.action {
-        case .create: return count > 1 ? .invalidRequest : refusal(ofRoom: key, isKeyed: true, node)
-        case .deleteRoom: return count > 1 ? .invalidRequest : nil
+        case .create:
+            return count > 1
+                ? .error(.invalidRequest)
+                : refusal(ofRoom: key, by: node.caller(of: connection), isKeyed: true, node).map(
+                    Rejection.limit)
+        case .deleteRoom: return count > 1 ? .error(.invalidRequest) : nil
         case .publish, .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole,
             .setClosed:
             return nil
@@ -171,10 +172,9 @@ extension ChatRequest {
             guard TextRules.isName(user) else { return .invalidRequest }
         case .leaveRoom(_, let user), .unlisten(let user):
             guard TextRules.hasValidNameLength(user) else { return .invalidRequest }
-        case .sendMessage(_, let user, _, _), .sendMessageWithData(_, let user, _, _, _),
-            .sendAndMarkRead(_, let user, _, _, _):
+        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
             // A member's name was validated when it joined.
-            guard TextRules.hasValidNameLength(user), let action = publication,
+            guard let send, TextRules.hasValidNameLength(send.user), case let action = send.action,
                 action.fieldFault(for: "") == nil
             else { return .invalidRequest }
             guard action.contentFault == nil else { return .invalidContent }

@@ -20,7 +20,8 @@ extension ChatAgent {
             preconditionFailure("\(request) is not a room command")
         }
         let message = ServiceMessage.room(key, node.resolve(command, for: key, from: connection))
-        var info = RequestInfo()
+        var info = RequestInfo(caller: node.caller(of: connection))
+        reserveWork(for: message, &info, &node)
         info.changedBlocks = node.changedBlocks(of: .chat(request))
         roomCommands[node.submit(.service(message), info)] =
             RoomRequest(connection: connection, request: request)
@@ -64,7 +65,8 @@ extension ChatAgent {
         if case .getHistory(let room, _, let range) = request {
             query = ServiceMessage(Chat.self, "\(room)", query: ChatQuery(.history(range), by: nil))
         }
-        roomReads[node.submitRead(query)] = RoomRequest(connection: connection, request: request)
+        let number = node.submitRead(.notifyAgent(loading: query), by: node.caller(of: connection))
+        roomReads[number] = RoomRequest(connection: connection, request: request)
     }
 
     /// Continues after `catchUp`, which failed unless `isCaughtUp`.
@@ -116,7 +118,7 @@ extension ChatAgent {
         }
         let rooms = fanOut.members.read(connection) { $0.rooms } ?? []
         guard rooms.count < ChatAgent.maxWatchedRooms || rooms.contains(room) else {
-            return .overloaded
+            return node.reject(.limit(.watchedRooms), connection)
         }
         fanOut.followers.setWatcher(requester, connection, of: room)
         beginDelivery(
@@ -136,7 +138,8 @@ extension ChatAgent {
             return true
         }
         if isQueued != true {
-            node.reply(connection, .requestFailed(.watch(room: room), .overloaded))
+            node.refuse(
+                .chat(.unwatchRoom(room: room)), .limit(.connectionRequests), to: connection)
         }
     }
 

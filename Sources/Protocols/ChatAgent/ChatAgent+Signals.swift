@@ -53,7 +53,7 @@ extension ChatAgent {
                 node.configuration.access == .closed
                 ? node.clients.access(of: connection)?.caller : nil
             guard localSignals.spend(bytes, of: caller, node.now) else {
-                return fail(pending, .overloaded, &node)
+                return fail(pending, node.reject(.limit(.signals), connection), &node)
             }
             for peer in node.peering.accepted {
                 node.emit(.send(peer, .signal(signal, after: index)))

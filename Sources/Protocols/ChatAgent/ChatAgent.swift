@@ -77,14 +77,21 @@ public struct ChatAgent: Equatable, Sendable {
     mutating func submit(
         _ command: ChatCommand, for connection: ConnectionID? = nil, _ node: inout NodeCore
     ) {
-        submit(command, for: PendingCommand(connection: connection, command: command), &node)
+        let pending = PendingCommand(connection: connection, command: command)
+        submit(command, for: pending, by: node.caller(of: connection), &node)
     }
 
     /// Submits a command on behalf of `pending`, whose original command may be a different one.
     mutating func submit(
-        _ command: ChatCommand, for pending: PendingCommand, _ node: inout NodeCore
+        _ command: ChatCommand, for pending: PendingCommand, by caller: TextKey? = nil,
+        _ node: inout NodeCore
     ) {
-        self.pendingCommands[node.submit(chat: command)] = pending
+        var info = RequestInfo(caller: caller)
+        if caller != nil, case .send(let message) = command {
+            let bytes = message.content.utf8.count + (message.data?.count ?? 0)
+            reserveWork(bytes: bytes, in: message.room, &info, &node)
+        }
+        self.pendingCommands[node.submit(chat: command, info)] = pending
     }
 
     mutating func read(
@@ -100,7 +107,8 @@ public struct ChatAgent: Equatable, Sendable {
             pendingCommands.update(leave) { $0.lists.append(query) }
             return
         }
-        reads[node.submitRead()] = PendingRead(connection: connection, query: query)
+        reads[node.submitRead(by: node.caller(of: connection))] = PendingRead(
+            connection: connection, query: query)
     }
 
     public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {

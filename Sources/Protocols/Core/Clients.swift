@@ -1,4 +1,4 @@
-/// The open client connections, with their rate limits and permissions.
+/// The open client connections, with their permissions.
 package struct Clients: Equatable, Sendable {
     package struct Client: Equatable, Sendable {
         /// Unsent bytes, as last reported by the driver.
@@ -7,8 +7,6 @@ package struct Clients: Equatable, Sendable {
         package var lastActive: Instant
         /// The connection is about to be closed and accepts no more requests.
         var isClosing = false
-        /// When its rate-limit bucket will be full again.
-        var bucketFullAt = Instant.zero
         /// The number of list requests in progress.
         var pendingLists = 0
         var access: Access?
@@ -30,6 +28,10 @@ package struct Clients: Equatable, Sendable {
     /// The permissions of the client's token; nil if it has presented none.
     package func access(of connection: ConnectionID) -> Access? {
         table.read(connection) { $0.access } ?? nil
+    }
+
+    func caller(of connection: ConnectionID) -> TextKey? {
+        table.read(connection) { $0.access?.callerKey } ?? nil
     }
 
     package mutating func setAccess(_ access: Access?, of connection: ConnectionID) {
@@ -58,31 +60,6 @@ package struct Clients: Equatable, Sendable {
 
     package func refusesRequests(of connection: ConnectionID) -> Bool {
         table.read(connection) { $0.isClosing } ?? true
-    }
-
-    /// Charges a request to the connection's rate limit. Returns false if the limit is exceeded.
-    ///
-    /// This is a token bucket of size `burst` that refills at `rate` tokens per second. A request
-    /// takes `cost` tokens. The bucket is stored as the time at which it will be full again.
-    package mutating func tryConsume(
-        _ connection: ConnectionID, _ cost: Int = 1, rate: Int, burst: Int, _ now: Instant
-    ) -> Bool {
-        guard rate > 0 else { return true }
-        let token = Interval.seconds(1) / Int64(rate)
-        return table.update(connection) { client in
-            let full = max(client.bucketFullAt, now)
-            guard full - now <= token * Int64(max(burst, 1) - 1) else { return false }
-            client.bucketFullAt = full + token * Int64(cost)
-            return true
-        } ?? false
-    }
-
-    /// True if `tryConsume` would fail.
-    package func isThrottled(_ connection: ConnectionID, rate: Int, burst: Int, _ now: Instant)
-        -> Bool
-    {
-        guard rate > 0, let full = table.read(connection, { $0.bucketFullAt }) else { return false }
-        return max(full, now) - now > Interval.seconds(1) / Int64(rate) * Int64(max(burst, 1) - 1)
     }
 
     package func pendingLists(of connection: ConnectionID) -> Int {

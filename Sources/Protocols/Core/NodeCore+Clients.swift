@@ -1,14 +1,27 @@
 extension NodeCore {
+    /// Who is charged for the requests of a connection; nil without a token.
+    @inline(__always)
+    public func caller(of connection: ConnectionID?) -> TextKey? {
+        configuration.access == .open ? nil : connection.flatMap(clients.caller)
+    }
+
     /// Removes a client and ends its waits. Returns false if it was not connected.
     package mutating func close(_ connection: ConnectionID) -> Bool {
-        let access = clients.access(of: connection)
-        guard clients.close(connection) else { return false }
-        callers.close(connection, of: access)
-        _ = watches.remove(connection)
+        guard forget(connection) else { return false }
         let limit = configuration.state.itemsPerSlice
         for ticket in requests.closeWaiting(of: connection, at: now, limit: limit) {
             stopWaiting(ticket)
         }
+        return true
+    }
+
+    /// Removes a client, but leaves its waits. Returns false if it was not connected.
+    package mutating func forget(_ connection: ConnectionID) -> Bool {
+        let caller = clients.caller(of: connection)
+        guard clients.close(connection) else { return false }
+        admission.close(connection, of: caller)
+        tokens.close(connection)
+        _ = watches.remove(connection)
         return true
     }
 

@@ -12,9 +12,10 @@ extension NodeCore {
         let isRetryable = info.idempotencyKey != nil || numbering != nil
         let number = requests.add(
             PendingCommand(
-                client: client, operation: operation, caller: caller, numbering: numbering,
+                client: client, operation: operation, caller: info.caller, numbering: numbering,
                 maxWait: info.maxWait, grants: isRetryable ? [] : info.grants,
-                claims: info.claims, work: info.work, rewriteBytes: info.changedBlocks.totalLength,
+                claims: info.claims, work: info.work + info.deliveryWork,
+                rewriteBytes: info.changedBlocks.totalLength,
                 endsWait: endsWait,
                 deadline: now + configuration.limits.requestTimeout))
         propose(number)
@@ -77,33 +78,14 @@ extension NodeCore {
     /// applied. Returns its request number.
     @discardableResult
     package mutating func submitRead(
-        _ query: ServiceMessage? = nil, for client: ConnectionID? = nil
+        _ purpose: PendingRead.Purpose = .notifyAgent(), by caller: TextKey? = nil
     ) -> UInt64 {
-        let number = requests.add(
-            PendingRead(
-                client: client, caller: caller, query: query,
-                deadline: now + configuration.limits.requestTimeout))
+        let deadline = now + configuration.limits.requestTimeout
+        var read = PendingRead(purpose: purpose, caller: caller, deadline: deadline)
+        if chargesCallers, let query = read.query { read.work = state.services.maxWork(of: query) }
+        let number = requests.add(read)
         requestReadIndex(number)
         return number
-    }
-
-    /// Handles a client's request again once everything committed before it is applied.
-    package mutating func submitRead(for client: ConnectionID, then request: ClientRequest) {
-        requestReadIndex(
-            requests.add(
-                PendingRead(
-                    client: client, caller: caller, request: [request],
-                    deadline: now + configuration.limits.requestTimeout)))
-    }
-
-    /// Delivers a late answer once everything committed before it is applied. The node may have
-    /// been partitioned for a long time, and another client may hold the lock by now.
-    package mutating func submitRead(for late: LateAnswer) {
-        requestReadIndex(
-            requests.add(
-                PendingRead(
-                    client: late.command.client, late: late,
-                    deadline: now + configuration.limits.requestTimeout)))
     }
 
     private mutating func requestReadIndex(_ number: UInt64) {
@@ -122,9 +104,11 @@ extension NodeCore {
     }
 
     /// Answers a query locally under a read lease if possible, and otherwise through the leader.
-    package mutating func read(_ query: ServiceMessage, for connection: ConnectionID) {
+    package mutating func read(
+        _ query: ServiceMessage, for connection: ConnectionID, by caller: TextKey? = nil
+    ) {
         guard allowsLocalReads(query) else {
-            submitRead(query, for: connection)
+            submitRead(.answer(query, to: connection), by: caller)
             return
         }
         if raft.canReadLocally(at: state.applied.index, now) {
@@ -132,7 +116,7 @@ extension NodeCore {
             answer(query, to: connection)
         } else {
             mark(.readAsked)
-            submitRead(query, for: connection)
+            submitRead(.answer(query, to: connection), by: caller)
         }
     }
 
@@ -163,9 +147,13 @@ extension NodeCore {
     /// Adds the query's `Work` to `work`.
     func localAnswer(_ query: ServiceMessage, at now: Instant, work: inout Int) -> ServiceMessage? {
         if query.service == Bulk.service { return localAnswer(bulk: query, at: now, work: &work) }
-        let answer =
-            query.chatQuery.map { ChatAnswer.room(state.answer($0, of: query.key)).encoded() }
-            ?? state.services.answer(query, at: clusterTime(at: now))
+        if let chatQuery = query.chatQuery {
+            let answer = ChatAnswer.room(state.answer(chatQuery, of: query.key, work: &work))
+                .encoded()
+            work += Work.escaping(answer.count)
+            return query.answered(answer)
+        }
+        let answer = state.services.answer(query, at: clusterTime(at: now))
         work += state.services.work(of: query, answerBytes: answer?.count ?? 0)
         return answer.map(query.answered)
     }

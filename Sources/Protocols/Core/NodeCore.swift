@@ -16,11 +16,11 @@ public struct NodeCore: Equatable, Sendable {
     package var proposals = ProposalBuffer()
     package var clients = Clients()
     package var watches = Watches()
-    package var callers = Callers()
-    package var ledger = StateLedger()
+    package var tokens = TokenDeadlines()
+    package var admission: Admission
+    /// Those of the last step.
+    package var limitHits: [LimitHit] = []
     package var failureDetector = FailureDetector()
-    /// The caller whose request is being handled: commands that are submitted meanwhile are charged to it.
-    package var caller: TextKey?
     /// The node's exactly-once session, once it is open.
     package var session: SessionID?
     package var maintenance: Maintenance
@@ -52,7 +52,6 @@ public struct NodeCore: Equatable, Sendable {
     /// The approximate size of the answers since the last tick.
     package var answeredBytes = 0
     package var workSinceTick = TickWork()
-    package var budgets = WorkBudgets()
     /// Scratch space, empty between steps; kept for its storage.
     private var raftOut = Outbox<Raft.Effect>()
 
@@ -66,6 +65,7 @@ public struct NodeCore: Equatable, Sendable {
             configuration.members.contains(configuration.id),
             "a node must be among its configured members")
         self.configuration = configuration
+        admission = Admission(configuration.limits, access: configuration.access)
         let tailBytes = configuration.limits.logTailBytes
         // A snapshot of version 1 is translated in memory, so its file cannot be sent to a follower.
         let keepsChunks =
@@ -115,6 +115,7 @@ public struct NodeCore: Equatable, Sendable {
     }
 
     package mutating func emit(_ effect: consuming NodeEffect) { out.emit(effect) }
+    var effectCount: Int { out.effects.count }
     /// Records that a named rare path was taken.
     package mutating func mark(_ mark: Mark) { out.mark(mark) }
     package mutating func merge(_ marks: MarkSet) { out.merge(marks) }
@@ -133,8 +134,8 @@ public struct NodeCore: Equatable, Sendable {
         if let time = requests.deadline { earliest = min(earliest, time) }
         if let time = proposals.since { earliest = min(earliest, time) }
         if let time = watches.deadline { earliest = min(earliest, time) }
-        if let time = callers.deadline { earliest = min(earliest, time) }
-        if let time = budgets.deadline { earliest = min(earliest, time) }
+        if let time = tokens.deadline { earliest = min(earliest, time) }
+        if let time = admission.budgets.deadline { earliest = min(earliest, time) }
         return earliest
     }
 

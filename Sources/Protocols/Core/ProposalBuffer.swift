@@ -69,8 +69,8 @@ package struct ProposalBuffer: Equatable, Sendable {
 extension NodeCore {
     /// Submits a chat command. Only messages share an entry: the answers to the other commands
     /// describe the state right after them.
-    package mutating func submit(chat command: ChatCommand) -> UInt64 {
-        var info = RequestInfo()
+    package mutating func submit(chat command: ChatCommand, _ info: RequestInfo) -> UInt64 {
+        var info = info
         if case .send = command { info.claims = EntryClaims() }
         return submit(.chat(command), info)
     }

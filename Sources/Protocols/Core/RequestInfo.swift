@@ -15,12 +15,16 @@ public struct RequestInfo: Equatable, Sendable {
         case full
     }
 
+    /// Who is charged for it; nil without a token.
+    package var caller: TextKey?
     /// Why the request is invalid, regardless of the state.
     package var validationError: RequestError?
     /// Its cost for rate limiting; an ordinary request costs 1.
     package var cost = 1
     /// The `Work` that is reserved for it in its caller's budget, until the real amount is known.
     package var work = 0
+    /// The same for sending its messages to the clients of this node.
+    package var deliveryWork = 0
     /// The first cluster version that supports it.
     package var since: UInt32 = 1
     /// How long the client is willing to wait, in addition to the request timeout.
@@ -47,20 +51,10 @@ public struct RequestInfo: Equatable, Sendable {
     package var claims: EntryClaims?
 
     package init(
-        validationError: RequestError? = nil, cost: Int = 1, since: UInt32 = 1,
-        maxWait: Interval = Interval.zero, growth: RequestInfo.Growth = Growth.none,
-        size: Int = NodeCore.commandOverhead, messages: [ServiceMessage] = [],
-        grants: [ServiceMessage] = [], isList: Bool = false, idempotencyKey: String? = nil
+        caller: TextKey? = nil, validationError: RequestError? = nil, since: UInt32 = 1,
+        growth: Growth = .none, size: Int = NodeCore.commandOverhead
     ) {
-        self.validationError = validationError
-        self.cost = cost
-        self.since = since
-        self.maxWait = maxWait
-        self.growth = growth
-        self.size = size
-        self.messages = messages
-        self.grants = grants
-        self.isList = isList
-        self.idempotencyKey = idempotencyKey
+        (self.caller, self.validationError, self.since) = (caller, validationError, since)
+        (self.growth, self.size) = (growth, size)
     }
 }

@@ -27,21 +27,43 @@ public struct PendingCommand: Equatable, Sendable {
 
 /// A linearizable read that waits for its read index to be confirmed and applied.
 package struct PendingRead: Equatable, Sendable {
-    /// The client that waits for the answer; nil for an agent's read.
-    package var client: ConnectionID?
+    /// What happens once the state is up to date.
+    package enum Purpose: Equatable, Sendable {
+        case answer(ServiceMessage, to: ConnectionID)
+        indirect case deliver(LateAnswer)
+        /// The request is handled again.
+        indirect case retry(ClientRequest, from: ConnectionID)
+        /// An agent continues, after the blocks of this query are loaded.
+        case notifyAgent(loading: ServiceMessage? = nil)
+    }
+
+    package let purpose: Purpose
     var caller: TextKey?
-    package var query: ServiceMessage?
-    /// A late answer to deliver once the state is up to date.
-    package var late: LateAnswer?
-    /// A request to handle again once the state is up to date; at most one.
-    package var request: [ClientRequest] = []
+    /// See `RequestInfo.work`.
+    var work = Work.page
     package var deadline: Instant
     package var requestedAt: Instant?
     /// It may be answered once this index is applied.
     package var index: LogIndex?
 
-    /// Like `RequestInfo.work`: any query may be for a page.
-    var work: Int { Work.page * max(1, query?.bulkCount ?? 0) }
+    /// The client that waits for the answer; nil for an agent's read.
+    package var client: ConnectionID? {
+        switch purpose {
+        case .answer(_, let client), .retry(_, let client): client
+        case .deliver(let late): late.command.client
+        case .notifyAgent: nil
+        }
+    }
+
+    package var query: ServiceMessage? {
+        switch purpose {
+        case .answer(let query, _), .notifyAgent(let query?): query
+        default: nil
+        }
+    }
+
+    package var late: LateAnswer? { if case .deliver(let late) = purpose { late } else { nil } }
+
 }
 
 /// The outcome of a command that had to wait.

@@ -39,7 +39,7 @@ public protocol ServiceAgent: Equatable, Sendable {
     func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
-    ) -> RequestError?
+    ) -> Rejection?
     /// Answers a refused request from the agent's own data, if possible. Returns whether it did.
     mutating func handleRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
@@ -127,7 +127,7 @@ extension ServiceAgent {
     public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
-    ) -> RequestError? { nil }
+    ) -> Rejection? { nil }
     public func handleRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
         _ node: inout NodeCore

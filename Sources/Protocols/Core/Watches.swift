@@ -89,8 +89,9 @@ extension NodeCore {
         _ query: ServiceMessage, known: UInt64, wait: Interval, for connection: ConnectionID
     ) {
         endWatch(of: connection)
+        let caller = caller(of: connection)
         guard wait > .zero, state.fingerprint(of: query) == known else {
-            return read(query, for: connection)
+            return read(query, for: connection, by: caller)
         }
         watches.add(
             Watches.Watch(query: query, known: known, caller: caller), for: connection,

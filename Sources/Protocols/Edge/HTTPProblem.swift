@@ -9,6 +9,8 @@ public struct HTTPProblem: Error, Equatable, Sendable {
     public var lacksToken = false
     /// The `error_code` of the response, as over WebSocket; nil if it has none.
     public var code: RequestError?
+    /// The limit that the request has reached, if any.
+    public var limit: Limit?
 
     public init(_ status: HTTPStatus, _ title: String, _ detail: String) {
         self.status = status
@@ -51,6 +53,16 @@ extension HTTPProblem {
         var problem = self
         problem.detail = cause ?? detail
         return problem
+    }
+
+    package func explained(by cause: FailureCause?) -> HTTPProblem {
+        var problem = explained(by: cause?.text)
+        problem.limit = cause?.limit ?? limit
+        return problem
+    }
+
+    package init(limit: Limit) {
+        self = HTTPProblem(limit.info.error).explained(by: FailureCause(limit))
     }
 
     /// The problem of a caller whose token does not allow this.

@@ -23,7 +23,7 @@ extension ImageAgent: ServiceAgent {
     public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
-    ) -> RequestError? {
+    ) -> Rejection? {
         var length: UInt64?
         for message in info.messages {
             guard let new = message.command(to: Images.self)?.newImage else { continue }
@@ -32,12 +32,13 @@ extension ImageAgent: ServiceAgent {
             if !node.state.effectiveVersion.supports(.callers),
                 node.requiredOwner(of: message.key, for: connection) != nil
             {
-                return .unavailable
+                return .error(.unavailable)
             }
         }
         guard let length, case let quota = node.imageQuota, quota > 0 else { return nil }
-        let owner = node.configuration.access == .closed ? node.caller?.text : nil
-        return node.state.images.hasRoom(for: length, of: owner, within: quota) ? nil : .stateFull
+        let owner = node.configuration.access == .closed ? info.caller?.text : nil
+        return node.state.images.hasRoom(for: length, of: owner, within: quota)
+            ? nil : .limit(.imageQuota)
     }
 
     public mutating func onRequest(

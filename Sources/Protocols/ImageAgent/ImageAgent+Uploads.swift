@@ -8,17 +8,20 @@ extension ImageAgent {
             guard !uploads.contains(connection) else {
                 return reply(.failed(.invalidRequest), to: connection, &node)
             }
-            let caller = node.configuration.access == .closed ? node.caller : nil
+            let caller = node.configuration.access == .closed ? node.caller(of: connection) : nil
             let budget = node.stateLimit
             let limit = caller == nil ? budget : Reserve.start(limit: budget)
             guard !hasSmallPieces(id, node) || node.state.byteCount < limit else {
-                return reply(.failed(.stateFull), to: connection, &node)
+                let limit = node.state.byteCount < budget ? .stateShare : node.storageLimit
+                return reply(.failed(node.reject(.limit(limit), connection)), to: connection, &node)
             }
             let maxUploads = node.configuration.limits.uploadsPerCaller
             guard caller == nil || uploadCount(of: caller) < maxUploads else {
-                return reply(.failed(.overloaded), to: connection, &node)
+                return reply(
+                    .failed(node.reject(.limit(.uploads), connection)), to: connection, &node)
             }
-            let request = submit(.take, id, for: .lease(connection), &node)
+            let request = submit(
+                .take, id, for: .lease(connection), by: node.caller(of: connection), &node)
             uploads[connection] = Upload(
                 id: id, request: request, offset: offset, hasChecksum: hasChecksum, caller: caller,
                 requiredOwner: node.requiredOwner(of: id, for: connection), lastProgressAt: node.now
@@ -227,10 +230,9 @@ extension ImageAgent {
             holders: upload.stored.keys.filter {
                 upload.stored[$0] ?? 0 >= added[count - 1].end
             }, lease: lease.number, epoch: lease.epoch)
-        let caller = exchange(&node.caller, with: upload.caller)
-        defer { node.caller = caller }
         _ = submit(
-            .add(entry), upload.id, for: .add(connection, lease: lease.number, count: count), &node)
+            .add(entry), upload.id, for: .add(connection, lease: lease.number, count: count),
+            by: upload.caller, &node)
     }
 
     /// Handles the answer to an `add` command.
@@ -269,7 +271,9 @@ extension ImageAgent {
                 node.now - upload.lastProgressAt >= node.imageStallTimeout
             {
                 let isFull = copies[TextKey(upload.id)]?.writeFailures ?? 0 > 0
-                end(connection, .failed(isFull ? .stateFull : .unavailable), &node)
+                end(
+                    connection,
+                    .failed(isFull ? node.reject(.limit(.disk), connection) : .unavailable), &node)
             } else if upload.lease?.epoch == 0, epoch > 0 {
                 uploads.update(connection) { $0.lease?.epoch = epoch }
                 advanceUpload(connection, &node)

@@ -170,9 +170,10 @@ public struct ImageAgent: Equatable, Sendable {
 
     mutating func submit(
         _ command: ImageCommand, _ id: String, for purpose: CommandPurpose = .other,
+        by caller: TextKey? = nil,
         _ node: inout NodeCore
     ) -> UInt64 {
-        let number = node.submit(.service(.image(id, command)))
+        let number = node.submit(.service(.image(id, command)), RequestInfo(caller: caller))
         pendingCommands[number] = purpose
         return number
     }

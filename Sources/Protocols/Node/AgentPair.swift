@@ -48,7 +48,7 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
     func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
-    ) -> RequestError? {
+    ) -> Rejection? {
         first.refusal(of: request, info, from: connection, &node)
             ?? rest.refusal(of: request, info, from: connection, &node)
     }

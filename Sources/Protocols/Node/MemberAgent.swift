@@ -8,10 +8,10 @@ extension MemberAgent: ServiceAgent {
     public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
-    ) -> RequestError? {
+    ) -> Rejection? {
         // A lazy sequence would keep a copy of the whole node.
         for message in info.messages where message.service == Members.number {
-            if let error = refusal(of: message, node) { return error }
+            if let error = refusal(of: message, node) { return .error(error) }
         }
         return nil
     }

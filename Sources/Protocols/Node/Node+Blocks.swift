@@ -8,7 +8,7 @@ extension Node {
     func evictedPayloads(readBy query: ServiceMessage) -> [BlockReference] {
         guard core.state.services.payloadSizes.evicted > 0 else { return [] }
         let blocks = core.state.blocks(readBy: query)
-        return blocks.filter { $0.room == nil && core.state.services.isEvicted($0) }
+        return blocks.filter { $0.owner == .payloads && core.state.services.isEvicted($0) }
     }
 
     /// Nil unless a stale read of this query needs jobs that are evicted.

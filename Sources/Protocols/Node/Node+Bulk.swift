@@ -1,12 +1,5 @@
 /// Admits the operations of a bulk one by one, by the rules for separate requests.
 extension Node {
-    /// An operation, prepared like a separate request.
-    private struct Candidate {
-        var request: ClientRequest
-        var info: RequestInfo
-        /// Nil on an open node.
-        let requirements: ClientRequest.Requirements?
-    }
 
     /// Submits the bulk with each refused operation replaced by its error. `message` contains it.
     mutating func onBulk(
@@ -19,22 +12,26 @@ extension Node {
             }
             return reply(.unsupported, to: message, connection)
         }
+        var total = RequestInfo(caller: core.caller(of: connection), size: 0)
         var candidates: [Candidate] = []
         candidates.reserveCapacity(bulk.items.count)
         for case .message(let operation) in bulk.items {
-            let candidate = prepare(operation, from: connection, isCaughtUp: isCaughtUp)
-            if !isCaughtUp, let needs = candidate.requirements, mustCatchUp(needs, connection) {
-                return catchUp(for: .service(message, request: nil), RequestInfo(), connection)
+            let candidate = prepare(
+                .service(operation, request: nil), from: connection, isCaughtUp: isCaughtUp)
+            if candidate.mustCatchUp {
+                return catchUp(
+                    for: .service(message, request: nil), RequestInfo(caller: total.caller),
+                    connection)
             }
             candidates.append(candidate)
         }
         applyRulesOfBulks(to: &candidates, isQuery: message.isQuery)
-        var (admitted, total, next) = (bulk, RequestInfo(size: 0), 0)
+        var (admitted, next) = (bulk, 0)
         var blocks = BulkBlocks()
         for index in admitted.items.indices where admitted.items[index].error == nil {
-            var item = admit(&candidates[next], adding: &total, from: connection)
+            var item = admit(&candidates[next], at: index, adding: &total, from: connection)
             if let operation = item.message, !blocks.add(operation, &core) {
-                item = .refused(.overloaded)
+                item = .refused(core.reject(.limit(.bulkSize), connection, at: index))
             }
             guard item.error != .unauthenticated else {
                 return core.refuse(message, .unauthenticated, to: connection)
@@ -43,18 +40,6 @@ extension Node {
             next += 1
         }
         submit(admitted, total, replacing: message, from: connection)
-    }
-
-    private mutating func prepare(
-        _ operation: ServiceMessage, from connection: ConnectionID, isCaughtUp: Bool
-    ) -> Candidate {
-        let (request, info) = prepare(.service(operation, request: nil))
-        guard core.configuration.access != .open else {
-            return Candidate(request: request, info: info, requirements: nil)
-        }
-        let requirements = request.requirements(
-            info, core.state, for: core.clients.access(of: connection), isCaughtUp: isCaughtUp)
-        return Candidate(request: request, info: info, requirements: requirements)
     }
 
     /// Marks as invalid what would be valid only as a separate request.
@@ -77,27 +62,22 @@ extension Node {
     /// Returns the operation as it is logged, or its refusal. `total` describes the operations that
     /// were admitted so far.
     private mutating func admit(
-        _ candidate: inout Candidate, adding total: inout RequestInfo, from connection: ConnectionID
+        _ candidate: inout Candidate, at position: Int, adding total: inout RequestInfo,
+        from connection: ConnectionID
     ) -> Bulk.Item {
         candidate.info.precedingSize = total.size
         if !candidate.info.changedBlocks.isEmpty {
             candidate.info.changedBlocks.removeAll(where: total.changedBlocks.contains)
             candidate.info.precedingRewriteBytes = total.changedBlocks.totalLength
         }
-        if let requirements = candidate.requirements,
-            let error = refusal(of: requirements, candidate.info, from: connection)
-        {
-            return .refused(error)
-        }
-        agents.resolve(&candidate.request, &candidate.info, from: connection, &core)
-        if let error = refusal(of: candidate.request, candidate.info, from: connection) {
-            mark(refusal: error)
-            return .refused(error)
+        if case .refuse(let rejection) = admit(&candidate, from: connection) {
+            return .refused(core.reject(rejection, connection, at: position))
         }
         guard case .service(let operation, _) = candidate.request else {
             preconditionFailure("adapting a request does not change its kind")
         }
         total.changedBlocks += candidate.info.changedBlocks
+        total.deliveryWork += candidate.info.deliveryWork
         total.work = min(total.work + candidate.info.work, 2 * core.state.limits.workPerEntry)
         if candidate.info.growth != .none { total.size += candidate.info.size }
         if candidate.info.idempotencyKey == nil { total.grants += candidate.info.grants }
@@ -118,7 +98,7 @@ extension Node {
         }
         let message = ServiceMessage(bulk)
         if message.isQuery {
-            core.read(message, for: connection)
+            core.read(message, for: connection, by: info.caller)
         } else {
             core.submit(.service(message), for: connection, info)
         }

@@ -1,16 +1,23 @@
+/// What a client is told about an error, beyond its code.
+public struct FailureCause: Equatable, Sendable {
+    /// Replaces the error's general explanation.
+    public let text: String
+    public let limit: Limit?
+
+    package init(_ text: String) { (self.text, limit) = (text, nil) }
+    package init(_ limit: Limit) { (text, self.limit) = (limit.message, limit) }
+}
+
 /// Finds the cause of an error whose code has several.
 ///
 /// Outcomes are replicated and part of the digest, so they have only the code. A driver asks for the
 /// cause right after the step that has replied. A cause reveals nothing that the caller may not read.
 extension Node {
     /// One sentence for the client; nil if the error's general explanation is all there is to say.
-    /// `marks` are those of the step.
     package func cause(
-        of error: RequestError, for request: ClientRequest, from connection: ConnectionID,
-        marks: MarkSet
+        of error: RequestError, for request: ClientRequest, from connection: ConnectionID
     ) -> String? {
         let access = core.clients.access(of: connection)
-        let limits = core.configuration.limits
         switch error {
         case .forbidden: return access.flatMap { missingPermission(for: request, of: $0) }
         case .invalidRequest, .invalidContent:
@@ -22,38 +29,6 @@ extension Node {
             return RoomUse(request)?.fault(tokenUser: access?.user)
         case .unauthorized, .invalidState, .messageNotFound:
             return RoomUse(request).flatMap { cause(of: error, in: $0, tokenUser: access?.user) }
-        case .rateLimited:
-            if core.clients.isThrottled(
-                connection, rate: limits.rateLimit, burst: limits.rateBurst, core.now)
-            {
-                return
-                    "The connection's request rate exceeds RATE_LIMIT; nothing was done, try again in a second"
-            }
-            guard let access, core.configuration.access == .closed else { return nil }
-            let (maxConnections, rate) = (limits.callerConnections, limits.callerRate)
-            if maxConnections > 0, core.callers.connections(of: access) > maxConnections {
-                return
-                    "The caller has more connections than CALLER_CONNECTIONS allows; nothing was done, close some"
-            }
-            return core.callers.isThrottled(access, rate: rate, burst: 2 * rate, core.now)
-                ? "The caller's request rate exceeds CALLER_RATE_LIMIT; nothing was done, try again in a second"
-                : nil
-        case .unavailable where core.damagedBlockCount > 0:
-            var core = core
-            guard case .service(let message, _) = request,
-                core.needsDamagedBlock(RequestInfo(message))
-            else { return nil }
-            return "This needs stored data that is damaged; nothing was done, ask the operator"
-        case .roomLimit where core.state.rooms.table.count < limits.roomLimit:
-            return "The caller has used up its share of ROOM_LIMIT; nothing was done, delete a room"
-        case .stateFull where core.state.byteCount >= limits.stateBytes:
-            return "The cluster's data has reached STATE_LIMIT; nothing was done, ask the operator"
-        case .stateFull where core.stateLimit < limits.stateBytes:
-            return
-                "The nodes' disks have no space for this; nothing was done, delete data or ask the operator"
-        case .stateFull where marks.contains(.reserveRefused):
-            return
-                "The caller has used up its share of the cluster's storage; nothing was done, delete some of its data"
         default: return nil
         }
     }

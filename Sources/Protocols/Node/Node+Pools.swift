@@ -5,7 +5,7 @@ extension Node {
         [
             PoolUsage(
                 "state", used: core.state.byteCount, limit: core.configuration.limits.stateBytes,
-                caller: core.ledger.largestHolder),
+                caller: core.admission.largestHolder),
             core.state.idempotencyKeyUsage(hasOwners: core.configuration.access != .open),
             PoolUsage(
                 "waiting_requests", used: core.waitCount, limit: WaitingCommands.limit,

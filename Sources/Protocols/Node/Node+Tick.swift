@@ -20,7 +20,8 @@ extension Node {
         guard core.halted == nil else { return }
         core.expireState()
         guard core.maintenance.isDue(core.now) else { return }
-        core.callers.removeIdle(core.now)
+        core.admission.removeIdleCallers(core.now)
+        core.recordRaftDemand()
         releaseWaiters()
         core.maintainSession()
         core.announceMembers()
@@ -55,23 +56,9 @@ extension Node {
             onRequest(next.request, from: next.connection, mayDelay: false)
             if core.isReplyBudgetSpent { break }
         }
-        while let (caller, _) = core.budgets.retries.popFirst(through: core.now) {
-            var mayContinue = true
-            while let (key, next) = core.budgets.first(of: caller) {
-                guard mayContinue, core.mayStartWork(caller) || next.deadline <= core.now else {
-                    core.budgets.retries.schedule(caller, at: core.now + WorkBudgets.retryInterval)
-                    break
-                }
-                core.budgets.remove(key)
-                if core.mayStartWork(caller) {
-                    onRequest(next.request, from: next.connection)
-                } else {
-                    core.refuseOverBudget(next)
-                }
-                core.workSinceTick.requests += Work.ordinary
-                mayContinue = !core.isReplyBudgetSpent
-            }
-            if !mayContinue { return }
+        while let next = core.releaseDelayed() {
+            onRequest(next.request, from: next.connection)
+            if core.isReplyBudgetSpent { break }
         }
     }
 
@@ -112,17 +99,17 @@ extension Node {
     /// Fails a read that no leader has confirmed.
     mutating func abandonRead(_ number: UInt64) {
         guard let read = core.requests.removeRead(number) else { return }
-        if let late = read.late {
+        switch read.purpose {
+        case .deliver(let late):
             core.fail(late.command, .outcomeUnknown)
             core.revokeUndelivered(late)
-        } else if let client = read.client, let query = read.query {
+        case .answer(let query, let client):
             if core.clients.isOpen(client) { core.refuse(query, .unavailable, to: client) }
-        } else if let client = read.client, let request = read.request.first {
+        case .retry(let request, let client):
             if core.clients.isOpen(client) {
                 core.emit(.reply(client, request.failure(.unavailable)))
             }
-        } else {
-            agents.onReadFailed(number, &core)
+        case .notifyAgent: agents.onReadFailed(number, &core)
         }
     }
 

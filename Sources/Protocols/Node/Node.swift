@@ -40,6 +40,7 @@ public struct Node: Machine {
     public mutating func step(
         _ event: NodeEvent, at now: Instant, into out: inout Outbox<NodeEffect>
     ) {
+        if !core.limitHits.isEmpty { core.limitHits = [] }
         guard core.halted == nil else { return }
         if case .paused(let pause) = event {
             // Any other work would prolong the pause.
@@ -90,6 +91,8 @@ public struct Node: Machine {
             if core.peering.accepts(peer) { core.onApplied(index, by: peer) }
         case .peer(let peer, .blocksUnavailable(let names)):
             if core.peering.accepts(peer) { core.onUnavailable(names, from: peer) }
+        case .peer(let peer, .deliveries(let caller, let work)):
+            if core.peering.accepts(peer) { core.charge(deliveries: Int(work), to: caller) }
         case .peer(let peer, .diskBudget(let budget)):
             if core.peering.accepts(peer) { core.onDiskBudget(budget, of: peer) }
         case .peer(let peer, .blockRequest(let names)):
@@ -187,8 +190,8 @@ public struct Node: Machine {
             core.maintenance.logBytes += entry.size
             let version = core.state.clusterVersion
             let isMetered = core.needsLedger(adding: entry.payload.count)
-            let report = core.state.apply(entry, into: &effects, isMetered: isMetered)
-            core.updateLedger(report, isMetered: isMetered)
+            var report = core.state.apply(entry, into: &effects, isMetered: isMetered)
+            core.admission.updateLedger(report.stateChanges, isMetered: isMetered)
             if version == FirstVersion.number, core.state.clusterVersion != version {
                 // Version 1 refuses a current snapshot, whereas it would silently skip newer
                 // entries.
@@ -206,8 +209,7 @@ public struct Node: Machine {
                 core.emit(.note(.clusterVersion(version)))
             }
             if entry.kind == .membership { onMembersChanged() }
-            for position in effects.indices { onStateEffect(effects[position]) }
-            effects.removeAll(keepingCapacity: true)
+            performEffects(charging: &report.charges)
             core.finishWork(report)
             if report.changed.contains(where: { $0.service == Members.number }) {
                 core.revalidatePeers()
@@ -217,6 +219,17 @@ public struct Node: Machine {
             if ReplicatedState.mayRevoke(report.changed) { endRevokedAccess() }
         }
         core.expireState()
+    }
+
+    private mutating func performEffects(charging charges: inout [Work.Charge]) {
+        for position in effects.indices {
+            onStateEffect(effects[position])
+            let work = exchange(&core.workSinceTick.deliveries, with: 0)
+            if work > 0, let index = charges.firstIndex(where: { $0.effects.contains(position) }) {
+                charges[index].deliveries += work
+            }
+        }
+        effects.removeAll(keepingCapacity: true)
     }
 
     private mutating func onMembersChanged() {
@@ -260,8 +273,10 @@ public struct Node: Machine {
             guard outcome != .waiting, let pending = core.requests.removeWaiting(ticket) else {
                 return
             }
-            return core.submitRead(
-                for: LateAnswer(ticket: ticket, command: pending, outcome: outcome))
+            // The node may have been partitioned for long, and another client may hold the lock by now.
+            core.submitRead(
+                .deliver(LateAnswer(ticket: ticket, command: pending, outcome: outcome)))
+            return
         }
         // The client may have retried over another connection. The newest request gets the answer.
         if isWaiting { _ = core.requests.removeWaiting(ticket) }
@@ -294,19 +309,18 @@ public struct Node: Machine {
                 return
             }
             if core.awaitsBlocks(for: read, number: number) { continue }
-            if let late = read.late {
+            switch read.purpose {
+            case .deliver(let late):
                 core.workSinceTick.requests += Work.lateAnswer
                 core.deliver(late)
-            } else if let client = read.client, let query = read.query {
+            case .answer(let query, let client):
                 if core.hasLostAccess(client) {
                     core.refuse(query, .unauthenticated, to: client)
                 } else {
                     core.answer(query, to: client)
                 }
-            } else if let client = read.client, let request = read.request.first {
-                onRequest(request, from: client, isCaughtUp: true)
-            } else {
-                agents.onReadReady(number, &core)
+            case .retry(let request, let client): onRequest(request, from: client, isCaughtUp: true)
+            case .notifyAgent: agents.onReadReady(number, &core)
             }
         }
         core.maintenance.scheduleResume(core.now)

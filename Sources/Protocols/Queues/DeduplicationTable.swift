@@ -1,4 +1,4 @@
-/// The recent deduplication keys of a queue, each with the message that was sent with it.
+/// The recent deduplication IDs of a queue, each with the message that was sent with it.
 struct DeduplicationTable: Equatable, Sendable {
     private struct Tables {
         var records = OrderedMap<TextKey, DeduplicationRecord>()
@@ -16,25 +16,25 @@ struct DeduplicationTable: Equatable, Sendable {
     @inline(__always) var count: Int { tables.read { $0.records.count } ?? 0 }
     @inline(__always) var isEmpty: Bool { tables.read { $0.records.isEmpty } ?? true }
 
-    /// The key that expires next. The expiry has the number of its message.
+    /// The ID that expires next. The expiry has the number of its message.
     @inline(__always) var firstExpiry: (key: QueueIndex.Expiry, value: TextKey)? {
         tables.read { $0.expiries.first }
     }
 
-    subscript(key: TextKey) -> DeduplicationRecord? { tables.read { $0.records[key] } }
+    subscript(id: TextKey) -> DeduplicationRecord? { tables.read { $0.records[id] } }
 
-    mutating func insert(_ key: TextKey, _ sent: DeduplicationRecord) {
+    mutating func insert(_ id: TextKey, _ sent: DeduplicationRecord) {
         tables.update(default: Tables()) {
-            $0.records[key] = sent
-            $0.expiries[.init(time: sent.expiresAt, number: sent.message)] = key
+            $0.records[id] = sent
+            $0.expiries[.init(time: sent.expiresAt, number: sent.message)] = id
         }
     }
 
-    /// Returns false if the key is absent.
-    mutating func remove(_ key: TextKey) -> Bool {
-        guard let sent = self[key] else { return false }
+    /// Returns false if the ID is absent.
+    mutating func remove(_ id: TextKey) -> Bool {
+        guard let sent = self[id] else { return false }
         tables.update(default: Tables()) {
-            $0.records[key] = nil
+            $0.records[id] = nil
             $0.expiries[.init(time: sent.expiresAt, number: sent.message)] = nil
         }
         if isEmpty { tables.removeValue() }

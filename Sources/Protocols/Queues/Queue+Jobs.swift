@@ -84,7 +84,7 @@ extension Queue {
         return .canceled(message.jobState)
     }
 
-    /// Removes all messages and deduplication keys.
+    /// Removes all messages and deduplication IDs.
     mutating func purge(_ entry: inout AppliedEntry) -> QueueAnswer {
         var rest = Queue()
         (rest.control, rest.scheduleCount, rest.sourceCount) = (control, scheduleCount, sourceCount)

@@ -7,7 +7,7 @@ extension Queue {
     mutating func send(
         named new: NewMessage, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) -> QueueAnswer {
-        let namesakes = index.jobs(named: new.name)
+        let namesakes = index.jobs(named: new.jobKey)
         if let last = namesakes.last, !new.replaces { return .sent(last, isRepeated: true) }
         let waiting = namesakes.filter { !index.active.contains($0) }
         guard messages.count - waiting.count < new.limit else { return .full(messages.count) }

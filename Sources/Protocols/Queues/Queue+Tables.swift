@@ -102,16 +102,16 @@ extension Queue {
         return watcher
     }
 
-    // MARK: Deduplication keys and holds
+    // MARK: Deduplication IDs and holds
 
-    mutating func addKey(_ key: TextKey, _ sent: DeduplicationRecord) {
-        keys.insert(key, sent)
-        tableSize += QueueSize(DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count)
+    mutating func addDeduplication(_ id: TextKey, _ sent: DeduplicationRecord) {
+        deduplications.insert(id, sent)
+        tableSize += QueueSize(DeduplicationRecord.overheadBytes + 2 * id.text.utf8.count)
     }
 
-    mutating func removeKey(_ key: TextKey) {
-        guard keys.remove(key) else { return }
-        tableSize -= QueueSize(DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count)
+    mutating func removeDeduplication(_ id: TextKey) {
+        guard deduplications.remove(id) else { return }
+        tableSize -= QueueSize(DeduplicationRecord.overheadBytes + 2 * id.text.utf8.count)
     }
 
     mutating func add(_ hold: GroupHold, _ number: UInt64) {

@@ -11,7 +11,7 @@ struct Queue: Equatable, Sendable {
     var consumers = OrderedMap<UInt64, Consumer>()
     /// By number, in order of arrival.
     var watchers = OrderedMap<UInt64, JobWatcher>()
-    var keys = DeduplicationTable()
+    var deduplications = DeduplicationTable()
     /// By the number of the canceled message.
     var holds = OrderedMap<UInt64, GroupHold>()
     var control = QueueControl()
@@ -31,7 +31,8 @@ struct Queue: Equatable, Sendable {
 
     static func == (a: Queue, b: Queue) -> Bool {
         a.messages == b.messages && a.finished == b.finished && a.consumers == b.consumers
-            && a.watchers == b.watchers && a.keys == b.keys && a.holds == b.holds
+            && a.watchers == b.watchers && a.deduplications == b.deduplications
+            && a.holds == b.holds
             && a.control == b.control && a.scheduleCount == b.scheduleCount
             && a.sourceCount == b.sourceCount
     }
@@ -45,12 +46,12 @@ struct Queue: Equatable, Sendable {
     }
 
     @inline(__always) var itemCount: Int {
-        messages.count + finished.count + holds.count + keys.count
+        messages.count + finished.count + holds.count + deduplications.count
     }
 
-    /// True if the queue has nothing but its totals, not even deduplication keys.
+    /// True if the queue has nothing but its totals, not even deduplication IDs.
     @inline(__always) var isIdle: Bool {
-        messages.isEmpty && consumers.isEmpty && keys.isEmpty && finished.isEmpty
+        messages.isEmpty && consumers.isEmpty && deduplications.isEmpty && finished.isEmpty
             && holds.isEmpty && scheduleCount == 0 && sourceCount == 0 && control.throttle.isDefault
     }
 
@@ -63,11 +64,11 @@ struct Queue: Equatable, Sendable {
         earliest(firstExpiry?.at.time, control.deliverAt ?? control.idleUntil)
     }
 
-    /// What expires next. A deduplication key comes after its message if their times are equal.
-    @inline(__always) private var firstExpiry: (at: QueueIndex.Expiry, key: TextKey?)? {
+    /// What expires next. A deduplication ID comes after its message if their times are equal.
+    @inline(__always) private var firstExpiry: (at: QueueIndex.Expiry, id: TextKey?)? {
         let other = index.expiries.first?.key
-        if let (expiry, key) = keys.firstExpiry, other.map({ expiry < $0 }) ?? true {
-            return (expiry, key)
+        if let (expiry, id) = deduplications.firstExpiry, other.map({ expiry < $0 }) ?? true {
+            return (expiry, id)
         }
         return other.map { ($0, nil) }
     }
@@ -135,7 +136,8 @@ struct Queue: Equatable, Sendable {
         case .releaseJobs(let time):
             releaseJobs(through: time, &entry)
             answer = .ran(job: nil)
-        case .schedule, .unschedule, .runSchedule, .putSource, .deleteSource, .runSource:
+        case .schedule, .unschedule, .runSchedule, .putSource, .deleteSource, .runSource,
+            .allowSourceJobs:
             preconditionFailure("Queues applies the commands for schedules and sources")
         }
         if Queues.isSuccess(answer) { deliver(&entry, &work) }
@@ -153,10 +155,10 @@ struct Queue: Equatable, Sendable {
     mutating func send(
         _ new: NewMessage, origin: JobOrigin?, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) -> QueueAnswer {
-        if !new.key.isEmpty, let sent = keys[TextKey(new.key)] {
+        if !new.deduplicationID.isEmpty, let sent = deduplications[TextKey(new.deduplicationID)] {
             return .sent(sent.message, isRepeated: true)
         }
-        guard new.name.isEmpty else { return send(named: new, &entry, &work) }
+        guard new.jobKey.isEmpty else { return send(named: new, &entry, &work) }
         guard messages.count < new.limit else { return .full(messages.count) }
         return .sent(append(new, origin: origin, &entry, &work), isRepeated: false)
     }
@@ -170,9 +172,10 @@ struct Queue: Equatable, Sendable {
         if let group = message.group { join(group, &message, as: number) }
         add(message, number)
         work.hasNewPayload = true
-        if !new.key.isEmpty {
+        if !new.deduplicationID.isEmpty {
             let end = entry.stamp + entry.limits.deduplicationWindow
-            addKey(TextKey(new.key), DeduplicationRecord(message: number, expiresAt: end))
+            addDeduplication(
+                TextKey(new.deduplicationID), DeduplicationRecord(message: number, expiresAt: end))
         }
         if entry.hasJobs { control.totals.sent &+= 1 }
         return number
@@ -308,9 +311,9 @@ struct Queue: Equatable, Sendable {
             control.totals = QueueTotals()
         }
         deliver(&entry, &work)
-        while work.expiries > 0, let (expiry, key) = firstExpiry, expiry.time <= entry.stamp {
+        while work.expiries > 0, let (expiry, id) = firstExpiry, expiry.time <= entry.stamp {
             work.expiries -= 1
-            if let key { removeKey(key) } else { expire(expiry.number, &entry, &work) }
+            if let id { removeDeduplication(id) } else { expire(expiry.number, &entry, &work) }
             deliver(&entry, &work)
             entry.work += Work.item
             if entry.isWorkSpent { work.expiries = 0 }

@@ -53,6 +53,8 @@ public enum QueueCommand: Wire {
     case deleteSource(String, moderated: [String]? = nil)
     /// Sets the status of a source, and sends gaps if that allows. Only the leader proposes this.
     case runSource(String, JobSource.Status)
+    /// From the leader: sets `SourceTable.allowance`, for the sources of all queues.
+    case allowSourceJobs(UInt64)
 
     /// The first byte of the commands from `complete` on.
     static let firstJobKind: UInt8 = 9
@@ -78,7 +80,7 @@ public enum QueueCommand: Wire {
         case .deleteSource(let id, _): return .deleteSource(id)
         case .send, .acknowledge, .giveBack, .extend, .revive, .purge, .purgeDead,
             .refund, .cancelJob, .retryJob, .awaitJob, .configure, .unschedule, .runSchedule,
-            .cancelNamed, .releaseJobs, .runSource:
+            .cancelNamed, .releaseJobs, .runSource, .allowSourceJobs:
             return self
         }
     }
@@ -112,6 +114,7 @@ public enum QueueCommand: Wire {
             writer.write(kind: 21, id, definition, creator, moderated)
         case .deleteSource(let id, let moderated): writer.write(kind: 22, id, moderated)
         case .runSource(let id, let status): writer.write(kind: 23, id, status)
+        case .allowSourceJobs(let count): writer.write(kind: 24, count)
         }
     }
 
@@ -147,6 +150,7 @@ public enum QueueCommand: Wire {
                 moderated: try reader.read())
         case 22: self = .deleteSource(try reader.read(), moderated: try reader.read())
         case 23: self = .runSource(try reader.read(), try reader.read())
+        case 24: self = .allowSourceJobs(try reader.read())
         default: throw .malformed
         }
     }
@@ -163,14 +167,14 @@ public struct NewMessage: Wire {
     public var attempts = 5
     /// The message is rejected if the queue already holds this many.
     public var limit = Queues.maxLength
-    /// The deduplication key, or empty. Another message with the same key within five minutes is
+    /// `dedup` over HTTP, or empty. Another message with the same ID within five minutes is
     /// not added.
-    public var key = ""
+    public var deduplicationID = ""
     public var options = JobOptions()
     /// Names the job until it is done, dead or canceled; `key` over HTTP. Empty for none. Another
-    /// message with this name is a duplicate, unless it `replaces`.
-    public var name = ""
-    /// Takes the place of a waiting job with the same name, or follows a running one.
+    /// message with this key is a duplicate, unless it `replaces`.
+    public var jobKey = ""
+    /// Takes the place of a waiting job with the same key, or follows a running one.
     public var replaces = false
     /// The message is not delivered until this time. The node that receives the request sets
     /// `delay` from it.
@@ -179,8 +183,8 @@ public struct NewMessage: Wire {
     /// Takes the place of the priority to signal that options follow. Without them, a message is
     /// encoded as in older cluster versions.
     private static let optionsMarker = -64
-    /// The same for `name`, `replaces` and `at`, which precede the options.
-    private static let nameMarker = -63
+    /// The same for `jobKey`, `replaces` and `at`, which precede the options.
+    private static let jobKeyMarker = -63
 
     public init(_ body: [UInt8]) { self.body = body }
 
@@ -188,12 +192,12 @@ public struct NewMessage: Wire {
         Queues.priorities.contains(priority) && Queues.attempts.contains(attempts)
             && (1...Queues.maxLimit).contains(limit) && body.count <= Queues.maxAnswerBytes
             && (.zero...Queues.maxJobDelay).contains(delay)
-            && name.utf8.count <= TextRules.maximumName && !(replaces && name.isEmpty)
+            && jobKey.utf8.count <= TextRules.maximumName && !(replaces && jobKey.isEmpty)
             && at.map(ScheduleTiming.times.contains) ?? true
-            && key.utf8.count <= TextRules.maximumName && options.isValid
+            && deduplicationID.utf8.count <= TextRules.maximumName && options.isValid
     }
 
-    var hasAddedFields: Bool { !name.isEmpty || replaces || at != nil }
+    var hasAddedFields: Bool { !jobKey.isEmpty || replaces || at != nil }
 
     /// True for an encoded `send` whose message `hasAddedFields`. It does not copy the body.
     static func hasAddedFields(inCommand bytes: [UInt8]) -> Bool {
@@ -201,7 +205,7 @@ public struct NewMessage: Wire {
         do throws(DecodeError) {
             guard try reader.byte() == 0 else { return false }
             try reader.skip(try reader.count(limit: reader.remaining))
-            return try Int(from: &reader) == nameMarker
+            return try Int(from: &reader) == jobKeyMarker
         } catch {
             return false
         }
@@ -209,16 +213,16 @@ public struct NewMessage: Wire {
 
     public func write(to writer: inout ByteWriter) {
         writer.write(body)
-        if hasAddedFields { writer.write(fields: Self.nameMarker, name, replaces, at) }
+        if hasAddedFields { writer.write(fields: Self.jobKeyMarker, jobKey, replaces, at) }
         if !options.isDefault { writer.write(fields: Self.optionsMarker, options) }
-        writer.write(fields: priority, delay, attempts, limit, key)
+        writer.write(fields: priority, delay, attempts, limit, deduplicationID)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         body = try reader.read()
         priority = try reader.read()
-        if priority == Self.nameMarker {
-            name = try reader.read()
+        if priority == Self.jobKeyMarker {
+            jobKey = try reader.read()
             replaces = try reader.read()
             at = try reader.read()
             guard hasAddedFields else { throw .malformed }
@@ -232,7 +236,7 @@ public struct NewMessage: Wire {
         delay = try reader.read()
         attempts = try reader.read()
         limit = try reader.read()
-        key = try reader.read()
+        deduplicationID = try reader.read()
     }
 }
 

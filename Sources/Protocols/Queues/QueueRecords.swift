@@ -16,8 +16,8 @@ extension Consumer: Wire {
     }
 }
 
-/// The message that was sent with a deduplication key. Until `expiresAt`, another message with the same
-/// key is a duplicate.
+/// The message that was sent with a deduplication ID. Until `expiresAt`, another message with the same
+/// ID is a duplicate.
 struct DeduplicationRecord {
     let message: UInt64
     let expiresAt: ClusterTime

@@ -76,9 +76,9 @@ struct QueuedMessage: Equatable, Sendable {
         sentAt = stamp
         if new.delay > .zero { state = .delayed(until: stamp + new.delay) }
         let at = new.delay > .zero ? new.at : nil
-        if !new.options.isDefault || origin != nil || !new.name.isEmpty || at != nil {
+        if !new.options.isDefault || origin != nil || !new.jobKey.isEmpty || at != nil {
             boxedDetails = [
-                JobDetails(options: new.options, origin: origin, name: new.name, at: at)
+                JobDetails(options: new.options, origin: origin, name: new.jobKey, at: at)
             ]
         }
     }

@@ -2,11 +2,13 @@ extension Queues {
     /// The first byte of a part. Those from `extendedMessage` on need `jobsSince`.
     private enum PartKind: UInt8 {
         case lastNumber = 1
-        case message, consumer, key, extendedMessage, watcher, hold, control, schedule
+        case message, consumer, deduplication, extendedMessage, watcher, hold, control, schedule
         /// These need `ClusterFeature.jobBlocks`.
         case nextBlock, block
         /// These need `sourcesSince`. A gap belongs to the last source.
         case source, gap
+        /// This needs `ClusterFeature.sourceAllowance`.
+        case allowance
     }
 
     /// Writes one item at a time: the blocks, the items of the queues in order of their names, then
@@ -57,8 +59,8 @@ extension Queues {
                 }
             } else if let (number, consumer) = queue.consumers.next() {
                 write(.consumer, to: &writer) { $0.write(fields: number, consumer) }
-            } else if let (key, sent) = queue.keys.next() {
-                write(.key, to: &writer) { $0.write(fields: key.text, sent) }
+            } else if let (id, sent) = queue.deduplications.next() {
+                write(.deduplication, to: &writer) { $0.write(fields: id.text, sent) }
             } else if let (number, watcher) = queue.watchers.next() {
                 write(.watcher, to: &writer) { $0.write(fields: number, watcher) }
             } else if let (number, hold) = queue.holds.next() {
@@ -84,12 +86,19 @@ extension Queues {
 
     fileprivate struct SourceParts: SnapshotParts {
         private let table: SourceTable
+        private var allowance: UInt64?
         private var sources: OrderedMap<SourceKey, JobSource>.Iterator
         private var gaps = OrderedMap<UniqueID, RoomGap>().makeIterator()
 
-        init(_ table: SourceTable) { (self.table, sources) = (table, table.all.makeIterator()) }
+        init(_ table: SourceTable) {
+            (self.table, sources, allowance) = (table, table.all.makeIterator(), table.allowance)
+        }
 
         mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+            if let count = allowance.take() {
+                writer.item { $0.write(kind: PartKind.allowance.rawValue, count) }
+                return true
+            }
             if let (room, gap) = gaps.next() {
                 writer.item { $0.write(kind: PartKind.gap.rawValue, room, gap) }
                 return true
@@ -123,6 +132,7 @@ extension Queues {
             return
         case .block: return try payloads.restoreBlock(from: &reader)
         case .source: return try restoreSource(from: &reader.stream)
+        case .allowance: return sources.allowance = try reader.stream.number()
         case .gap: return try restoreGap(from: &reader.stream)
         default: break
         }
@@ -157,10 +167,10 @@ extension Queues {
             let number: UInt64 = try reader.stream.read()
             let hold: GroupHold = try reader.stream.read()
             try append(number, to: name, after: { $0.holds.last?.key }) { $0.add(hold, number) }
-        case .key:
-            let key = TextKey(try reader.stream.read())
+        case .deduplication:
+            let id = TextKey(try reader.stream.read())
             let sent: DeduplicationRecord = try reader.stream.read()
-            update(name) { $0.addKey(key, sent) }
+            update(name) { $0.addDeduplication(id, sent) }
         case .control:
             let control: QueueControl = try reader.stream.read()
             update(name) { $0.control = control }
@@ -170,7 +180,7 @@ extension Queues {
             if let last = schedules.all.last, last.key >= key { throw .malformed }
             schedules.set(key, schedule)
             update(name) { $0.scheduleCount += 1 }
-        case .lastNumber, .nextBlock, .block, .source, .gap: break
+        case .lastNumber, .nextBlock, .block, .source, .gap, .allowance: break
         }
     }
 
@@ -216,7 +226,7 @@ private struct QueueParts: Sendable {
     var messages: MessageTable.Iterator
     var finished: MessageTable.Iterator
     var consumers: OrderedMap<UInt64, Consumer>.Iterator
-    var keys: OrderedMap<TextKey, DeduplicationRecord>.Iterator
+    var deduplications: OrderedMap<TextKey, DeduplicationRecord>.Iterator
     var watchers: OrderedMap<UInt64, JobWatcher>.Iterator
     var holds: OrderedMap<UInt64, GroupHold>.Iterator
     /// Nil if it has its initial value, or is written.
@@ -226,7 +236,7 @@ private struct QueueParts: Sendable {
         messages = queue.messages.makeIterator()
         finished = queue.finished.makeIterator()
         consumers = queue.consumers.makeIterator()
-        keys = queue.keys.records.makeIterator()
+        deduplications = queue.deduplications.records.makeIterator()
         watchers = queue.watchers.makeIterator()
         holds = queue.holds.makeIterator()
         control = queue.control == QueueControl() ? nil : queue.control

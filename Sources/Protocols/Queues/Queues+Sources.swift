@@ -44,6 +44,7 @@ extension Queues {
         guard let source = sources.all[key] else { return .notFound }
         guard source.isCovered(by: moderated) else { return .notModerator }
         sources.set(key, nil)
+        if sources.all.isEmpty { sources.allowance = nil }
         change(key.first, &entry, &work) { queue, _, _ in queue.sourceCount -= 1 }
         entry.work += 2 * Work.item + source.gaps / 32
         return .sourceDeleted
@@ -61,34 +62,31 @@ extension Queues {
         return .ran(job: nil)
     }
 
-    /// True if the source is active, and its queue is not full.
+    /// True if the source is active, and neither its queue nor the cluster is full.
     public func maySend(_ source: JobSource, to queue: TextKey) -> Bool {
         let length = table.read(queue) { $0.messages.count } ?? 0
         return source.status == .active && length < source.definition.limit
+            && sources.allowance != 0
     }
 
     // MARK: Events
 
     public var followsRooms: Bool { !sources.all.isEmpty }
 
-    /// The memory and the work count toward the creator of each source, not the author of the change.
+    /// The memory and the work count toward the author of the change.
     public mutating func react(to event: RoomChange, _ entry: inout AppliedEntry) {
-        let (author, start) = (entry.caller, entry.work)
         var work = QueueWork(lastNumber: lastNumber, entry)
         for key in sources.matching(event.roomName, work: &entry.work) {
             guard var source = sources.all[key] else { continue }
-            let (bytes, workBefore) = (entry.isMetered ? byteCount : 0, entry.work)
+            let bytes = entry.isMetered ? byteCount : 0
             handle(event, by: key, &source, &entry, &work)
             sources.saveProgress(key, source)
-            // As with a request, the rate limit of the author pays for ordinary work.
-            if entry.work - start > Work.ordinary, let creator = source.creator {
-                entry.delegate(entry.work - workBefore, to: creator.caller)
-            }
             guard entry.isMetered else { continue }
-            entry.caller = source.creator?.caller
-            entry.meter(byteCount - bytes, of: Self.number, keys: [key.first])
+            entry.meter(
+                byteCount - bytes, of: Self.number, keys: [key.first],
+                sourceCreator: source.creator?.caller)
         }
-        (lastNumber, entry.caller) = (work.lastNumber, author)
+        lastNumber = work.lastNumber
     }
 
     private mutating func handle(
@@ -153,6 +151,7 @@ extension Queues {
             queue.deliver(&entry, &work)
         }
         source.jobs &+= 1
+        sources.allowance? -= 1
         entry.work += Work.operation + Work.item
     }
 }

@@ -33,7 +33,9 @@ extension Queues {
         case .unschedule(let id), .deleteSource(let id, _), .cancelNamed(let id):
             TextRules.hasValidNameLength(id)
         case .runSchedule(_, let run): run.isValid
-        case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .releaseJobs, .runSource: true
+        case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .releaseJobs, .runSource,
+            .allowSourceJobs:
+            true
         }
     }
 
@@ -54,7 +56,7 @@ extension Queues {
             return !TextRules.hasASCIIControl(id) && JSONSyntax.isObject(definition.body)
         case .putSource(let id, let definition, _, _):
             return !TextRules.hasASCIIControl(id) && !TextRules.hasASCIIControl(definition.rooms)
-        case .runSchedule, .runSource, .releaseJobs: return false
+        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs: return false
         case .acknowledge, .giveBack, .refund, .revive, .purge, .purgeDead, .fail, .cancelJob,
             .retryJob, .awaitJob, .configure, .unschedule, .cancelNamed, .deleteSource:
             return true
@@ -100,7 +102,7 @@ extension Queues {
         case .revive, .purge, .purgeDead, .configure: return true
         case .cancelNamed(let job): return holds { !$0.index.jobs(named: job).isEmpty }
         case .awaitJob, .schedule, .runSchedule, .releaseJobs, .putSource, .deleteSource,
-            .runSource:
+            .runSource, .allowSourceJobs:
             return false
         }
     }
@@ -132,7 +134,7 @@ extension Queues {
         case .configure(let change): CommandTraits(growsState: !change.isReset, since: jobsSince)
         case .schedule, .runSchedule: CommandTraits(since: jobsSince)
         case .cancelNamed, .releaseJobs, .deleteSource: CommandTraits(growsState: false)
-        case .putSource, .runSource: CommandTraits()
+        case .putSource, .runSource, .allowSourceJobs: CommandTraits()
         }
     }
 
@@ -144,7 +146,7 @@ extension Queues {
             .always
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .unschedule, .awaitJob, .configure,
             .schedule, .runSchedule, .cancelNamed, .releaseJobs, .putSource, .deleteSource,
-            .runSource:
+            .runSource, .allowSourceJobs:
             .never
         }
     }

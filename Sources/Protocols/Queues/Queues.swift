@@ -126,6 +126,10 @@ public struct Queues: Service {
                 putSource(key, definition, creator: creator, moderated: moderated, &entry, &work))
         case .deleteSource(let id, let moderated):
             return .done(deleteSource(Pair(name, TextKey(id)), moderated: moderated, &entry, &work))
+        case .allowSourceJobs(let count):
+            guard entry.version.supports(.sourceAllowance) else { throw .malformed }
+            if followsRooms { sources.allowance = count }
+            return .done(.ran(job: nil))
         case .runSource(let id, let status):
             return .done(runSource(Pair(name, TextKey(id)), status, &entry, &work))
         default:

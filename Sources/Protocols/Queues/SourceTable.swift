@@ -9,6 +9,10 @@ public struct SourceTable: Equatable, Sendable {
     }
 
     public private(set) var all = OrderedMap<SourceKey, JobSource>()
+    /// How many more jobs all sources together may send; nil until the leader has set it.
+    ///
+    /// Only the leader can judge the state's size, and a burst is in the log before its verdict.
+    public internal(set) var allowance: UInt64?
     /// Estimated memory use.
     private(set) var byteCount = 0
     /// The sources with each prefix, in ascending order.

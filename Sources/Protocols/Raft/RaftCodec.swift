@@ -15,7 +15,7 @@ package enum PeerMessageKind: UInt8 {
     case snapshotRequest = 40
     case applied, blocksUnavailable
     case repairRequest = 50
-    case repairReply
+    case repairReply, deliveries
 }
 
 extension RaftMessage: Writable {
@@ -73,7 +73,7 @@ extension RaftMessage: Writable {
         of kind: PeerMessageKind, from reader: inout ByteReader
     ) throws(DecodeError) -> RaftMessage.Body {
         switch kind {
-        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .blockRequest,
+        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .deliveries, .blockRequest,
             .repairRequest, .repairReply, .blocks,
             .snapshotRequest, .applied, .blocksUnavailable:
             throw .malformed

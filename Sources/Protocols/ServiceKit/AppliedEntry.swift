@@ -43,8 +43,6 @@ public struct AppliedEntry: Sendable {
     /// Whether a token is revoked, for a service that acts on a caller's behalf long after its
     /// request. Set only during `Service.react`, and only if anybody is revoked.
     package var isRevoked: (@Sendable (_ issuer: String, _ user: String?, WallTime?) -> Bool)?
-    /// The part of `work` that was charged to the owners of subscriptions instead of `caller`.
-    package private(set) var delegatedWork = 0
 
     package init(
         index: LogIndex, stamp: ClusterTime, epoch: UInt64, version: UInt32, members: [Member] = [],
@@ -113,10 +111,17 @@ public struct AppliedEntry: Sendable {
         roomChanges.append(change)
     }
 
-    /// Charges work that is already counted to `owner` instead of the command's caller.
-    package mutating func delegate(_ work: Int, to owner: String) {
-        delegatedWork += work
-        charges.append(Work.Charge(caller: owner, work: work))
+    /// Charges the caller for a command whose effects begin at `position`.
+    package mutating func charge(_ work: Int, effectsFrom position: Int) {
+        guard let caller else { return }
+        if charges.last?.effects.upperBound != position
+            || charges.last.map({ TextKey($0.caller) }) != TextKey(caller)
+        {
+            charges.append(Work.Charge(caller: caller, effects: position..<position))
+        }
+        let last = charges.count - 1
+        charges[last].effects = charges[last].effects.lowerBound..<effects.count
+        if work > Work.ordinary { charges[last].work += work }
     }
 
     /// If true, whatever can wait must be left to a later entry.
@@ -146,13 +151,13 @@ extension AppliedEntry {
     /// Records a change in the size of the state, if the entry is metered.
     package mutating func meter(
         _ bytes: Int, of service: UInt8, keys: @autoclosure () -> [TextKey],
-        isTransient: @autoclosure () -> Bool = false
+        isTransient: @autoclosure () -> Bool = false, sourceCreator: String? = nil
     ) {
         guard isMetered, bytes != 0 else { return }
         stateChanges.append(
             StateChange(
                 service: service, keys: keys(), bytes: bytes, isTransient: isTransient(),
-                caller: caller))
+                caller: caller ?? sourceCreator, sourceCreator: sourceCreator))
     }
 }
 
@@ -167,6 +172,8 @@ package struct StateChange: Equatable, Sendable {
     package var isTransient = false
     /// The caller of the command that made the change.
     package var caller: String?
+    /// Set for the jobs of a source.
+    package var sourceCreator: String?
 }
 
 extension StateChange {

@@ -1,21 +1,32 @@
 /// A block of the state that has a copy in a pack.
 package struct BlockReference: Equatable, Sendable {
-    /// The room whose history has the block; nil for a block of the `PayloadStore`.
-    package let room: UniqueID?
+    package enum Owner: Equatable, Sendable {
+        case history(room: UniqueID)
+        /// The `PayloadStore`.
+        case payloads
+    }
+
+    package let owner: Owner
     /// The number of its first message, or its number in the store.
     package let number: UInt64
     package let name: BlockName
 
-    package init(room: UniqueID?, number: UInt64, name: BlockName) {
-        (self.room, self.number, self.name) = (room, number, name)
+    package init(_ owner: Owner, number: UInt64, name: BlockName) {
+        (self.owner, self.number, self.name) = (owner, number, name)
     }
 }
 
 extension BlockReference: Wire {
-    package func write(to writer: inout ByteWriter) { writer.write(fields: room, number, name) }
+    package func write(to writer: inout ByteWriter) {
+        let room: UniqueID? = if case .history(let room) = owner { room } else { nil }
+        writer.write(fields: room, number, name)
+    }
 
     package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(room: try reader.read(), number: try reader.read(), name: try reader.read())
+        let room: UniqueID? = try reader.read()
+        self.init(
+            room.map(Owner.history) ?? .payloads, number: try reader.read(), name: try reader.read()
+        )
     }
 }
 

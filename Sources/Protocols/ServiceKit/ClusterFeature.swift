@@ -95,6 +95,10 @@ public struct ClusterFeature: Sendable {
     public static let blockRepair = Self(version: 19)
     /// The outbox of an unreachable cluster keeps its oldest member events. Before, it drops all.
     public static let keptMemberEvents = Self(version: 19)
+    /// The leader limits how many jobs sources may send. Before, a burst goes on until it has noticed.
+    public static let sourceAllowance = Self(version: 19)
+    /// Members report the work of delivering a caller's messages. Before, each counts only its own.
+    public static let deliveryCharges = Self(version: 19)
 }
 
 extension UInt32 {

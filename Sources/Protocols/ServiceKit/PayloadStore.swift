@@ -144,7 +144,7 @@ public struct PayloadStore: Equatable, Sendable {
 
     /// Nil unless the block has a copy in a pack.
     package func reference(to number: UInt64) -> BlockReference? {
-        blocks[number]?.stored.map { BlockReference(room: nil, number: number, name: $0) }
+        blocks[number]?.stored.map { BlockReference(.payloads, number: number, name: $0) }
     }
 
     package var storedBlocks: [BlockReference] { blocks.compactMap { reference(to: $0.key) } }
@@ -201,7 +201,7 @@ public struct PayloadStore: Equatable, Sendable {
                 block.stored = copy.name
                 set(number, block)
                 found.written.append(
-                    (BlockReference(room: nil, number: number, name: copy.name), copy))
+                    (BlockReference(.payloads, number: number, name: copy.name), copy))
                 bytes += block.length
             }
         }

@@ -38,3 +38,17 @@ public struct RoomChange: Equatable, Sendable {
         self.revision = revision
     }
 }
+
+/// The part of a `Service` that reacts to the changes of rooms. By default, it ignores them.
+public protocol RoomObserver {
+    /// Whether `react` needs all changes of rooms, and not only their deletion. Defaults to false.
+    var followsRooms: Bool { get }
+    /// Called in the entry that has changed a room. It cannot fail, and must add to `entry.work`.
+    /// A change in size that it does not meter itself counts under the keys that it reports.
+    mutating func react(to change: RoomChange, _ entry: inout AppliedEntry)
+}
+
+extension RoomObserver {
+    public var followsRooms: Bool { false }
+    public mutating func react(to change: RoomChange, _ entry: inout AppliedEntry) {}
+}

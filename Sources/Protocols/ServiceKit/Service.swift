@@ -5,7 +5,7 @@
 /// carry a key, such as the name of a lock, and both get an answer.
 ///
 /// `Services` lists all services. See "Add a service" in CONTRIBUTING.md for the other steps.
-public protocol Service: ServiceBytes {
+public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     /// A request that changes the state.
     associatedtype Command: Wire
     /// A request that only reads the state.
@@ -56,18 +56,6 @@ public protocol Service: ServiceBytes {
     /// Fills in data that the answer only refers to, so that sessions need not duplicate the state,
     /// and removes what has expired since.
     func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage
-    /// The data that a node may move to packs. Only one service can have any.
-    var payloads: PayloadStore { get set }
-    /// The blocks of `payloads` that must be in memory for `answer`.
-    func payloadBlocks(readByQuery query: ServiceMessage) -> [UInt64]
-    /// The blocks of `payloads` that must be in memory for `finalize`.
-    func payloadBlocks(readByAnswer answer: ServiceMessage) -> [UInt64]
-    /// True if the answer is still correct when `finalize` omits the payloads of a damaged block.
-    static func mayOmitPayloads(from answer: ServiceMessage) -> Bool
-    /// Nil if no item has a payload in the block.
-    func users(ofPayloadBlock block: UInt64) -> PayloadUsers?
-    /// Removes a block of `payloads` without reading it, and ends the items that need it.
-    mutating func giveUp(payloadBlock block: UInt64, _ entry: inout AppliedEntry)
 
     /// Called when a client stops waiting. Removes the ticket from the wait queue, and revokes what
     /// it was granted unless a client has been notified of the grant.
@@ -80,11 +68,6 @@ public protocol Service: ServiceBytes {
     /// Called when the session of a node or a client ends.
     mutating func endSession(
         _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry)
-    /// Whether `react` needs all changes of rooms, and not only their deletion. Defaults to false.
-    var followsRooms: Bool { get }
-    /// Called in the entry that has changed a room. It cannot fail, and must add to `entry.work`.
-    /// A change in size that it does not meter itself counts under the keys that it reports.
-    mutating func react(to change: RoomChange, _ entry: inout AppliedEntry)
     /// Why `member` cannot leave yet, if it holds data of this service that the others lack.
     func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle?
 
@@ -146,23 +129,12 @@ extension Service {
     public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         answer
     }
-    public var payloads: PayloadStore {
-        get { PayloadStore() }
-        set {}
-    }
-    public func payloadBlocks(readByQuery query: ServiceMessage) -> [UInt64] { [] }
-    public func payloadBlocks(readByAnswer answer: ServiceMessage) -> [UInt64] { [] }
-    public static func mayOmitPayloads(from answer: ServiceMessage) -> Bool { false }
-    public func users(ofPayloadBlock block: UInt64) -> PayloadUsers? { nil }
-    public mutating func giveUp(payloadBlock block: UInt64, _ entry: inout AppliedEntry) {}
     public mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout AppliedEntry) {}
     public var nextExpiry: ClusterTime? { nil }
     public mutating func expire(_ entry: inout AppliedEntry) {}
     public mutating func endSession(
         _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry
     ) {}
-    public var followsRooms: Bool { false }
-    public mutating func react(to change: RoomChange, _ entry: inout AppliedEntry) {}
     public func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle? { nil }
     public static func isValid(_ command: Command, for key: String) -> Bool { true }
     public static func isAdmissible(_ command: Command, for key: String) -> Bool { true }

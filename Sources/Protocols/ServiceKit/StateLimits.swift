@@ -38,7 +38,7 @@ public struct StateLimits: Equatable, Sendable {
     /// About how many waits, memberships or sessions one entry ends. It grants a quarter as many
     /// locks. At least 1.
     package var itemsPerSlice = 2_000
-    /// How long a queue remembers a deduplication key.
+    /// How long a queue remembers a deduplication ID.
     public var deduplicationWindow = Interval.seconds(300)
     /// How long an empty queue keeps its totals.
     public var idleQueueLife = Interval.seconds(60)

@@ -23,10 +23,24 @@ public enum Work {
     /// Copying, encoding and digesting this many bytes.
     public static func copying(_ bytes: Int) -> Int { bytes >> 10 }
 
+    // A node charges for the following, but they are not part of an entry's count.
+
+    /// Writing text as JSON.
+    public static func escaping(_ bytes: Int) -> Int { bytes >> 8 }
+    /// Filtering and sorting rooms for a list.
+    public static func examining(rooms: Int) -> Int { rooms / 2 }
+    /// Sending a message to clients. In a busy room, many messages share one write.
+    public static func delivering(_ bytes: Int, to receivers: Int) -> Int {
+        receivers * (bytes + 256) / 2_048
+    }
+
+    /// What consecutive commands of one caller have caused.
     package struct Charge: Equatable, Sendable {
         package let caller: String
-        package let work: Int
-
-        package init(caller: String, work: Int) { (self.caller, self.work) = (caller, work) }
+        package var work = 0
+        /// The positions of their effects in the entry.
+        package var effects: Range<Int>
+        /// The work of delivering their events, which the node adds.
+        package var deliveries = 0
     }
 }

@@ -42,6 +42,7 @@ package struct AccessFuzzer {
         }
         try PoolFuzzer.run(prng.split())
         try AttachmentFuzzer.run(steps: steps / 4, prng.split())
+        try WorkFuzzer.run(prng.split())
     }
 
     init(_ seeded: Prng) throws(Violation) {

@@ -53,7 +53,7 @@ extension RequestRules {
                 && (1...maxNameBytes).contains(id.utf8.count)
         case .unschedule(let id), .deleteSource(let id, _), .cancelNamed(let id):
             return (1...maxNameBytes).contains(id.utf8.count)
-        case .runSchedule, .runSource, .releaseJobs: return false
+        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs: return false
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob: return true
         }
     }
@@ -68,7 +68,8 @@ extension RequestRules {
         return message.body.count <= 1 << 20 && message.body.first == UInt8(ascii: "{")
             && !malformedJSON.contains(message.body) && (0...9).contains(message.priority)
             && (1...1_000).contains(message.attempts) && (1...100_000_000).contains(message.limit)
-            && message.key.utf8.count <= maxNameBytes && options.group.utf8.count <= maxNameBytes
+            && message.deduplicationID.utf8.count <= maxNameBytes
+            && options.group.utf8.count <= maxNameBytes
             && keepTimes.contains(options.keep)
             && jobDelays.contains(message.delay)
             && [options.timeLimit, options.backoff].allSatisfy(queueDelays.contains)

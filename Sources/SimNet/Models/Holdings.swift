@@ -7,10 +7,12 @@ package enum Holdings {
     /// The fields that do not depend on clients, or that other checkers bound.
     private static let permanent: [String] = [
         "configuration", "core.state", "core.peering", "core.validatedMembers",
-        "core.failureDetector", "core.ledger", "core.maintenance", "raft.quorum", "raft.others",
+        "core.failureDetector", "admission.ledger", "admission.sourceLedger", "core.maintenance",
+        "raft.quorum", "raft.others",
         "raft.memberships", "raft.log", "raft.snapshot", "raft.progress", "raft.repair",
         "federation.peerStatuses", "lists.foreign", "lists.reach", "bully", "zones",
-        "core.disk", "blocks.survey",
+        "core.disk", "admission.disks", "limitHits", "maxStateBytes",
+        "maxRequestBytes", "budgets.maxBytes", "blocks.survey",
         // Later charges remove the budgets that are full again.
         "budgets.fullAt", "bytesInPeriod",
         // An abandoned leave may never be applied. Their number is bounded.

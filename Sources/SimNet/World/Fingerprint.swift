@@ -136,6 +136,7 @@ extension Digest {
         case .signal(_, let index): combine(index.rawValue << 8 | 96)
         case .snapshotRequest(let index): combine(index.rawValue << 8 | 94)
         case .applied(let index): combine(index.rawValue << 8 | 95)
+        case .deliveries(_, let work): combine(Int(work))
         case .diskBudget(let budget): budget.digest(into: &self)
         case .repairRequest(let request): request.digest(into: &self)
         case .repairReply(let reply): reply.digest(into: &self)

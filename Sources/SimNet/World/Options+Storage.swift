@@ -24,6 +24,8 @@ extension Options {
         limits.workUnit = .microseconds(1 << prng.int(in: 8..<10))
         // An application reads many blocks, and must still finish once the faults have stopped.
         if load.archiveBytes + load.streamBytes + load.backlogBytes > 0 { limits.callerWork = 100 }
+        // An operator has set the limit.
+        if prng.chance(1, in: 3) { limits.lendsSpareWork = false }
     }
 
     /// Leaves off what such a program need not support, or may not have turned on.

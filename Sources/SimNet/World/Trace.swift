@@ -78,6 +78,7 @@ package enum Trace {
         case .assignID(let id): "take the name \(id)"
         case .removed: "removed"
         case .signal(let signal, _): "signal \(signal.name)"
+        case .deliveries(let caller, let work): "deliveries for \(caller): \(work)"
         case .diskBudget: "disk budget"
         case .snapshotRequest(let index): "wants a snapshot after \(index.rawValue)"
         case .applied(let index): "has applied \(index.rawValue)"

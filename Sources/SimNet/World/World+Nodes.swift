@@ -322,7 +322,8 @@ extension PeerMessage {
     var isSentOncePerLink: Bool {
         switch self {
         case .hello, .assignID, .removed: true
-        case .raft, .images, .signal, .diskBudget, .blockRequest, .repairRequest, .repairReply,
+        case .raft, .images, .signal, .diskBudget, .deliveries, .blockRequest, .repairRequest,
+            .repairReply,
             .blocks, .snapshotRequest,
             .applied, .blocksUnavailable:
             false

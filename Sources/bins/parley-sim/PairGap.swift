@@ -40,7 +40,8 @@ struct PairGap: Sendable {
         PairGap(
             reason: "only nodes create it",
             rows: [
-                "runSchedule", "runSource", "releaseJobs", "putSource+creator", "putSource+group",
+                "runSchedule", "runSource", "allowSourceJobs", "releaseJobs", "putSource+creator",
+                "putSource+group",
                 "+moderated", "+firstRun", schedule + "+creator",
             ]),
         PairGap(

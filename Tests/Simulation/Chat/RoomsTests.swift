@@ -268,16 +268,18 @@ struct RoomsTests {
             summary.details = RoomDetails()
             return summary
         }
-        #expect(driver.state.roomSummaries(limit: 10) == [room(1, 0, 1), room(2, 1, 1)])
-        #expect(driver.state.roomSummaries(limit: 1) == [room(1, 0, 1)])
-        #expect(driver.state.roomSummaries(admin: NodeID(3), limit: 10) == [])
+        func list() -> [RoomSummary] {
+            let query = ChatQuery(
+                .rooms(name: nil, Paging(limit: 10), RoomVisibility(readable: [.all])), by: nil)
+            guard case .rooms(let page, _) = driver.state.answer(query, of: "") else { return [] }
+            return page.map(RoomSummary.init)
+        }
+        #expect(list() == [room(1, 0, 1), room(2, 1, 1)])
         driver.now = .zero + .seconds(14)
         _ = driver.openNode(3)
         driver.now = .zero + .seconds(20)
         _ = driver.run(SessionID(0), 1, .expireSessions(at: wall(1)))
-        #expect(
-            driver.state.roomSummaries(admin: NodeID(3), limit: 10)
-                == [room(1, 0, 3), room(2, 0, 3)])
+        #expect(list() == [room(1, 0, 3), room(2, 0, 3)])
         #expect(driver.state.summary(of: roomID(2)) == room(2, 0, 3))
         #expect(driver.state.summary(of: roomID(9)) == nil)
     }

@@ -69,7 +69,8 @@ import Testing
     @Test("the messages of a repair survive their encoding, and truncated ones are refused")
     func codecs() throws {
         let block = DataBlock(key: 7, bytes: [1, 2, 3])
-        let reference = BlockReference(room: UniqueID(high: 1, low: 2), number: 9, name: block.name)
+        let reference = BlockReference(
+            .history(room: UniqueID(high: 1, low: 2)), number: 9, name: block.name)
         let reply = RepairReply(id: 4, copies: [block], lacks: [.init(name: block.name, end: 12)])
         let request = RepairRequest(id: 4, blocks: [reference])
         for message in [PeerMessage.repairRequest(request), .repairReply(reply)] {

@@ -192,7 +192,8 @@ struct IsolationTests {
         // The greedy caller can clean up, even with an idempotency key.
         try cluster.run(ServiceMessage(Batch([.queue("hoard", .purge)], key: "1")), as: "ann")
         try cluster.run(job("hoard", size: 100_000), as: "ann")
-        #expect(!cluster.state.isNearlyExhausted && cluster.net[2].core.ledger.isEmpty)
+        #expect(
+            !cluster.state.isNearlyExhausted && cluster.net[2].core.admission.largestHolder == nil)
     }
 
     @Test(

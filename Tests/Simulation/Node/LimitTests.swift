@@ -34,30 +34,6 @@ struct LimitTests {
         #expect(net.received(1, client).filter { $0 == refused }.count == before + 2)
     }
 
-    @Test("over a long period, exactly the configured rate is accepted")
-    func longRun() {
-        var clients = Clients()
-        let client = ConnectionID(slot: 1, generation: 0)
-        clients.open(client, .zero)
-        var accepted = 0
-        for millisecond in 0..<10_000 {
-            let now = Instant.zero + .milliseconds(Int64(millisecond))
-            if clients.tryConsume(client, rate: 50, burst: 20, now) { accepted += 1 }
-        }
-        #expect(accepted == 519, "20 at once, then one each 20 ms")
-    }
-
-    @Test("an expensive request counts as several")
-    func cost() {
-        var clients = Clients()
-        let client = ConnectionID(slot: 1, generation: 0)
-        clients.open(client, .zero)
-        let accepted = [(30, 0), (1, 1_000), (1, 1_200)].map { cost, time in
-            clients.tryConsume(client, cost, rate: 10, burst: 20, .zero + .milliseconds(time))
-        }
-        #expect(accepted == [true, false, true])
-    }
-
     @Test("a room list is truncated to a size that clients accept")
     func longList() {
         let room = RoomSummary(

@@ -43,6 +43,8 @@ struct NodeNet {
     var hasEffectsAfterHalt = false
     /// The marks of all nodes.
     private(set) var marks = MarkSet()
+    /// The limits for which any node has refused a request, in order.
+    private(set) var reachedLimits: [Limit] = []
     /// The node whose writes complete only with `finishWrites`.
     var slowDisk: UInt32?
     /// The image files of each node.
@@ -158,6 +160,7 @@ struct NodeNet {
         let slot = Int(id) - 1
         nodes[slot].step(event, at: now, into: &out)
         marks.formUnion(out.marks)
+        reachedLimits += nodes[slot].core.limitHits.map(\.limit)
         maxEffectsPerStep = max(maxEffectsPerStep, out.effects.count)
         var completions: [NodeEvent] = []
         for effect in out.effects {

@@ -184,6 +184,43 @@ struct WorkTests {
         #expect(net.error(of: .queue("jobs", renewal), ann) == nil)
     }
 
+    @Test("a sender is held back for the deliveries of another node", arguments: [0, 100])
+    func remoteDeliveries(watchers: Int) throws {
+        var net = NodeNet.closed { $0.limits.callerWork = 1 }
+        let ann = net.connectUser("ann", write: ["*"])
+        let create = RoomCommand(.create(description: "", users: nil), by: nil)
+        #expect(net.error(of: .room("hall", create), ann) == nil)
+        let room = try #require(net[2].state.rooms.room(named: "hall"))
+        for number in 0..<watchers {
+            let watcher = net.connectUser("u\(number)", at: 2, write: ["*"])
+            _ = net.send(2, watcher, .watchRoom(room: room, user: nil, DeliveryStart()), for: 5)
+        }
+        let text = String(repeating: "a", count: 4_000)
+        let post = RoomCommand(.publish(content: text, data: nil, clientMessageID: nil), by: nil)
+        for _ in 0..<3 {
+            net.start(batch(.room("\(room)", post), times: 64), ann)
+            net.run(100)
+        }
+        #expect(net[1].state.lastSequence(in: room) == (watchers == 0 ? 192 : 128))
+    }
+
+    @Test("a small inbox costs the same among many rooms")
+    func smallInbox() {
+        var net = NodeNet.closed(1) { $0.limits.callerWork = 1 }
+        for number in 0..<2_000 {
+            let users = number < 3 ? ["ann"] : []
+            let create = RoomCommand(.create(description: "", users: users), by: nil)
+            net.start(.room("r\(number)", create), net.connectUser("u\(number)", write: ["*"]))
+            net.run(1, by: 1)
+        }
+        #expect(net[1].state.rooms.table.count == 2_000)
+        let ann = net.connectUser("ann", read: ["lock:a"])
+        let inbox = ChatQuery(.inbox(prefix: "", Paging(limit: 50)), by: nil)
+        for _ in 0..<200 { net.start(ServiceMessage(Chat.self, "", query: inbox), ann) }
+        net.run(100)
+        #expect(net.errors(ann) == Array(repeating: nil, count: 200))
+    }
+
     @Test("a request during an outage does not use up the budget for the time after it")
     func outage() {
         var net = NodeNet.closed { $0.limits.callerWork = 20 }

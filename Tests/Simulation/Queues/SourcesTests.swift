@@ -194,7 +194,7 @@ struct SourcesTests {
         #expect(net.queues.kinds == ["gap"])
     }
 
-    @Test("the jobs count toward the source's creator, and not toward the author of a message")
+    @Test("the jobs count toward the author of a message, and also name the source's creator")
     func charges() {
         var log = ServiceLog<Queues>()
         let creator = ScheduleCreator(issuer: "web", user: "bob", issued: nil)
@@ -210,10 +210,11 @@ struct SourcesTests {
             revision: 0)
         log.service.react(to: change, &entry)
         #expect(
-            entry.stateChanges.allSatisfy { $0.caller == "web/bob" } && entry.caller == "web/ann")
+            entry.stateChanges.allSatisfy {
+                $0.caller == "web/ann" && $0.sourceCreator == "web/bob"
+            })
         #expect(entry.stateChanges.reduce(before) { $0 + $1.bytes } == log.service.byteCount)
-        #expect(entry.work - entry.delegatedWork <= Work.ordinary)
-        #expect(entry.charges.map(\.caller) == ["web/bob", "web/bob"])
+        #expect(entry.work > Work.ordinary && entry.charges.isEmpty)
     }
 
     @Test("defining, replacing and deleting need a moderator's permission for the whole prefix")

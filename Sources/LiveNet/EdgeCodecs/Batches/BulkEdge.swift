@@ -46,7 +46,7 @@ public enum BulkEdge: ServiceEdge {
         let operations = list.operations.map { members in
             Result { () throws(HTTPProblem) in
                 guard bulk.context.counts.schedules < Bulk.maximumCount else {
-                    throw HTTPProblem(.overloaded)
+                    throw HTTPProblem(limit: .bulkSize)
                 }
                 let operation = try NestedRequest(members, in: list.text, bulk.context.reader)
                     .routed(within: bulk)
@@ -133,7 +133,7 @@ public enum BulkEdge: ServiceEdge {
             // A list may be much longer as JSON than in the node's answer.
             case (.success, .message(let answer))
             where answer.isQuery && body.count > Bulk.maxAnswerBytes:
-                response = HTTPProblem(.overloaded).response
+                response = HTTPProblem(limit: .bulkSize).response
             case (.success(let request), .message(let answer)):
                 context.request = request.message
                 if !causes.isEmpty { context.causes[0] = causes[position] }

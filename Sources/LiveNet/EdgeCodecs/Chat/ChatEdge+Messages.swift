@@ -11,7 +11,7 @@ extension ChatEdge {
         switch result {
         case .failed(let failure):
             let error = RequestError(failure)
-            let cause = context.causes[0] ?? explanation(of: error, for: context.request)
+            let cause = context.causes[0]?.text ?? explanation(of: error, for: context.request)
             return HTTPProblem(inRoom: error).explained(by: cause).response {
                 if case .nameTaken(let other?) = failure { $0.field("room_id", other) }
             }

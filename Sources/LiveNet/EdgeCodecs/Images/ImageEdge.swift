@@ -74,9 +74,7 @@ public enum ImageEdge: ServiceEdge {
             if let left = view.left { response.fields.append("Upload-Expires", date(in: left)) }
             return response
         case .overQuota?:
-            return HTTPProblem(.stateFull).explained(
-                by: "The space for images is used up; parley doctor shows what limits it."
-            ).response
+            return HTTPProblem(limit: .imageQuota).response
         case .roomNotFound?: return HTTPProblem(.roomNotFound).response
         case .roomClosed?:
             return HTTPProblem(.invalidState).explained(by: "The room is closed.").response

@@ -49,7 +49,7 @@ extension QueueEdge {
             let body = JSONWriter.object { $0.fields(of: definition) }
             return HTTPRequest(.put, "queue", name, "sources", id, body: body)
         case .deleteSource(let id, _): return HTTPRequest(.delete, "queue", name, "sources", id)
-        case .runSchedule, .runSource, .releaseJobs: return nil
+        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs: return nil
         }
     }
 
@@ -59,11 +59,11 @@ extension QueueEdge {
             query: [
                 "delay": new.at == nil ? secondsText(new.delay) : nil,
                 "at": new.at.map { CivilTime($0).text }, "priority": "\(new.priority)",
-                "dedup": new.key.unlessEmpty, "attempts": "\(new.attempts)",
+                "dedup": new.deduplicationID.unlessEmpty, "attempts": "\(new.attempts)",
                 "limit": "\(new.limit)", "keep": new.options.keep.unlessZero.map(secondsText),
                 "time_limit": new.options.timeLimit.unlessZero.map(secondsText),
                 "backoff": new.options.backoff.unlessZero.map(secondsText),
-                "group": new.options.group.unlessEmpty, "key": new.name.unlessEmpty,
+                "group": new.options.group.unlessEmpty, "key": new.jobKey.unlessEmpty,
                 "replace": new.replaces ? "true" : nil,
             ], body: new.body)
     }

@@ -112,8 +112,8 @@ extension QueueEdge {
         message.attempts = request[QueueFields.attempts]
         message.limit = request[QueueFields.limit]
         message.options = JobOptions(request)
-        if let key = request[dedup] { message.key = key }
-        (message.name, message.replaces) = (request[QueueFields.key] ?? "", request[replaces])
+        if let key = request[dedup] { message.deduplicationID = key }
+        (message.jobKey, message.replaces) = (request[QueueFields.key] ?? "", request[replaces])
         return message
     }
 

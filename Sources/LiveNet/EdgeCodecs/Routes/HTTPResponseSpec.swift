@@ -46,6 +46,9 @@ public struct HTTPResponseSpec: Sendable {
             "status": .integer("The status of the response."),
             "detail": .string("What is wrong with this request, and what to do."),
             "error_code": .string("The error code, as over WebSocket.").optional,
+            "limit": .string(
+                "The name of the limit that refused the request, such as `caller_rate`."
+            ).optional,
             "operation": .integer("The index, from 0, of the operation that failed a batch.")
                 .optional,
             "answer": .any("The error of that operation.").optional,

@@ -31,8 +31,9 @@ extension NodeSettings {
             try source.number(
                 "CALLER_RATE_LIMIT", of: "requests a second", in: 0...10_000_000)
             ?? limits.callerRate
-        limits.callerWork =
-            try source.number("CALLER_WORK_LIMIT", of: "percent", in: 0...100) ?? limits.callerWork
+        if let percent = try source.number("CALLER_WORK_LIMIT", of: "percent", in: 0...100) {
+            (limits.callerWork, limits.lendsSpareWork) = (percent, false)
+        }
         limits.callerConnections =
             try source.number("CALLER_CONNECTIONS", of: "connections", in: 0...10_000_000) ?? 0
         limits.roomLimit =

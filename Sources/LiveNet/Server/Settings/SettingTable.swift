@@ -121,7 +121,8 @@ extension Setting {
             "the rate limit per authenticated caller; 0: unlimited (ten times RATE_LIMIT)"),
         .init(
             "caller_work_limit", "percent",
-            "one caller's share of the node's time for expensive requests; 0: unlimited (20)"),
+            "one caller's share of the node's time for expensive requests; 0: unlimited (20, plus spare time)"
+        ),
         .init(
             "caller_connections", "number",
             "maximum connections per authenticated caller; 0: unlimited (0)"),

@@ -30,7 +30,9 @@ extension Federation {
         guard node.state.clusters.table[host]?.isAway == false else { return refuse(.unavailable) }
         // Messages are sent one at a time, so limit each client's share of the common queue.
         let waiting = forwards.count { $0.connection == connection }
-        guard waiting < Federation.maxForwards else { return refuse(.overloaded) }
+        guard waiting < Federation.maxForwards else {
+            return refuse(node.reject(.limit(.connectionRequests), connection))
+        }
         forwards.append(
             Forward(
                 connection: connection, room: room, user: user, content: content,

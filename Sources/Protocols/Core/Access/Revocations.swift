@@ -22,7 +22,7 @@ public struct Revocations: TableService {
     /// An operator must be able to revoke the caller who has filled the state. `limit` bounds the growth.
     public static func traits(of command: RevocationCommand) -> CommandTraits {
         guard case .revokeIssued = command else { return CommandTraits(growsState: false) }
-        return CommandTraits(growsState: false, since: issuedBeforeSince)
+        return CommandTraits(growsState: false, since: ClusterFeature.revocationByTime.version)
     }
 
     public func isRevoked(_ access: Access) -> Bool {

@@ -80,10 +80,16 @@ extension NodeCore {
             var rest = message.bulk
         else { return false }
         // Waiting for the caller's budget would hold back the later commands of the node's session.
-        let mustEnd = requests.commands[number]?.caller.map { availableWork(of: $0) < 0 } ?? false
+        let pending = requests.commands[number]
+        let mustEnd =
+            pending?.caller.map { admission.budgets.availableWork(of: $0, now) < 0 } ?? false
         for index in rest.items.indices where rest.items[index].error == nil {
             // The operations that are done are skipped, so the log need not carry them again.
             if mustEnd || index < results.count { rest.items[index] = .refused(.rateLimited) }
+            if mustEnd, index >= results.count, let client = pending?.client, clients.isOpen(client)
+            {
+                _ = reject(.limit(.callerWork), client, at: index)
+            }
         }
         propose(number, as: .service(ServiceMessage(rest)))
         return true

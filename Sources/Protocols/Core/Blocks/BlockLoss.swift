@@ -50,7 +50,9 @@ extension ReplicatedState {
     /// if the state does not use the copy.
     package func loss(of reference: BlockReference, extendedTo end: UInt64 = 0) -> BlockLoss? {
         guard services.storedBlock(at: reference) == reference else { return nil }
-        guard let room = reference.room else { return .payloads(block: reference.number) }
+        guard case .history(let room) = reference.owner else {
+            return .payloads(block: reference.number)
+        }
         return rooms.sequences(in: reference).map {
             .messages(room: room, $0.lowerBound..<max($0.upperBound, end))
         }

@@ -201,18 +201,15 @@ extension NodeCore {
         let pinned = blocks.loads.pinned.union(blocks.preloads.pinned)
         for reference in references
         where !pinned.contains(reference.name) && !isDamaged(reference.name) {
-            // While the disk is the tighter limit, callers stay charged for what has moved there.
-            let isCredited =
-                isFirst && !ledger.isEmpty && stateLimit == configuration.limits.stateBytes
             let before = state.byteCount
             state.services.evict(reference)
             mark(.blockEvicted)
-            if reference.room == nil { mark(.payloadsEvicted) }
-            guard isCredited, case let freed = before - state.byteCount, freed > 0 else { continue }
-            let owner = reference.room == nil ? state.services.payloadService : nil
+            if reference.owner == .payloads { mark(.payloadsEvicted) }
+            guard isFirst, case let freed = before - state.byteCount, freed > 0 else { continue }
+            let owner = reference.owner == .payloads ? state.services.payloadService : nil
             let change = StateChange(
                 freeing: freed, of: owner ?? Chat.number, key: owner == nil ? TextKey("") : nil)
-            ledger.record(change, by: nil)
+            admission.creditEviction(change)
         }
     }
 }

@@ -95,9 +95,7 @@ extension NodeCore {
                 neededBlocks(of: read), for: .read(number),
                 caller: read.caller ?? read.late?.command.caller)
         else { return false }
-        // Finding the blocks of an inbox takes as long as answering it.
-        if let query = read.query, query.chatQuery?.scansRooms == true {
-            let work = state.services.work(of: query, answerBytes: 0)
+        if let work = read.query?.chatQuery.map(state.services.chat.work), work > Work.ordinary {
             workSinceTick.requests += work
             if let caller = read.caller { charge(work, to: caller) }
         }
@@ -111,7 +109,7 @@ extension NodeCore {
             answerBlocks(late).contains(where: state.services.isEvicted)
         else { return false }
         let read = PendingRead(
-            client: late.command.client, caller: late.command.caller, late: late,
+            purpose: .deliver(late), caller: late.command.caller,
             deadline: now + configuration.limits.requestTimeout)
         requests.confirm(requests.add(read), at: state.applied.index)
         mark(.answerAwaitedBlocks)

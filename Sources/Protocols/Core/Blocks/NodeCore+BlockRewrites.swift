@@ -111,10 +111,10 @@ extension NodeCore {
         }
         // Transfers have their own flow control.
         if case .images = request { return false }
+        let caller = caller(of: connection)
         let held = caller.map { blocks.rewrites.loads[$0].pendingBytes } ?? 0
         guard held < configuration.limits.pendingBytes - blocks.rewrites.bytes else {
-            mark(.overloadRefused)
-            emit(.reply(connection, request.failure(.overloaded)))
+            refuse(request, .limit(.rewrites), to: connection)
             return true
         }
         mark(.rewriteDelayed)

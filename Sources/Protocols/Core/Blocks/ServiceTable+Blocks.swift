@@ -13,12 +13,14 @@ extension ServiceTable {
 
     /// False also for a block that has changed or is gone.
     package func isEvicted(_ block: BlockReference) -> Bool {
-        block.room == nil ? payloads.isEvicted(block) : chat.rooms.isEvicted(block)
+        block.owner == .payloads ? payloads.isEvicted(block) : chat.rooms.isEvicted(block)
     }
 
     /// The copy that the state now has in the same place.
     func storedBlock(at other: BlockReference) -> BlockReference? {
-        guard let room = other.room else { return payloads.reference(to: other.number) }
+        guard case .history(let room) = other.owner else {
+            return payloads.reference(to: other.number)
+        }
         return chat.rooms.blocks(of: room, holding: [other.number]).first {
             $0.number == other.number
         }
@@ -26,17 +28,21 @@ extension ServiceTable {
 
     /// Makes any member's copy of a block from memory; nil if the block is evicted or has changed.
     func copy(of block: BlockReference) -> DataBlock? {
-        block.room == nil ? payloads.copy(named: block.name) : chat.rooms.copy(of: block)
+        block.owner == .payloads ? payloads.copy(named: block.name) : chat.rooms.copy(of: block)
     }
 
     package mutating func load(_ block: DataBlock, into reference: BlockReference) {
-        guard reference.room == nil else { return chat.rooms.load(block, into: reference) }
+        guard reference.owner == .payloads else { return chat.rooms.load(block, into: reference) }
         changePayloads { $0.load(block) }
     }
 
     /// The copy must be durable.
     package mutating func evict(_ block: BlockReference) {
-        if block.room == nil { changePayloads { $0.evict(block) } } else { chat.rooms.evict(block) }
+        if block.owner == .payloads {
+            changePayloads { $0.evict(block) }
+        } else {
+            chat.rooms.evict(block)
+        }
     }
 
     /// Makes the state independent of packs. Returns false if `read` lacks a block.

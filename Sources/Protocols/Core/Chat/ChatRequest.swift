@@ -220,24 +220,42 @@ extension ChatRequest {
         case .createRoom(let name, let creator, let description):
             (name, RoomCommand(.create(description: description, users: nil), by: creator))
         case .deleteRoom(let room, let user): (room.description, RoomCommand(.deleteRoom, by: user))
-        case .sendMessage(let room, let user, _, _),
-            .sendMessageWithData(let room, let user, _, _, _),
-            .sendAndMarkRead(let room, let user, _, _, _):
-            publication.map { (room.description, RoomCommand($0, by: user)) }
+        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            send.map { ($0.room.description, RoomCommand($0.action, by: $0.user)) }
         default: roomCommand
         }
     }
 
-    /// The action of a member's message. It is cheaper than `change`, which formats the room's ID.
-    package var publication: RoomCommand.Action? {
+    /// The three cases that send a member's message, as one value; nil for all others.
+    package var send: MemberMessage? {
         switch self {
-        case .sendMessage(_, _, let content, let id):
-            .publish(content: content, data: nil, clientMessageID: id)
-        case .sendMessageWithData(_, _, let content, let id, let data):
-            .publish(content: content, data: data, clientMessageID: id)
-        case .sendAndMarkRead(_, _, let content, let id, let data):
-            .publish(content: content, data: data, clientMessageID: id)
+        case .sendMessage(let room, let user, let content, let id):
+            MemberMessage(room: room, user: user, content: content, clientMessageID: id)
+        case .sendMessageWithData(let room, let user, let content, let id, let data):
+            MemberMessage(room: room, user: user, content: content, clientMessageID: id, data: data)
+        case .sendAndMarkRead(let room, let user, let content, let id, let data):
+            MemberMessage(
+                room: room, user: user, content: content, clientMessageID: id, data: data,
+                marksRead: true)
         default: nil
         }
+    }
+}
+
+/// A message that a user sends to a room which its connection has joined.
+package struct MemberMessage {
+    package let room: UniqueID
+    package let user: String
+    package let content: String
+    package let clientMessageID: String?
+    package var data: [UInt8]?
+    package var marksRead = false
+
+    package var action: RoomCommand.Action {
+        .publish(content: content, data: data, clientMessageID: clientMessageID)
+    }
+
+    package var feature: ClusterFeature {
+        marksRead ? .readEvents : data == nil ? .chat : .roomCommands
     }
 }

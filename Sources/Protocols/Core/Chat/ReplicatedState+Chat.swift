@@ -20,10 +20,18 @@ extension ReplicatedState {
 
     /// Answers a client's query, whose requester has been resolved.
     public func answer(_ query: ChatQuery, of key: String) -> RoomAnswer {
+        var work = 0
+        return answer(query, of: key, work: &work)
+    }
+
+    func answer(_ query: ChatQuery, of key: String, work: inout Int) -> RoomAnswer {
         let fallbackAdmin = self.fallbackAdmin
-        return services.chat.answer(query, of: key) { admin in
+        var examined = 0
+        let answer = services.chat.answer(query, of: key, examined: &examined) { admin in
             sessions.session(of: admin) == nil ? fallbackAdmin ?? admin : admin
         }
+        work += Work.operation + Work.examining(rooms: examined) + answer.itemWork
+        return answer
     }
 
     // MARK: - Rooms
@@ -41,18 +49,6 @@ extension ReplicatedState {
 
     /// The rooms hosted here, in order of creation.
     public var hostedRooms: [UniqueID] { rooms.positions.map(\.key.second) }
-
-    /// The oldest rooms hosted here, at most `limit`: those that `admin` administers, or all.
-    public func roomSummaries(admin: NodeID? = nil, limit: Int) -> [RoomSummary] {
-        var found: [RoomSummary] = []
-        let fallbackAdmin = self.fallbackAdmin
-        for id in hostedRooms {
-            guard found.count < limit, let room = rooms.table[id] else { break }
-            let summary = summary(room, fallbackAdmin: fallbackAdmin)
-            if admin == nil || summary.admin == admin.map({ .node($0) }) { found.append(summary) }
-        }
-        return found
-    }
 
     /// The node that administers the rooms of absent nodes: the lowest ID with a session.
     package var fallbackAdmin: NodeID? {

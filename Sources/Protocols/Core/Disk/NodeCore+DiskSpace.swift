@@ -20,7 +20,6 @@ package struct DiskSpace: Equatable, Sendable {
     fileprivate var crampedAt: Instant?
     /// The latest budget of each member, including this node.
     fileprivate var reports = SortedMap<NodeID, Report>()
-    fileprivate var limits = DiskLimits()
     /// The size of the entries and of the leader's snapshots that were written since the last
     /// compaction for space; at first, unknown.
     var writtenBytes = DiskUsage.maxBytes
@@ -42,19 +41,6 @@ package struct DiskSpace: Equatable, Sendable {
     fileprivate static let crampedLimit = Interval.seconds(5)
     /// A transfer that fails blocks writes for an election timeout.
     fileprivate static let handoverInterval = Interval.seconds(5)
-}
-
-/// What the tightest of the members' disks allows, in bytes.
-private struct DiskLimits: Equatable, Sendable {
-    var state = Int.max
-    /// For the images and the state's footprint together; nil if images are on other disks.
-    var images: Int?
-    /// For commands in flight.
-    var log = Int.max
-    /// For commands in flight that grow the state.
-    var logForGrowth = Int.max
-    /// The members whose disks are not overrun could go on alone.
-    var hasHealthyMajority = true
 }
 
 extension NodeCore {
@@ -125,7 +111,7 @@ extension NodeCore {
     /// The others admit writes regardless of this disk. A leader would stall them once its ballast
     /// is used up, and be left with uncommitted entries that keep it from compacting its log.
     private mutating func yieldLeadershipIfFull() {
-        guard disk.isFull, disk.limits.hasHealthyMajority, raft.role == .leader,
+        guard disk.isFull, admission.disks.hasHealthyMajority, raft.role == .leader,
             disk.handover.map({ now - $0.at >= DiskSpace.handoverInterval }) ?? true
         else { return }
         // Any other member could be full too, and hand the leadership back.
@@ -153,7 +139,7 @@ extension NodeCore {
 
     /// Call it when a budget or the total length of the images has changed.
     package mutating func updateDiskLimits() {
-        guard disk.usage != nil else { return }
+        guard let usage = disk.usage else { return }
         for (member, report) in disk.reports where now - report.at > DiskSpace.budgetLife {
             disk.reports[member] = nil
         }
@@ -167,6 +153,7 @@ extension NodeCore {
                 && !(disk.reports[$0]?.budget.isOverrun ?? presumesOverrun)
         }
         var limits = DiskLimits(hasHealthyMajority: healthy > voters.count / 2)
+        limits.allowance = max(usage.logBallast / 256, 2 * Self.commandOverhead)
         for (member, report) in disk.reports where voters.contains(member) {
             let budget = report.budget.without(blockBytes: blockBytes)
             // Like any other failure of a minority, this must not stop the cluster.
@@ -182,7 +169,7 @@ extension NodeCore {
             limits.log = min(limits.log, budget.logRoom / 2)
             limits.logForGrowth = min(limits.logForGrowth, (budget.logRoom - budget.margin / 2) / 2)
         }
-        disk.limits = limits
+        admission.disks = limits
     }
 
     private var stateBytes: Int { state.byteCount + state.services.snapshotExcess }
@@ -207,40 +194,17 @@ extension NodeCore {
         return PoolUsage(
             "disk", used: budget.margin + images + blockBytes + footprint,
             limit: max(budget.bytes, 1),
-            caller: images > footprint ? state.images.lengthByOwner.largest : ledger.largestHolder)
+            caller: images > footprint
+                ? state.images.lengthByOwner.largest : admission.largestHolder)
     }
 
     // MARK: Admission
 
-    /// `NodeLimits.stateBytes`, or less if a member's disk cannot hold that.
-    @inline(__always)
-    public var stateLimit: Int { min(configuration.limits.stateBytes, disk.limits.state) }
-
     /// `NodeLimits.imageQuota`, or less if a member's disk cannot hold that; 0 means no limit.
     package var imageQuota: UInt64 {
         let configured = configuration.limits.imageQuota
-        guard let room = disk.limits.images else { return configured }
+        guard let room = admission.disks.images else { return configured }
         return min(UInt64(max(room - footprint, 1)), configured == 0 ? .max : configured)
-    }
-
-    /// Why a request must not be proposed, given that each member may admit as much at this moment.
-    /// This slows clients down to the pace of compaction, even if they only overwrite data.
-    package mutating func diskRefusal(_ info: RequestInfo) -> RequestError? {
-        guard let usage = disk.usage else { return nil }
-        let members = state.members.count
-        var room = disk.limits.log
-        if info.growth == .full {
-            let left = disk.limits.state - state.byteCount
-            guard (info.precedingSize + info.size) * members <= left else { return .stateFull }
-            room = min(disk.limits.logForGrowth, left)
-        }
-        guard (requests.bytes + info.precedingSize) * members + info.size > room,
-            info.growth != .none || info.messages.contains(where: { !$0.isQuery })
-        else { return nil }
-        // Deletions and modest callers must get through.
-        let pending = caller.map { requests.loads[$0].pendingBytes } ?? requests.bytes
-        let allowance = max(usage.logBallast / 256, 2 * Self.commandOverhead)
-        return pending + info.precedingSize + info.size > allowance ? .overloaded : nil
     }
 
     /// How much of their stored blocks this node's commands in flight may change: within the `window`,
@@ -248,8 +212,8 @@ extension NodeCore {
     var rewriteRoom: (window: Int, total: Int) {
         let unmeasured = max(disk.blockBytes - blockBytes, 0)
         return (
-            (disk.limits.logForGrowth - unmeasured) / 2 / max(state.members.count, 1),
-            2 * min(disk.limits.log, DiskUsage.maxBytes) - unmeasured
+            (admission.disks.logForGrowth - unmeasured) / 2 / max(state.members.count, 1),
+            2 * min(admission.disks.log, DiskUsage.maxBytes) - unmeasured
         )
     }
 

@@ -152,6 +152,8 @@ public struct NodeLimits: Equatable, Sendable {
     public var callerRate = 0
     /// The percentage of a node's time that the `Work` of one caller may take; 0 means unlimited.
     public var callerWork = 0
+    /// A caller may exceed `callerWork` while nobody else needs that time.
+    package var lendsSpareWork = false
     /// The time that one unit of `Work` stands for.
     package var workUnit = Interval.microseconds(1)
     /// The maximum number of connections of one caller; 0 means unlimited.

@@ -253,6 +253,8 @@ public enum PeerMessage: Equatable, Sendable {
     case applied(LogIndex)
     /// How much the sender's disk can hold. Sent from cluster version 14 on.
     indirect case diskBudget(DiskBudget)
+    /// The `Work` that the sender has had with delivering a caller's messages to its clients.
+    indirect case deliveries(caller: String, work: UInt32)
     /// Asks for blocks. The receiver sends the first ones that its packs have, if any. Sent from
     /// cluster version 15 on.
     case blockRequest([BlockName])

@@ -21,6 +21,8 @@ extension PeerMessage {
         case .signal(let signal, let index): writer.write(kind: Kind.signal.rawValue, signal, index)
         case .snapshotRequest(let index): writer.write(kind: Kind.snapshotRequest.rawValue, index)
         case .applied(let index): writer.write(kind: Kind.applied.rawValue, index)
+        case .deliveries(let caller, let work):
+            writer.write(kind: Kind.deliveries.rawValue, caller, work)
         case .diskBudget(let budget): writer.write(kind: Kind.diskBudget.rawValue, budget)
         case .blocksUnavailable(let names):
             writer.write(kind: Kind.blocksUnavailable.rawValue, names)
@@ -45,6 +47,7 @@ extension PeerMessage {
         case .signal: self = .signal(try reader.read(), after: try reader.read())
         case .snapshotRequest: self = .snapshotRequest(after: try reader.read())
         case .applied: self = .applied(try reader.read())
+        case .deliveries: self = try reader.read(Self.deliveries)
         case .diskBudget: self = .diskBudget(try reader.read())
         case .blocksUnavailable: self = .blocksUnavailable(try reader.read())
         case .blockRequest: self = .blockRequest(try reader.read())

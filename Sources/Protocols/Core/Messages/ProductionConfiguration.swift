@@ -11,7 +11,7 @@ extension NodeLimits {
         // request to /health takes about ten events.
         limits.applyBatch = 96
         limits.commandsPerEntry = 64
-        limits.callerWork = 20
+        (limits.callerWork, limits.lendsSpareWork) = (20, true)
         (limits.roomLimit, limits.memberLimit) = (10_000, 10_000)
         return limits
     }

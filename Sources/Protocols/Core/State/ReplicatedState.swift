@@ -8,10 +8,10 @@ public struct ApplyReport: Equatable, Sendable {
     /// The service keys that the entry may have changed.
     public var changed: [ServiceKey] = []
     /// The changes in size; set only for a metered entry.
-    var stateChanges: [StateChange] = []
+    package var stateChanges: [StateChange] = []
     /// See the properties of `AppliedEntry`.
     package var work = 0
-    var charges: [Work.Charge] = []
+    package var charges: [Work.Charge] = []
     var unfinished: [Ticket] = []
 
     public init() {}
@@ -246,14 +246,11 @@ public struct ReplicatedState: Equatable, Sendable {
         _ header: RequestNumbering, _ operation: Operation?, _ entry: inout AppliedEntry
     ) {
         let (sessionBytes, position) = (sessions.byteCount, entry.effects.count)
-        let workBefore = entry.work - entry.delegatedWork
+        let workBefore = entry.work
         // The outcome precedes the events that the command causes, so reserve its position.
         entry.effects.append(.outcome(session: header.session, sequence: header.sequence, .done))
         let outcome = executeOnce(header, operation, &entry)
-        let work = entry.work - entry.delegatedWork - workBefore
-        if work > Work.ordinary, let caller = entry.caller {
-            entry.charges.append(Work.Charge(caller: caller, work: work))
-        }
+        entry.charge(entry.work - workBefore, effectsFrom: position)
         if entry.isMetered { meterSession(header.session, outcome, since: sessionBytes, &entry) }
         entry.effects[position] = .outcome(
             session: header.session, sequence: header.sequence, outcome)

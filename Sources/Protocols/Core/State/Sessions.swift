@@ -27,7 +27,7 @@ public struct NodeRecord: Equatable, Sendable {
 }
 
 /// What to do with a numbered request.
-public enum Admission: Equatable, Sendable {
+public enum SessionVerdict: Equatable, Sendable {
     /// It is new: execute it, then `record` the outcome.
     case execute
     /// It was executed before, with this outcome.
@@ -117,10 +117,10 @@ public struct Sessions: Equatable, Sendable {
     /// Sequence number 0 is reserved for `isRepeatable` operations, which are not recorded.
     mutating func admit(
         _ header: RequestNumbering, isRepeatable: Bool, at stamp: ClusterTime
-    ) -> Admission {
+    ) -> SessionVerdict {
         var freed = 0
         var isNode = false
-        let admission = table.update(header.session) { session -> Admission in
+        let verdict = table.update(header.session) { session -> SessionVerdict in
             session.lastActive = stamp
             isNode = session.node != nil
             if header.acknowledgedBelow > session.acknowledgedBelow {
@@ -134,10 +134,10 @@ public struct Sessions: Equatable, Sendable {
             guard let outcome = session.outcomes[header.sequence] else { return .execute }
             return .duplicate(outcome)
         }
-        guard let admission else { return .refused(.sessionExpired) }
+        guard let verdict else { return .refused(.sessionExpired) }
         tableBytes -= freed
         if !isNode { idleClients.schedule(header.session, at: stamp) }
-        return admission
+        return verdict
     }
 
     /// Remembers the outcome of an executed request.

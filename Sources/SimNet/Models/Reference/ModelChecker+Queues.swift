@@ -129,7 +129,8 @@ extension QueueCommand {
             .deleteSource:
             true
         case .configure(let change): !RequestRules.storesSettings(change)
-        case .send, .awaitJob, .schedule, .runSchedule, .putSource, .runSource: false
+        case .send, .awaitJob, .schedule, .runSchedule, .putSource, .runSource, .allowSourceJobs:
+            false
         }
     }
 }

@@ -96,6 +96,7 @@ struct QueueModel: Sendable {
 
     private(set) var queues = SortedMap<TextKey, Queue>()
     private var lastNumber: UInt64 = 0
+    private var sourceAllowance: UInt64?
 
     mutating func apply(
         _ command: QueueCommand, to name: String, by commandID: CommandID, _ entry: inout ModelEntry
@@ -152,11 +153,13 @@ struct QueueModel: Sendable {
     ) -> Result {
         var step = QueueStep(
             queue: queues.exchange(name, with: Queue()) ?? Queue(), entry: entry,
-            lastNumber: lastNumber, budget: entry.queueDeliveryBudget)
+            lastNumber: lastNumber, sourceAllowance: sourceAllowance,
+            budget: entry.queueDeliveryBudget)
         let result = body(&step)
         if step.movesTimers { step.setTimers() }
         (entry, lastNumber) = (step.entry, step.lastNumber)
         queues[name] = step.queue.isIdle && step.queue.totals == QueueTotals() ? nil : step.queue
+        sourceAllowance = step.sourceAllowance.flatMap { hasSources ? $0 : nil }
         return result
     }
 }

@@ -3,6 +3,7 @@ struct QueueStep {
     var queue: QueueModel.Queue
     var entry: ModelEntry
     var lastNumber: UInt64
+    var sourceAllowance: UInt64?
     /// How many more messages waiting consumers may get.
     var budget: Int
     /// False if the entry touched only a schedule, and not its queue.
@@ -34,6 +35,9 @@ struct QueueStep {
         case .putSource(let id, let definition, let creator, _):
             return .done(.source(putSource(id, definition, creator)))
         case .deleteSource(let id, let moderated): return deleteSource(TextKey(id), moderated)
+        case .allowSourceJobs(let count):
+            (sourceAllowance, movesTimers) = (count, false)
+            return .done(.ran(job: nil))
         case .runSource(let id, let status): return runSource(TextKey(id), status)
         case .cancelNamed(let name):
             let jobs = queue.jobs(named: name)
@@ -80,10 +84,10 @@ struct QueueStep {
     }
 
     mutating func send(_ new: NewMessage, origin: JobOrigin?) -> ExpectedOutcome<QueueAnswer> {
-        if let known = queue.keys.first(where: { $0.text == new.key }) {
+        if let known = queue.keys.first(where: { $0.text == new.deduplicationID }) {
             return .done(.sent(known.message, isRepeated: true))
         }
-        let namesakes = queue.jobs(named: new.name)
+        let namesakes = queue.jobs(named: new.jobKey)
         if let last = namesakes.last, !new.replaces {
             return .done(.sent(last.view.id, isRepeated: true))
         }
@@ -98,14 +102,15 @@ struct QueueStep {
         let id = nextNumber()
         var view = JobView(id: id, state: new.delay > .zero ? .delayed : .ready, sentAt: stamp)
         (view.body, view.attempts, view.priority) = (new.body, new.attempts, new.priority)
-        (view.group, view.origin, view.name) = (options.group, origin, new.name)
+        (view.group, view.origin, view.name) = (options.group, origin, new.jobKey)
         if new.delay > .zero { (view.dueAt, view.at) = (stamp + new.delay, new.at) }
         var job = QueueModel.Job(view: view, options: options, readySince: stamp, order: id)
         job.turn = hasMembers(job.group) ? nil : id
         queue.jobs.append(job)
-        if !new.key.isEmpty {
+        if !new.deduplicationID.isEmpty {
             let end = stamp + entry.limits.deduplicationWindow
-            queue.keys.append(QueueModel.Key(text: new.key, message: id, expiresAt: end))
+            queue.keys.append(
+                QueueModel.Key(text: new.deduplicationID, message: id, expiresAt: end))
         }
         if entry.hasJobs { queue.totals.sent += 1 }
         guard let previous = replaced.last else { return .done(.sent(id, isRepeated: false)) }

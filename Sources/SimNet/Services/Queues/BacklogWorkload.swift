@@ -55,7 +55,7 @@ package struct BacklogWorkload: ServiceWorkload {
         options.message(name.padded(toAbout: options.itemBytes, &prng))
     }
 
-    /// Its groups and deduplication keys are also those of `QueueWorkload`'s queues.
+    /// Its groups and deduplication IDs are also those of `QueueWorkload`'s queues.
     private func job(_ name: String, _ prng: inout Prng) -> NewMessage {
         var job = NewMessage(payload(name, &prng))
         switch prng.below(40) {
@@ -63,7 +63,7 @@ package struct BacklogWorkload: ServiceWorkload {
         case 1: job.delay = options.randomDuration(1..<3_000, &prng)
         case 2, 3: job.priority = prng.int(in: 1..<10)
         case 4, 5: job.options.group = prng.pick(["a", "b", "c"])
-        case 6: job.key = "k\(prng.below(3))"
+        case 6: job.deduplicationID = "k\(prng.below(3))"
         case 7..<13: job.options.keep = options.randomDuration(500..<8_000, &prng)
         default: break
         }

@@ -48,16 +48,16 @@ struct KeyChecker: QueueHistoryChecker {
         case (.send(let new)?, _, .sent(let id, let isRepeated)?):
             try Self.require(!isRepeated || !new.replaces, "\(new) is a duplicate of job \(id)")
             if !isRepeated, !new.replaces {
-                try requireFree(new.name, request)
-                endJobs(of: new.name, at: now) { other, _ in other < id }
+                try requireFree(new.jobKey, request)
+                endJobs(of: new.jobKey, at: now) { other, _ in other < id }
             }
-            try found(id, new.name, request, now)
-            keys[new.name]?.lastSend = (request.at, now)
+            try found(id, new.jobKey, request, now)
+            keys[new.jobKey]?.lastSend = (request.at, now)
         case (.send(let new)?, _, .replaced(let id, let previous)?):
             try Self.require(new.replaces, "\(new) has replaced job \(previous)")
-            for job in [previous, id] { try found(job, new.name, request, now) }
-            endJobs(of: new.name, at: now) { other, _ in other == previous }
-            keys[new.name]?.lastSend = (request.at, now)
+            for job in [previous, id] { try found(job, new.jobKey, request, now) }
+            endJobs(of: new.jobKey, at: now) { other, _ in other == previous }
+            keys[new.jobKey]?.lastSend = (request.at, now)
         case (.cancelNamed(let key)?, _, .canceled?), (.cancelNamed(let key)?, _, .notFound?):
             endJobs(of: key, at: now) { _, job in job.knownAt < request.at }
         case (_, .named(let key)?, .job(let job, _)?): try found(job.id, key, request, now)

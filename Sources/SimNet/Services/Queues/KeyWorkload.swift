@@ -34,7 +34,7 @@ struct KeyWorkload: ServiceWorkload {
 
     private func message(_ name: String, _ prng: inout Prng) -> NewMessage {
         var message = NewMessage(options.message(name))
-        (message.name, message.replaces) = (name, prng.chance(2, in: 3))
+        (message.jobKey, message.replaces) = (name, prng.chance(2, in: 3))
         message.attempts = Queues.attempts.upperBound
         if prng.chance(1, in: 5) { message.options.group = prng.pick(["g", "h"]) }
         if prng.chance(1, in: 5) { message.options.keep = .seconds(3) }

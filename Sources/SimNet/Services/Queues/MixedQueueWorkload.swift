@@ -1,7 +1,7 @@
 /// Adds keys and sources to all that `QueueWorkload` does, so that they meet purges, pauses, dead
 /// letters and schedules. Only the reference model can judge such queues.
 ///
-/// A few names serve as keys, groups, deduplication keys and source IDs, in both of its queues and
+/// A few names serve as keys, groups, deduplication IDs and source IDs, in both of its queues and
 /// in those of other workloads. The queues themselves are named like locks and registers.
 struct MixedQueueWorkload: ServiceWorkload {
     private static let names = ["a", "a", "b", "k0"]
@@ -24,9 +24,9 @@ struct MixedQueueWorkload: ServiceWorkload {
             base.options.keys.contains(request.key), RequestRules.isValid(request) == true
         else { return request }
         if prng.chance(2, in: 3) {
-            (job.name, job.replaces) = (prng.pick(Self.names), prng.chance(2, in: 3))
+            (job.jobKey, job.replaces) = (prng.pick(Self.names), prng.chance(2, in: 3))
         }
-        if prng.chance(1, in: 8) { job.key = prng.pick(Self.names) }
+        if prng.chance(1, in: 8) { job.deduplicationID = prng.pick(Self.names) }
         if job.delay == .zero, prng.chance(1, in: 8) { job.at = base.options.timeInRun(&prng) }
         return .queue(request.key, .send(job))
     }

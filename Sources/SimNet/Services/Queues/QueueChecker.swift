@@ -22,7 +22,7 @@ struct QueueChecker: QueueHistoryChecker {
     private var removed: Set<UInt64> = []
     /// The digests of the bodies of all messages and schedules.
     private var bodies: Set<Digest> = []
-    /// The message that was last sent with each deduplication key, and when.
+    /// The message that was last sent with each deduplication ID, and when.
     private var deduplicated: [String: (message: UInt64, at: Instant)] = [:]
     private var deduplicationWindow = StateLimits().deduplicationWindow
     /// How many messages unanswered receive requests may have removed permanently.
@@ -62,7 +62,9 @@ struct QueueChecker: QueueHistoryChecker {
         switch (request.command, answer) {
         case (.purge?, _), (.purgeDead?, _): purges[request.queue]?.end(request, at: now)
         case (.send(let new)?, .sent(let number, isRepeated: false)?):
-            if !new.key.isEmpty { try checkDeduplication(number, under: new.key, request, now) }
+            if !new.deduplicationID.isEmpty {
+                try checkDeduplication(number, under: new.deduplicationID, request, now)
+            }
             messages.update(number, default: Message(queue: request.queue)) {
                 $0.sentAt = request.at
             }

@@ -172,7 +172,7 @@ extension QueueCommand {
             [receipt]
         case .send, .receive, .revive, .purge, .purgeDead, .cancelJob, .retryJob, .awaitJob,
             .configure, .schedule, .unschedule, .runSchedule, .cancelNamed, .releaseJobs,
-            .putSource, .deleteSource, .runSource:
+            .putSource, .deleteSource, .runSource, .allowSourceJobs:
             []
         }
     }

@@ -45,7 +45,7 @@ extension QueueWorkload {
         switch prng.below(8) {
         case 0: message.delay = RequestRules.queueDelays.upperBound
         case 1: (message.priority, message.attempts) = (9, 1_000)
-        case 2: message.key = longest
+        case 2: message.deduplicationID = longest
         case 3: message.options.group = longest
         case 4:
             message.options.keep = prng.pick([.milliseconds(1), RequestRules.keepTimes.upperBound])
@@ -171,7 +171,7 @@ extension QueueWorkload {
         case 6: message.options.backoff = RequestRules.queueDelays.outlier(&prng)
         case 7: message.limit = prng.pick([0, 100_000_001])
         case 8: message.delay = RequestRules.jobDelays.outlier(&prng)
-        default: message.key = long
+        default: message.deduplicationID = long
         }
         return message
     }

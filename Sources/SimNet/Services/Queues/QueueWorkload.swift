@@ -90,7 +90,7 @@ struct QueueWorkload: ServiceWorkload {
         message.attempts = prng.pick([1, 1, 2, 3, 4, 9])
         if prng.chance(1, in: 5) { message.delay = options.randomDuration(1..<3_000, &prng) }
         if prng.chance(1, in: 8) { message.limit = prng.int(in: 1..<10) }
-        if prng.chance(1, in: 8) { message.key = "k\(prng.below(3))" }
+        if prng.chance(1, in: 8) { message.deduplicationID = "k\(prng.below(3))" }
         if prng.chance(2, in: 3) { message.options = jobOptions(&prng) }
         return message
     }

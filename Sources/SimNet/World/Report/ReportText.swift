@@ -4,7 +4,7 @@ enum ReportText {
     /// Describes a peer message, without its term.
     static func text(_ message: PeerMessage) -> String {
         switch message {
-        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .blockRequest,
+        case .hello, .images, .assignID, .removed, .signal, .diskBudget, .deliveries, .blockRequest,
             .repairRequest, .repairReply, .blocks,
             .snapshotRequest, .applied, .blocksUnavailable:
             Trace.text(message)

@@ -148,6 +148,7 @@ public struct OptionField: Sendable {
         OptionField("idempotency-keys", \.state.idempotencyKeyCount),
         OptionField("work-per-entry", \.state.workPerEntry),
         OptionField("slice", \.state.itemsPerSlice, in: 1...1 << 40),
+        OptionField("lends-spare-work", \.limits.lendsSpareWork),
         OptionField("work-unit", \.limits.workUnit),
         OptionField("caller-work", \.limits.callerWork, in: 0...100),
         OptionField("room-limit", \.limits.roomLimit),

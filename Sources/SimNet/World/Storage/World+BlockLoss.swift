@@ -9,8 +9,8 @@ extension World {
         guard isIdle else { return }
         let rooms = Self.archiveRooms.compactMap(nodes[host].state.rooms.room(named:))
         let candidates = nodes[host].state.services.storedBlocks.filter { block in
-            block.room.map(rooms.contains) ?? true
-                && nodes.allSatisfy { $0.state.services.isEvicted(block) }
+            if case .history(let room) = block.owner, !rooms.contains(room) { return false }
+            return nodes.allSatisfy { $0.state.services.isEvicted(block) }
         }
         guard !candidates.isEmpty else { return }
         let name = environment.hosts[host].faultStream.pick(candidates).name

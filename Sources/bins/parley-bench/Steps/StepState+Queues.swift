@@ -107,7 +107,7 @@ extension StepState {
         let due = WallTime(milliseconds: TimedNode.start.milliseconds + 3_600_000)
         func named(_ number: Int) -> ServiceMessage {
             var message = NewMessage(Array("{}".utf8))
-            (message.name, message.replaces) = ("k\(number)", true)
+            (message.jobKey, message.replaces) = ("k\(number)", true)
             (message.at, message.delay) = (due, .seconds(3_600))
             return queue(.send(message))
         }
@@ -152,6 +152,7 @@ extension StepState {
             .ask("delete") { queue(.deleteSource("s\($0)")) },
             .ask("look up") { .queues(.source("s\($0)"), "q") },
             .ask("list") { _ in .queues(.sources(after: ""), "q") },
+            .submit("allow jobs", queue(.allowSourceJobs(1 << 29))),
             .event("catch up") {
                 $0.ask(put("full", "r"))
                 $0.submit(queue(.runSource("full", .active)))

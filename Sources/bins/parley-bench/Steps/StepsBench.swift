@@ -14,6 +14,7 @@ struct StepsOptions: BenchOptions {
         Builds the worst state for each command and query, at the usual size and at ten times that,
         and prints the longest step of a node in milliseconds of CPU time: for the request alone, in
         a batch, in a batch that fails at its end, in a bulk, and in a bulk of such failing batches.
+        The last column is the work counted for the request alone, divided by its CPU time.
         A full run fails if a command or query has no row.
 
           STATE        only the states whose names begin with this, such as lock or queue-jobs
@@ -47,10 +48,11 @@ enum StepsBench {
     static func run(_ options: StepsOptions) throws -> Bool {
         let table = ResultTable([
             "milliseconds": -44, "size": 8, "alone": 8, "batch": 8, "failing": 8, "bulk": 8,
-            "nested": 8,
+            "nested": 8, "charge": 8,
         ])
         var coverage = StepCoverage()
         var isValid = true
+        var expensive: [(name: String, ratio: Double)] = []
         var worst = (time: Int64(0), name: "")
         for state in StepState.all
         where options.states.isEmpty || options.states.contains(where: state.name.hasPrefix) {
@@ -68,8 +70,15 @@ enum StepsBench {
                     coverage.record(timed, after: base.node.core.state.applied.index)
                     let combined = row.message.map { combine($0, upTo: size, in: base) }
                     let times = [timed.record.longest] + (combined ?? [nil, nil, nil, nil])
+                    let ratio =
+                        Double(timed.record.work) * 1_000 / Double(max(timed.record.total, 1))
+                    if timed.record.total >= 1_000_000 {
+                        expensive.append(("\(name), \(size)", ratio))
+                    }
                     table.printRow(
-                        [name, "\(size)"] + times.map { $0.map { milliseconds($0, 1) } ?? "-" })
+                        [name, "\(size)"] + times.map { $0.map { milliseconds($0, 1) } ?? "-" } + [
+                            rounded(ratio)
+                        ])
                     for case let time? in times where time > worst.time { worst = (time, name) }
                 }
             }
@@ -78,8 +87,21 @@ enum StepsBench {
         if options.states.isEmpty, options.row.isEmpty, !coverage.missing.isEmpty {
             throw BenchFailure("no row for these types and tags: \(coverage.missing.sorted())")
         }
+        reportOutliers(expensive)
         Output.line("The longest step took \(milliseconds(worst.time, 1)) ms (\(worst.name)).")
         return isValid && options.limit.map { worst.time <= $0 * 1_000_000 } ?? true
+    }
+
+    private static func rounded(_ ratio: Double) -> String { "\((ratio * 100).rounded() / 100)" }
+
+    private static func reportOutliers(_ rows: [(name: String, ratio: Double)]) {
+        guard !rows.isEmpty else { return }
+        let median = rows.map(\.ratio).sorted()[rows.count / 2]
+        Output.line(
+            "The \(rows.count) rows of at least 1 ms have a median charge of \(rounded(median)).")
+        for row in rows where !(median / 4...median * 4).contains(row.ratio) {
+            Output.line("  More than four times off: \(row.name) (\(rounded(row.ratio)))")
+        }
     }
 
     /// The longest step of each combination; nil for those that a node does not accept.

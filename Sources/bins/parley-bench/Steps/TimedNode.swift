@@ -11,6 +11,8 @@ struct TimedNode {
         /// In nanoseconds of the thread's CPU time.
         var longest: Int64 = 0
         var total: Int64 = 0
+        /// The `Work` that the node has counted.
+        var work = 0
         /// The last request, and the first reply after it.
         var request: ClientRequest?
         var reply: ServerMessage?
@@ -145,11 +147,13 @@ struct TimedNode {
     }
 
     mutating func step(_ event: NodeEvent) {
+        record.work -= event == .tick ? 0 : workSinceTick
         let start = Self.threadNanoseconds()
         node.step(event, at: now, into: &out)
         let time = Self.threadNanoseconds() - start
         record.longest = max(record.longest, time)
         record.total += time
+        record.work += workSinceTick
         var written: PersistToken?
         for effect in out.effects {
             switch effect {
@@ -163,6 +167,10 @@ struct TimedNode {
         }
         out.removeAll()
         if let written { step(.persisted(written)) }
+    }
+
+    private var workSinceTick: Int {
+        node.core.workSinceTick.entries + node.core.workSinceTick.requests
     }
 
     private static func threadNanoseconds() -> Int64 {

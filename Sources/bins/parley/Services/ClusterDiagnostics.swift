@@ -93,6 +93,8 @@ struct ClusterDiagnostics {
         let (count, seconds) = syncTotals(reader)
         disks.append((node.name, server, count, seconds))
         checkMetrics(node.name, reader)
+        // All nodes have the same sources.
+        if node.report.role == "leader" { report.warnAboutSources(reader) }
         guard let damaged = reader.int64("damaged_blocks"), damaged > 0 else { return }
         do {
             try BlockReport(server.requestWithToken("GET", "/blocks", within: .seconds(5)))
@@ -169,6 +171,7 @@ struct ClusterDiagnostics {
                 "Writes are refused at the limit: delete data, or raise STATE_LIMIT on all nodes."
             )
         }
+        report.warnAboutRefusals(at: name, metrics)
         if metrics.int64("connections_refused_total") ?? 0 > 0 {
             report.warn(
                 "\(name) has refused clients",

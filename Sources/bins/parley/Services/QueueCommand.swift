@@ -142,7 +142,7 @@ enum QueueCommand {
         return "\(String(decoding: host, as: UTF8.self)):\(getppid())"
     }
 
-    /// Sends a message. If the response is lost, retries with the same deduplication key.
+    /// Sends a message. If the response is lost, retries with the same deduplication ID.
     private static func send(
         _ nodes: NodeClient, _ path: String, _ query: [String], _ message: [UInt8]
     ) throws -> HTTPResponse {

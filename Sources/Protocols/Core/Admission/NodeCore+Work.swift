@@ -5,15 +5,9 @@
 extension NodeCore {
     /// After this much work, entries and reads wait for the next tick, so that the driver can deliver
     /// the messages of other members.
-    @inline(__always) package var workPerTick: Int { work(in: .milliseconds(5)) }
+    @inline(__always) package var workPerTick: Int { admission.budgets.work(in: .milliseconds(5)) }
 
-    @inline(__always) private func work(in time: Interval) -> Int {
-        Int(time.nanoseconds / max(configuration.limits.workUnit.nanoseconds, 1))
-    }
-
-    @inline(__always) private var chargesCallers: Bool {
-        configuration.access == .closed && configuration.limits.callerWork > 0
-    }
+    @inline(__always) public var chargesCallers: Bool { admission.budgets.isEnabled }
 
     /// Catching up on old entries uses up nobody's budget.
     @inline(__always) var isApplyingRecentEntries: Bool {
@@ -23,8 +17,25 @@ extension NodeCore {
     /// Charges for an entry, and proposes this node's commands again that it had no time for.
     package mutating func finishWork(_ report: ApplyReport) {
         workSinceTick.entries += report.work
-        if !report.charges.isEmpty, isApplyingRecentEntries {
-            for item in report.charges { charge(item.work, to: TextKey(item.caller)) }
+        if chargesCallers, !report.charges.isEmpty, isApplyingRecentEntries {
+            for item in report.charges {
+                let caller = TextKey(item.caller)
+                admission.budgets.demand.record(caller, at: now)
+                if item.work > 0 { charge(item.work, to: caller) }
+                guard item.deliveries > Work.ordinary else { continue }
+                charge(deliveries: item.deliveries, to: item.caller)
+                // The sender's node does not know how many clients this one has.
+                guard item.deliveries >= workPerTick / 5,
+                    state.effectiveVersion.supports(.deliveryCharges)
+                else { continue }
+                for peer in peering.accepted {
+                    emit(
+                        .send(
+                            peer,
+                            .deliveries(
+                                caller: item.caller, work: UInt32(clamping: item.deliveries))))
+                }
+            }
         }
         for ticket in report.unfinished {
             guard let number = requests.number(of: ticket, nodeSession: session) else { continue }
@@ -32,59 +43,58 @@ extension NodeCore {
         }
     }
 
-    /// Charges the current caller.
-    package mutating func charge(_ work: Int) {
-        guard work > Work.ordinary, let caller else { return }
-        workSinceTick.requests += work
-        charge(work, to: caller)
+    package mutating func charge(deliveries work: Int, to caller: String) {
+        admission.budgets.charge(deliveries: work, to: TextKey(caller), now)
+    }
+
+    /// A node that has no leader, or is catching up, has no time to lend.
+    package mutating func recordRaftDemand() {
+        let lag = raft.commitIndex.rawValue - min(state.applied.index, raft.commitIndex).rawValue
+        guard chargesCallers, raft.leader == nil || lag > configuration.limits.applyBatch else {
+            return
+        }
+        admission.budgets.demand.recordOthers(at: now)
     }
 
     package mutating func charge(_ work: Int, to connection: ConnectionID) {
         guard work > Work.ordinary else { return }
         workSinceTick.requests += work
-        if let caller = clients.access(of: connection)?.callerKey { charge(work, to: caller) }
+        if let caller = clients.caller(of: connection) { charge(work, to: caller) }
     }
 
     mutating func charge(_ work: Int, to caller: TextKey) {
-        guard chargesCallers else { return }
-        for _ in 0..<2 { _ = budgets.fullAt.popFirst(through: now) }
-        let refill =
-            configuration.limits.workUnit * Int64(work * 100 / configuration.limits.callerWork)
-        let start = max(budgets.fullAt.time(of: caller) ?? now, now)
-        budgets.fullAt.schedule(caller, at: start + refill)
-    }
-
-    /// What is left of the caller's budget; negative if it is overdrawn.
-    mutating func availableWork(of caller: TextKey) -> Int {
-        guard let fullAt = budgets.fullAt.time(of: caller) else { return .max }
-        let left = WorkBudgets.burst - (fullAt - now)
-        return work(in: left) / 100 * configuration.limits.callerWork
-    }
-
-    /// True if the caller's budget covers its requests in flight, so that it may start another.
-    package mutating func mayStartWork(_ caller: TextKey) -> Bool {
-        requests.loads[caller].pendingWork
-            < min(availableWork(of: caller), work(in: WorkBudgets.window))
+        admission.budgets.charge(work, to: caller, now)
     }
 
     /// Returns true if the request has to wait for its caller's budget, or is refused because too
     /// many do. Unlike a refusal, a delay also slows down a client that retries at once.
     package mutating func delay(_ request: ClientRequest, from connection: ConnectionID) -> Bool {
-        guard chargesCallers, let caller = clients.access(of: connection)?.callerKey else {
+        guard chargesCallers, let caller = clients.caller(of: connection) else {
             return false
         }
-        let isBehindOthers = budgets.retries.time(of: caller) != nil
-        guard isBehindOthers || !mayStartWork(caller), mayDelay(request) else { return false }
+        admission.budgets.demand.record(caller, at: now)
+        let mayStart =
+            !admission.budgets.hasDelayed(caller)
+            && admission.budgets.mayStart(
+                caller, pendingWork: requests.loads[caller].pendingWork, now)
+        guard !mayStart, mayDelay(request) else { return false }
         mark(.workDelayed)
         let delayed = WorkBudgets.Delayed(
             request: request, connection: connection, deadline: now + WorkBudgets.maxDelay,
             bytes: request.encoded().count + Self.commandOverhead)
-        if !budgets.append(delayed, of: caller, limit: configuration.limits.pendingBytes) {
-            refuseOverBudget(delayed)
-        } else if !isBehindOthers {
-            budgets.retries.schedule(caller, at: now + WorkBudgets.retryInterval)
-        }
+        if !admission.budgets.append(delayed, of: caller, now) { refuseOverBudget(delayed) }
         return true
+    }
+
+    /// The next delayed request that may start. Refuses those that have waited too long.
+    package mutating func releaseDelayed() -> WorkBudgets.Delayed? {
+        while let (next, mayStart) = admission.budgets.release(requests.loads, now) {
+            workSinceTick.requests += Work.ordinary
+            if mayStart { return next }
+            refuseOverBudget(next)
+            if isReplyBudgetSpent { break }
+        }
+        return nil
     }
 
     /// Transfers and federated clusters have their own flow control. Commands that only renew or
@@ -106,16 +116,15 @@ extension NodeCore {
 
     /// True if requests of the connection's caller wait for its budget, or its own for rewrites.
     package mutating func isDelayed(_ connection: ConnectionID) -> Bool {
-        clients.access(of: connection).flatMap { budgets.retries.time(of: $0.callerKey) } != nil
+        clients.caller(of: connection).map(admission.budgets.hasDelayed) == true
             || blocks.rewrites.isDelayed(connection)
     }
 
-    package mutating func refuseOverBudget(_ delayed: WorkBudgets.Delayed) {
+    private mutating func refuseOverBudget(_ delayed: WorkBudgets.Delayed) {
         guard clients.isOpen(delayed.connection) else { return }
-        mark(.rateLimitHit)
         // Without a leader, the requests in flight do not end, and another node may do better.
-        let error: RequestError = raft.leader == nil ? .unavailable : .rateLimited
-        emit(.reply(delayed.connection, delayed.request.failure(error)))
+        let rejection: Rejection = raft.leader == nil ? .error(.unavailable) : .limit(.callerWork)
+        refuse(delayed.request, rejection, to: delayed.connection)
     }
 }
 
@@ -123,17 +132,26 @@ extension NodeCore {
 package struct TickWork: Equatable, Sendable {
     package var entries = 0
     package var requests = 0
+    /// What the event that is being handled has caused; 0 between events.
+    package var deliveries = 0
 
     package init() {}
 }
 
 extension ServiceTable {
+    /// What is reserved for a query until it is answered: about the most that it can take.
+    func maxWork(of query: ServiceMessage) -> Int {
+        if query.service == Bulk.service {
+            return query.operations.reduce(0) {
+                $0 + ($1.service == Bulk.service ? 0 : maxWork(of: $1))
+            }
+        }
+        return query.chatQuery.map(chat.maxWork)
+            ?? max(work(of: query, answerBytes: 32 << 10), Work.page)
+    }
+
     /// Estimates the work of a query from its answer. An item of a page has at least 16 bytes.
     func work(of query: ServiceMessage, answerBytes: Int) -> Int {
-        // Even a short page of rooms may have examined thousands.
-        if query.chatQuery?.scansRooms == true {
-            return Work.operation + chat.count / 4 + answerBytes / 64
-        }
         guard answerBytes > 256 else { return Work.operation }
         // Writing a page as JSON takes five times as long as reading it.
         let pages = traits(of: query).isList ? 30 : allowsLocalReads(query) ? 0 : 6

@@ -10,16 +10,18 @@ struct JobAgent: ServiceAgent {
         guard info.since >= Queues.jobsSince, info.validationError == nil,
             case .service(let message, let numbering) = request
         else { return }
-        let (scopedKey, precedingSize) = (info.idempotencyKey, info.precedingSize)
-        let size = info.size + precedingSize
+        let size = info.size + info.precedingSize
         let adapted = message.mapCommands {
             guard let command = $0.command(to: Queues.self) else { return $0 }
             return .queue($0.key, adapt(command, to: $0.key, size: size, connection, &node))
         }
         guard adapted != message else { return }
         request = .service(adapted, request: numbering)
-        info = RequestInfo(adapted, numbering: numbering)
-        (info.idempotencyKey, info.precedingSize) = (scopedKey, precedingSize)
+        let old = exchange(&info, with: RequestInfo(adapted, numbering: numbering))
+        (info.caller, info.idempotencyKey) = (old.caller, old.idempotencyKey)
+        (info.precedingSize, info.changedBlocks) = (old.precedingSize, old.changedBlocks)
+        (info.work, info.deliveryWork) = (old.work, old.deliveryWork)
+        info.precedingRewriteBytes = old.precedingRewriteBytes
     }
 
     private func adapt(
@@ -58,7 +60,8 @@ struct JobAgent: ServiceAgent {
         guard Queues.traits(of: command).growsIfRoom else { return command }
         // Workers must be able to finish their jobs during a rolling update, and in a full state.
         if node.clusterLacks(.jobs) { return command.plain }
-        guard node.growthRefusal(RequestInfo(growth: .full, size: size)) != nil else {
+        let info = RequestInfo(caller: node.caller(of: connection), growth: .full, size: size)
+        guard node.checkGrowth(info) != nil else {
             return command
         }
         switch command {

@@ -5,7 +5,7 @@ import Glibc
 /// Each connection uses a descriptor. So do the log, snapshots and peer links, without which the
 /// node cannot work, so clients get only part of the process's limit. HTTP gets slightly more than
 /// chat, because operators use it.
-struct Admission {
+struct DescriptorLimit {
     /// The process's limit on open files and sockets.
     let descriptors: Int
 

@@ -5,7 +5,7 @@
 /// Its commands may be repeated or come late. The next review corrects an outdated status.
 struct QueueReviewAgent: ServiceAgent {
     /// The sources with a command in flight, by request number. The empty ID stands for the jobs of
-    /// a queue that have an absolute time.
+    /// a queue that have an absolute time, and "\0" for the allowance.
     private var pending = SortedMap<UInt64, SourceKey>()
     /// Those whose command was applied since the last review. They may have more to send.
     private var finished: [SourceKey] = []
@@ -67,6 +67,7 @@ struct QueueReviewAgent: ServiceAgent {
             node.session != nil, !node.maintenance.isDraining,
             let queues = node.state.services.state(of: Queues.self)
         else { return searchAtSize = .max }
+        renewAllowance(queues, &node)
         // The search comes first, so that sources with many gaps cannot take all places.
         if isSearchDue { search(queues, &node) }
         for key in keys {
@@ -76,6 +77,16 @@ struct QueueReviewAgent: ServiceAgent {
         for (due, _) in queues.byWallTime.prefix(Self.maxPending) where due.first <= now {
             submit(.releaseJobs(through: now), for: Pair(due.second, TextKey("")), &node)
         }
+    }
+
+    private mutating func renewAllowance(_ queues: Queues, _ node: inout NodeCore) {
+        guard let queue = queues.sources.all.first?.key.first,
+            node.state.effectiveVersion.supports(.sourceAllowance)
+        else { return }
+        let target = UInt64(node.admission.sourceAllowance(stateBytes: node.state.byteCount))
+        let tolerated = target - target / 4...target + target / 4 + 2
+        guard queues.sources.allowance.map(tolerated.contains) != true else { return }
+        submit(.allowSourceJobs(target), for: Pair(queue, TextKey("\0")), &node)
     }
 
     private mutating func search(_ queues: Queues, _ node: inout NodeCore) {
@@ -100,20 +111,23 @@ struct QueueReviewAgent: ServiceAgent {
         if let creator, node.state.isRevoked(creator) {
             status = .suspended
         } else {
-            status = node.admitsBackgroundGrowth(of: creator?.callerKey) ? .active : .stateFull
+            let hasRoom = node.admission.admitsSources(
+                of: creator?.callerKey, stateBytes: node.state.byteCount)
+            status = hasRoom ? .active : .stateFull
         }
         guard status != source.status || source.gaps > 0 && queues.maySend(source, to: key.first)
         else { return }
         // The gaps are charged to the creator, as if that caller had sent them.
-        node.caller = creator?.callerKey
-        submit(.runSource(key.second.text, status), for: key, &node)
-        node.caller = nil
+        submit(.runSource(key.second.text, status), for: key, by: creator?.callerKey, &node)
     }
 
     private mutating func submit(
-        _ command: QueueCommand, for key: SourceKey, _ node: inout NodeCore
+        _ command: QueueCommand, for key: SourceKey, by caller: TextKey? = nil,
+        _ node: inout NodeCore
     ) {
         guard pending.count < Self.maxPending, !pending.values.contains(key) else { return }
-        pending[node.submit(.service(.queue(key.first.text, command)))] = key
+        pending[
+            node.submit(.service(.queue(key.first.text, command)), RequestInfo(caller: caller))] =
+            key
     }
 }

@@ -5,9 +5,11 @@ extension ChatJSON {
     /// without a documented reply type becomes an `error`. `cluster` is evaluated only for messages
     /// that include it. `cause` replaces the general explanation of an error.
     public static func encode(
-        _ message: ServerMessage, in cluster: @autoclosure () -> Cluster, cause: String? = nil,
+        _ message: ServerMessage, in cluster: @autoclosure () -> Cluster,
+        cause: FailureCause? = nil,
         into out: inout [UInt8]
     ) {
+        let (limit, cause) = (cause?.limit, cause?.text)
         switch message {
         case .chat(let reply): encode(reply, in: cluster, cause, &out)
         case .sessionOpened(let session):
@@ -19,6 +21,7 @@ extension ChatJSON {
         case .images: preconditionFailure("images travel over HTTP")
         case .failed(let error): failed(error, cause ?? "\(error.explanation)", &out)
         }
+        if let limit { out.text(#","limit":"#, limit.rawValue) }
         out.text("}}")
     }
 

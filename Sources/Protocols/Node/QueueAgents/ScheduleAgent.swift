@@ -115,17 +115,18 @@ extension ScheduleAgent: ServiceAgent {
         _ schedule: JobSchedule, _ key: ScheduleKey, at now: WallTime, _ node: inout NodeCore
     ) {
         // The job is charged to the creator, as if that caller had sent it.
-        node.caller = schedule.creator.map { TextKey($0.caller) }
-        defer { node.caller = nil }
+        let caller = schedule.creator.map { TextKey($0.caller) }
         let isRevoked = Self.isRevoked(schedule, &node)
         let size = schedule.definition.body.count + NodeCore.commandOverhead
-        var info = RequestInfo(growth: .full, size: size)
+        var info = RequestInfo(caller: caller, growth: .full, size: size)
         // Like requests, runs may exceed the limit by about one message.
         info.precedingSize = max(pendingBytes - Queues.maxScheduleBytes, 0)
-        let refusal = isRevoked ? nil : node.growthRefusal(info)
+        let refusal = isRevoked ? nil : node.checkGrowth(info)
         let fits = node.state.byteCount + info.precedingSize < node.stateLimit
         // Other runs or requests are in flight. The job may fit once they are applied.
-        guard isRevoked || refusal == .stateFull || refusal == nil && fits else { return }
+        guard isRevoked || refusal?.info.error == .stateFull || refusal == nil && fits else {
+            return
+        }
         let isOlder = !node.state.effectiveVersion.supports(.provisionalDeliveries)
         let (zone, grace) = (zone(of: schedule), node.configuration.state.scheduleGrace)
         var schedule = schedule
@@ -135,14 +136,15 @@ extension ScheduleAgent: ServiceAgent {
         if refusal != nil { node.mark(.stateLimitHit) }
         if isRevoked || refusal != nil { run = run.withoutJob }
         if isRevoked, !isOlder { run.suspension = .begins }
-        submit(run, key, size: run.due == nil ? 0 : size, &node)
+        submit(run, key, size: run.due == nil ? 0 : size, by: caller, &node)
     }
 
     private mutating func submit(
-        _ run: ScheduleRun, _ key: ScheduleKey, size: Int, _ node: inout NodeCore
+        _ run: ScheduleRun, _ key: ScheduleKey, size: Int, by caller: TextKey? = nil,
+        _ node: inout NodeCore
     ) {
         let command = ServiceMessage.queue(key.first.text, .runSchedule(key.second.text, run))
-        pending[node.submit(.service(command))] = key
+        pending[node.submit(.service(command), RequestInfo(caller: caller))] = key
         pendingSizes[key] = size
         pendingBytes += size
     }

@@ -1,0 +1,35 @@
+// The author of a message pays for its deliveries.
+extension ChatAgent {
+    /// The jobs of as many sources as a room can have.
+    private static let maxSourceWork = Work.page
+
+    /// Reserves what a command will cause, as far as this node can tell.
+    func reserveWork(for message: ServiceMessage, _ info: inout RequestInfo, _ node: inout NodeCore)
+    {
+        guard node.chargesCallers, message.service == Chat.number, !message.isQuery else { return }
+        reserveWork(
+            bytes: message.body.count, in: fanOut.rooms.isEmpty ? nil : UniqueID(message.key),
+            &info, &node)
+    }
+
+    func reserveWork(
+        bytes: Int, in room: UniqueID?, _ info: inout RequestInfo, _ node: inout NodeCore
+    ) {
+        guard node.chargesCallers else { return }
+        let receivers = room.flatMap { id in fanOut.rooms.read(id) { $0.live.count } } ?? 0
+        info.deliveryWork += Work.delivering(bytes, to: receivers)
+        if node.state.services.followsRooms { info.work += Self.maxSourceWork }
+    }
+}
+
+extension NodeCore {
+    /// Sends a new or changed message to clients.
+    mutating func deliver(
+        _ event: ChatReply, with message: ChatMessage, to receivers: [ConnectionID]
+    ) {
+        if chargesCallers {
+            workSinceTick.deliveries += Work.delivering(message.payloadBytes, to: receivers.count)
+        }
+        deliver(event, to: receivers)
+    }
+}

@@ -1,0 +1,187 @@
+/// Decides whether a node has the capacity for a request, and names the `Limit` if not.
+///
+/// It owns what the limits have to remember: the rates, the work budgets, the callers' shares of the
+/// state, and what the members' disks allow. It learns everything else from a `NodeLoad`. `Node.admit`
+/// lists the checks in their order.
+package struct Admission: Equatable, Sendable {
+    private let isClosed: Bool
+    private let maxStateBytes, maxRequests, maxRequestBytes: Int
+    private var rates: RateLimits
+    private var ledger = StateLedger()
+    /// The jobs of sources again, by the source's creator.
+    private var sourceLedger = StateLedger()
+    var budgets: WorkBudgets
+    var disks = DiskLimits()
+
+    /// More than the memory of a job that a source sends.
+    private static let sourceJobBytes = 1_024
+
+    init(_ limits: NodeLimits, access: AccessMode) {
+        isClosed = access == .closed
+        maxStateBytes = limits.stateBytes
+        (maxRequests, maxRequestBytes) = (limits.pendingRequests, limits.pendingBytes)
+        (rates, budgets) = (RateLimits(limits), WorkBudgets(limits, access: access))
+    }
+
+    @inline(__always) var stateLimit: Int { min(maxStateBytes, disks.state) }
+
+    // MARK: Rates and requests
+
+    /// A caller may hold less of a request table than is still free. So a single caller gets half of
+    /// a table, and two callers get a third each. `hourlyRuns` are those of its schedules.
+    package mutating func checkCaller(
+        _ info: RequestInfo, _ load: NodeLoad, hourlyRuns: Int, _ now: Instant
+    ) -> Limit? {
+        guard isClosed, let caller = info.caller else { return nil }
+        func exceeds(_ callerUsed: Int, _ used: Int, _ limit: Int) -> Bool {
+            callerUsed > 0 && callerUsed >= limit - used
+        }
+        let (own, all) = (load.caller, load.all)
+        if exceeds(own.pending + load.callerLists, all.pending, maxRequests)
+            || exceeds(own.pendingBytes, all.pendingBytes, maxRequestBytes)
+        {
+            return .callerRequests
+        }
+        if info.maxWait > .zero,
+            exceeds(own.waitingBytes, all.waitingBytes, maxRequestBytes)
+                || exceeds(own.waiting, all.waiting, WaitingCommands.limit)
+        {
+            return .callerRequests
+        }
+        return rates.take(info.cost, from: caller, hourlyRuns: hourlyRuns, now)
+    }
+
+    package mutating func checkConnection(_ connection: ConnectionID, cost: Int, _ now: Instant)
+        -> Limit?
+    {
+        rates.take(cost, from: connection, now)
+    }
+
+    /// Waiting requests have their own limit, so that they cannot crowd out immediate ones.
+    ///
+    /// Like `checkSpace`, this is `mutating` only because a call would otherwise copy the value.
+    package mutating func checkRequests(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+        let all = load.all
+        if all.pending >= maxRequests || all.pendingBytes >= maxRequestBytes {
+            return .pendingRequests
+        }
+        let isFull = all.waiting >= WaitingCommands.limit || all.waitingBytes >= maxRequestBytes
+        return isFull && info.maxWait > .zero ? .waitingRequests : nil
+    }
+
+    package mutating func moveConnection(from old: TextKey?, to new: TextKey?) {
+        rates.move(from: old, to: new)
+    }
+    mutating func close(_ connection: ConnectionID, of caller: TextKey?) {
+        rates.close(connection, of: caller)
+    }
+    package mutating func removeIdleCallers(_ now: Instant) { rates.removeIdle(now) }
+
+    // MARK: Space
+
+    package mutating func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+        checkGrowth(info, load) ?? checkDisks(info, load)
+    }
+
+    func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+        guard info.growth != .none else { return nil }
+        let used = load.stateBytes
+        // Unlike the configured limit, that of the disks can drop far below the state's size. The
+        // requests that drain the state must still fit then.
+        let floor = info.growth == .full ? 0 : min(used, maxStateBytes)
+        let budget = max(stateLimit, floor)
+        let limit = info.growth == .full ? budget : budget + max(1 << 20, budget / 8)
+        // Workers must be able to wait for messages however full the state is.
+        let isWait = info.growth == .transient && info.idempotencyKey == nil
+        guard used < limit || isWait else { return used >= maxStateBytes ? .state : .disk }
+        guard isClosed, let caller = info.caller, load.knowsCallers else { return nil }
+        // The caller may send as much to each of the other nodes at the same time.
+        let (own, members) = (load.caller, load.members)
+        let pendingSize =
+            own.pendingBytes == 0 ? 0 : own.pendingBytes + own.pending * NodeCore.commandOverhead
+        let inFlight = (pendingSize + info.precedingSize) * members
+        let start = Reserve.start(limit: budget)
+        guard used + info.size * members + inFlight > start else { return nil }
+        let holdings = ledger.holdings(of: caller)
+        let held = info.growth == .transient ? holdings.transientBytes : holdings.bytes
+        // Requests that drain the state must fit even when the reserve is used up.
+        let allowance = info.growth == .full ? 0 : max(64 << 10, budget / 512)
+        let share = Reserve.share(used: used, limit: budget) + allowance
+        // If all nodes admit a large request at once, half of the reserve must remain.
+        let overrun = max(budget - max(used, start), 0) / 2 + allowance
+        let available = min(
+            max(start - used, share - held),
+            max(start - used, 0) + overrun - info.size * (members - 1))
+        guard info.size + inFlight > available else { return nil }
+        return info.size > available ? .stateShare : .pendingGrowth
+    }
+
+    /// Assumes that each member admits as much at this moment. This slows clients down to the pace of
+    /// compaction, even if they only overwrite data.
+    private func checkDisks(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+        guard let allowance = disks.allowance else { return nil }
+        var room = disks.log
+        if info.growth == .full {
+            let left = disks.state - load.stateBytes
+            guard (info.precedingSize + info.size) * load.members <= left else {
+                return .diskHeadroom
+            }
+            room = min(disks.logForGrowth, left)
+        }
+        guard (load.all.pendingBytes + info.precedingSize) * load.members + info.size > room,
+            info.growth != .none || info.messages.contains(where: { !$0.isQuery })
+        else { return nil }
+        // Deletions and modest callers must get through.
+        let pending = (info.caller == nil ? load.all : load.caller).pendingBytes
+        return pending + info.precedingSize + info.size > allowance ? .compaction : nil
+    }
+
+    /// Whether the sources of a creator may send jobs.
+    ///
+    /// They stop a twentieth of the limit before requests do, so that they do not cause their refusal.
+    /// Without a known creator, they get nothing of the reserve.
+    package func admitsSources(of creator: TextKey?, stateBytes: Int) -> Bool {
+        let used = stateBytes + stateLimit / 20
+        let held = (isClosed ? creator : nil).map {
+            ledger.holdings(of: $0).bytes + sourceLedger.holdings(of: $0).bytes
+        }
+        return Reserve.admits(
+            NodeCore.commandOverhead, held: held ?? used, used: used, limit: stateLimit)
+    }
+
+    /// How many jobs all sources may send until the leader looks again. They fill half of their room,
+    /// because entries in flight may still use the previous allowance.
+    package func sourceAllowance(stateBytes: Int) -> Int {
+        max(stateLimit - stateLimit / 20 - stateBytes, 0) / 2 / Self.sourceJobBytes
+    }
+
+    // MARK: The ledger
+
+    package var largestHolder: String? { ledger.largestHolder }
+
+    @inline(__always)
+    func needsLedger(stateBytes: Int, storedBytes: @autoclosure () -> Int) -> Bool {
+        // Evicting a block shrinks the state, but the disk stays as full. A byte in a pack takes a
+        // third of the space that a byte of the state does.
+        let stored = stateLimit < maxStateBytes ? storedBytes() / 3 : 0
+        return stateBytes + stored >= StateLedger.start(limit: stateLimit + stored)
+    }
+
+    package mutating func updateLedger(_ changes: [StateChange], isMetered: Bool) {
+        guard isMetered else {
+            if !ledger.isEmpty || !sourceLedger.isEmpty {
+                (ledger, sourceLedger) = (StateLedger(), StateLedger())
+            }
+            return
+        }
+        for change in changes {
+            ledger.record(change, by: change.caller.map(TextKey.init))
+            sourceLedger.record(change, by: change.sourceCreator.map(TextKey.init))
+        }
+    }
+
+    /// While the disk is the tighter limit, callers stay charged for what has moved there.
+    mutating func creditEviction(_ change: StateChange) {
+        if stateLimit == maxStateBytes { updateLedger([change], isMetered: true) }
+    }
+}

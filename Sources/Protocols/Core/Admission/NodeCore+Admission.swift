@@ -1,0 +1,57 @@
+// Tells `Admission` what the node holds.
+extension NodeCore {
+    /// The estimated memory that a command adds to the state, beyond its own bytes.
+    package static let commandOverhead = 400
+
+    /// `NodeLimits.stateBytes`, or less if a member's disk cannot hold that.
+    @inline(__always)
+    public var stateLimit: Int { admission.stateLimit }
+
+    /// The limit that a full state has reached.
+    package var storageLimit: Limit {
+        stateLimit < configuration.limits.stateBytes ? .disk : .state
+    }
+
+    /// The number of requests that count against `WaitingCommands.limit`.
+    @inline(__always)
+    public var waitCount: Int { requests.waiting.count + requests.endingWaits + watches.count }
+
+    /// `agentRequests` are the unanswered requests that the core does not track.
+    package mutating func load(of caller: TextKey?, agentRequests: Int = 0) -> NodeLoad {
+        var load = NodeLoad(
+            stateBytes: state.byteCount, members: state.members.count,
+            knowsCallers: state.effectiveVersion.supports(.callers))
+        load.all = CallerLoads.Load(
+            pending: requests.count + agentRequests - requests.endingWaits,
+            pendingBytes: requests.bytes,
+            waiting: waitCount, waitingBytes: requests.waiting.bytes)
+        guard let caller else { return load }
+        load.caller = requests.loads[caller]
+        load.caller.waiting += watches.loads[caller].waiting
+        load.callerLists = clients.listLoads[caller].pending
+        return load
+    }
+
+    /// For growth that an agent can leave out, such as the result of a job.
+    package mutating func checkGrowth(_ info: RequestInfo) -> Limit? {
+        let load = load(of: info.caller)
+        return admission.checkGrowth(info, load)
+    }
+
+    /// True if the next entry must be recorded in the ledger.
+    package mutating func needsLedger(adding bytes: Int) -> Bool {
+        configuration.access == .closed
+            && admission.needsLedger(
+                stateBytes: state.byteCount + bytes, storedBytes: state.services.blockSizes.stored)
+    }
+
+    package func pendingRequestCount(of caller: TextKey) -> Int { requests.loads[caller].pending }
+
+    package var callerWithMostWaits: String? {
+        func waits(_ caller: TextKey) -> Int {
+            requests.loads[caller].waiting + watches.loads[caller].waiting
+        }
+        let callers = requests.loads.table.map(\.key) + watches.loads.table.map(\.key)
+        return callers.max { waits($0) < waits($1) }?.text
+    }
+}

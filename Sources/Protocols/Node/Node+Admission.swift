@@ -1,0 +1,147 @@
+/// The checks that a request, or an operation of a bulk, passes before any work is done for it.
+extension Node {
+    /// A request that is adapted to this node, and described.
+    struct Candidate {
+        var request: ClientRequest
+        var info: RequestInfo
+        /// Nil on an open node, and for the continuation of an upload.
+        var requirements: ClientRequest.Requirements?
+        /// Whether it is allowed depends on a room that this node may not know yet.
+        var mustCatchUp = false
+    }
+
+    enum Verdict {
+        case admit
+        /// Until the node has caught up.
+        case wait
+        case refuse(Rejection)
+        /// An agent has taken it, under limits of its own.
+        case handled
+    }
+
+    mutating func prepare(_ request: ClientRequest, from connection: ConnectionID, isCaughtUp: Bool)
+        -> Candidate
+    {
+        let request = request.adapted(to: core)
+        var info = requestInfo(of: request)
+        info.changedBlocks = core.changedBlocks(of: request)
+        guard core.configuration.access != .open else {
+            return Candidate(request: request, info: info)
+        }
+        let access = core.clients.access(of: connection)
+        info.caller = access?.callerKey
+        if let caller = info.caller {
+            // This is spent even if the request is refused.
+            core.charge(
+                info.messages.count * Work.operation + (info.cost - 1) * Work.page, to: connection)
+            info.idempotencyKey = info.idempotencyKey.map {
+                IdempotencyKeys.scope($0, to: caller.text)
+            }
+        }
+        guard !request.isContinuation else { return Candidate(request: request, info: info) }
+        let requirements = request.requirements(
+            info, core.state, for: access, isCaughtUp: isCaughtUp)
+        return Candidate(
+            request: request, info: info, requirements: requirements,
+            mustCatchUp: !isCaughtUp && mustCatchUp(requirements, connection))
+    }
+
+    /// Checks the caller's token and limits, and then the node's.
+    mutating func admit(_ candidate: inout Candidate, from connection: ConnectionID) -> Verdict {
+        if candidate.mustCatchUp { return .wait }
+        let load = core.load(of: candidate.info.caller, agentRequests: agents.waitingCount)
+        if let requirements = candidate.requirements {
+            if let error = refusal(of: requirements, from: connection) {
+                return .refuse(.error(error))
+            }
+            let runs = hourlyRuns(of: candidate.info.caller)
+            if let limit = core.admission.checkCaller(
+                candidate.info, load, hourlyRuns: runs, core.now)
+            {
+                return .refuse(.limit(limit))
+            }
+        }
+        // Only after authorization, because it may take time.
+        agents.resolve(&candidate.request, &candidate.info, from: connection, &core)
+        if agents.handleIfExempt(candidate.request, from: connection, pendingCount, &core) {
+            return .handled
+        }
+        return rejection(of: candidate.request, candidate.info, load, from: connection).map(
+            Verdict.refuse) ?? .admit
+    }
+
+    /// The checks that do not depend on the token.
+    private mutating func rejection(
+        of request: ClientRequest, _ info: RequestInfo, _ load: NodeLoad,
+        from connection: ConnectionID
+    ) -> Rejection? {
+        if let limit = core.admission.checkConnection(connection, cost: info.cost, core.now) {
+            return .limit(limit)
+        }
+        if let validationError = info.validationError { return .error(validationError) }
+        // A pending request with the owner's number would take the owner's answer.
+        if case .service(_, let numbering?) = request,
+            !core.mayUse(numbering.session, as: info.caller)
+        {
+            return .error(.sessionExpired)
+        }
+        if core.clients.refusesRequests(of: connection) || notReady?.lasts == true {
+            return .error(.unavailable)
+        }
+        // Older members could not apply it. A node that has not applied the log yet assumes the
+        // oldest version, which every cluster supports.
+        if info.since > core.state.effectiveVersion { return .error(.unavailable) }
+        if let limit = core.admission.checkRequests(info, load) { return .limit(limit) }
+        if let limit = core.admission.checkSpace(info, load), !isAnswered(info.idempotencyKey) {
+            return .limit(limit)
+        }
+        if core.needsDamagedBlock(info) { return .limit(.damagedData) }
+        if !info.changedBlocks.isEmpty, !core.admitsRewrite(info), !isAnswered(info.idempotencyKey)
+        {
+            return .limit(.rewrites)
+        }
+        return agents.refusal(of: request, info, from: connection, &core)
+    }
+
+    /// Handles a request again once this node has caught up.
+    mutating func catchUp(
+        for request: ClientRequest, _ info: RequestInfo, _ connection: ConnectionID
+    ) {
+        // A deferred request counts against the limits like any other.
+        let load = core.load(of: info.caller, agentRequests: agents.waitingCount)
+        if let rejection = rejection(of: request, info, load, from: connection) {
+            return core.refuse(request, rejection, to: connection)
+        }
+        core.mark(.accessJudgedAgain)
+        core.submitRead(.retry(request, from: connection), by: info.caller)
+    }
+
+    private mutating func hourlyRuns(of caller: TextKey?) -> Int {
+        guard core.configuration.limits.callerRate > 0, let caller else { return 0 }
+        return core.state.services.state(of: Queues.self)?.schedules.hourlyRuns(of: caller.text)
+            ?? 0
+    }
+
+    private mutating func requestInfo(of request: ClientRequest) -> RequestInfo {
+        switch request {
+        case .openSession: return RequestInfo(growth: .full)
+        case .service(let message, let numbering):
+            return RequestInfo(message, numbering: numbering)
+        case .watch(let query, _, let wait):
+            var requestInfo = RequestInfo(query)
+            requestInfo.maxWait = wait
+            if !query.isQuery || wait > Watches.maxWait {
+                requestInfo.validationError = .invalidRequest
+            }
+            return requestInfo
+        default: return agents.requestInfo(of: request, &core) ?? RequestInfo()
+        }
+    }
+
+    /// True if this idempotency key has a stored answer, so the request adds nothing to the state.
+    @inline(__always)  // A call would copy the node.
+    private func isAnswered(_ key: String?) -> Bool {
+        guard let key else { return false }
+        return core.state.services.state(of: IdempotencyKeys.self)?.table[TextKey(key)] != nil
+    }
+}

@@ -1,0 +1,157 @@
+import Protocols
+import Testing
+
+/// One closed node, and a caller who may do everything.
+private struct Fixture {
+    var net: NodeNet
+    var client: ConnectionID
+
+    init(access: AccessMode = .closed, _ configure: @escaping (inout NodeLimits) -> Void = { _ in })
+    {
+        net = NodeNet.newest(1) {
+            $0.access = access
+            configure(&$0.limits)
+        }
+        client = net.connectUser("ann", write: ["*"])
+    }
+
+    mutating func createRoom(_ name: String) -> UniqueID {
+        guard
+            case .chat(.roomCreated(let room, _, _))? = net.send(1, client, create(name), for: 5)
+                .first
+        else { preconditionFailure("no room") }
+        return room.id
+    }
+
+    /// Sends requests until one is refused. With `atOnce`, no time passes and no write completes.
+    func repeating(atOnce: Bool = false, _ request: (inout Fixture, Int) -> ClientRequest)
+        -> Fixture
+    {
+        var fixture = self
+        if atOnce { fixture.net.slowDisk = 1 }
+        for number in 0..<2_000 where fixture.net.reachedLimits.isEmpty {
+            let request = request(&fixture, number)
+            _ = fixture.net.send(1, fixture.client, request, for: atOnce ? 0 : 5)
+        }
+        return fixture
+    }
+
+    func sendingJobs(of bytes: Int = 10, atOnce: Bool = false) -> Fixture {
+        let job = NewMessage(Array("{\"a\":\"\(String(repeating: "a", count: bytes))\"}".utf8))
+        return repeating(atOnce: atOnce) { _, _ in .service(.queue("q", .send(job)), request: nil) }
+    }
+
+    func onDisk(free: Int, files: Int = 0) -> Fixture {
+        var (fixture, usage) = (self, DiskUsage(capacity: 1 << 20, free: free))
+        usage.files = files
+        fixture.net.step(1, .diskUsage(usage))
+        return fixture
+    }
+}
+
+private func create(_ name: String) -> ClientRequest {
+    .chat(.createRoom(name: name, creator: "ann", description: ""))
+}
+
+private func makeImage(_ id: String) -> ClientRequest {
+    .service(
+        .image(id, .make(NewImage(length: 9, name: "a", metadata: "", at: wall(0)))), request: nil)
+}
+
+@Suite("Refusals name their limit")
+struct RefusalTests {
+    /// These need packs or the driver, so clients/tests reaches them on real nodes.
+    private static let live: [Limit] = [.bulkSize, .rewrites, .damagedData]
+
+    @Test(
+        "each limit is reached, with its error and a message of its own",
+        arguments: Limit.allCases.filter { !live.contains($0) })
+    func reached(limit: Limit) throws {
+        let fixture = try #require(exceedCapacity(limit) ?? exceedService(limit))
+        #expect(fixture.net.reachedLimits.first == limit)
+        let errors = fixture.net.received(1, fixture.client).compactMap { item -> RequestError? in
+            switch item {
+            case .chat(let reply): ServerMessage.chat(reply).reportedError
+            case .reply(let message): message.reportedError
+            case .closed: nil
+            }
+        }
+        #expect(errors.first == limit.info.error)
+        let problem = HTTPProblem(limit: limit)
+        #expect(Limit.allCases.filter { problem.detail.hasPrefix($0.info.cause + ";") } == [limit])
+    }
+
+    private func exceedCapacity(_ limit: Limit) -> Fixture? {
+        switch limit {
+        case .connectionRate: Fixture { $0.rateLimit = 1 }.sendingJobs()
+        case .callerRate: Fixture { $0.callerRate = 1 }.sendingJobs()
+        case .callerConnections:
+            Fixture { $0.callerConnections = 2 }.repeating { fixture, _ in
+                fixture.client = fixture.net.connectUser("ann", write: ["*"])
+                return .openSession
+            }
+        case .callerWork:
+            Fixture { $0.callerWork = 1 }.repeating { _, _ in
+                .service(
+                    ServiceMessage(Batch(Array(repeating: .queue("q", .purge), count: 64))),
+                    request: nil)
+            }
+        case .pendingRequests:
+            Fixture(access: .open) { $0.pendingRequests = 4 }.sendingJobs(atOnce: true)
+        case .callerRequests: Fixture { $0.pendingRequests = 4 }.sendingJobs(atOnce: true)
+        case .waitingRequests:
+            Fixture(access: .open) { $0.pendingBytes = 1_000 }.repeating { _, _ in
+                var options = ReceiveOptions()
+                options.wait = .seconds(60)
+                return .service(.queue("q", .receive(options)), request: nil)
+            }
+        case .state: Fixture(access: .open) { $0.stateBytes = 100_000 }.sendingJobs(of: 2_000)
+        case .stateShare: Fixture { $0.stateBytes = 100_000 }.sendingJobs(of: 2_000)
+        case .pendingGrowth:
+            Fixture { $0.stateBytes = 100_000 }.sendingJobs(of: 2_000, atOnce: true)
+        case .disk: Fixture().onDisk(free: 100_000).sendingJobs()
+        case .diskHeadroom: Fixture(access: .open).onDisk(free: 1 << 20).sendingJobs(of: 500_000)
+        case .compaction:
+            Fixture().onDisk(free: 150_000, files: 800_000).sendingJobs(of: 9_000, atOnce: true)
+        default: nil
+        }
+    }
+
+    private func exceedService(_ limit: Limit) -> Fixture? {
+        switch limit {
+        case .connectionRequests:
+            return Fixture().repeating(atOnce: true) { _, number in
+                // A list waits for the leave before it.
+                .chat(number == 0 ? .leaveRoom(room: roomID(1), user: "ann") : .listRooms)
+            }
+        case .rooms:
+            return Fixture(access: .open) { $0.roomLimit = 20 }.repeating { create("r\($1)") }
+        case .roomShare: return Fixture { $0.roomLimit = 20 }.repeating { create("r\($1)") }
+        case .pendingRooms:
+            return Fixture { $0.roomLimit = 20 }.repeating(atOnce: true) { create("r\($1)") }
+        case .roomMembers:
+            var fixture = Fixture(access: .open) { $0.memberLimit = 2 }
+            let room = fixture.createRoom("r")
+            return fixture.repeating { .chat(.joinRoom(room: room, user: "u\($1)", since: nil)) }
+        case .watchedRooms:
+            return Fixture().repeating {
+                .chat(.watchRoom(room: $0.createRoom("r\($1)"), user: nil, DeliveryStart()))
+            }
+        case .listenedUsers:
+            return Fixture(access: .open).repeating { .chat(.listen(user: "u\($1)")) }
+        case .signals:
+            let data = Array("\"\(String(repeating: "a", count: 4_000))\"".utf8)
+            return Fixture().repeating(atOnce: true) { _, _ in
+                .chat(.signal(Signal(to: .user("ben"), from: nil, name: "n", data: data)))
+            }
+        case .uploads:
+            return Fixture { $0.uploadsPerCaller = 2 }.repeating { fixture, number in
+                fixture.client = fixture.net.connectUser("ann", write: ["*"])
+                _ = fixture.net.send(1, fixture.client, makeImage("i\(number)"))
+                return .images(.append(id: "i\(number)", at: 0, hasChecksum: false))
+            }
+        case .imageQuota: return Fixture { $0.imageQuota = 100 }.repeating { makeImage("i\($1)") }
+        default: return nil
+        }
+    }
+}

@@ -1,0 +1,67 @@
+"""Clients and operators learn which limit has refused a request, or stopped a source."""
+
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from test_history import SETTINGS, Room, settled, wait_for_packs
+from test_isolation import Caller
+from test_work import operation
+
+from cluster import NODES, PROGRAMS, Cluster, until
+
+
+@pytest.fixture
+def nodes(tmp_path: Path) -> Iterator[Cluster]:
+    with Cluster(tmp_path, ROOM_LIMIT="1", **SETTINGS) as cluster:
+        yield cluster
+
+
+def doctor(nodes: Cluster) -> str:
+    command = [str(PROGRAMS / "parley"), "doctor"]
+    return subprocess.run(command, env=nodes.environment, capture_output=True, text=True).stdout
+
+
+def metrics(nodes: Cluster) -> str:
+    return str(Caller(nodes, 1, nodes.access).request("GET", "/metrics", Accept="text/plain")[1])
+
+
+def last_result(nodes: Cluster, operations: list[object]) -> Any:
+    return settled(nodes, "POST", "/bulk", {"operations": operations})[1]["responses"][-1]["body"]
+
+
+def test_a_limit_is_named_in_the_response_the_metrics_and_the_diagnosis(nodes: Cluster) -> None:
+    Room(nodes, "tea", 0)
+    status, reply = nodes.request("POST", "/rooms", {"room_name": "b", "creator_id": "ann"})
+    assert (status, reply["error_code"], reply["limit"]) == (429, "ROOM_LIMIT", "rooms")
+    assert 'parley_refusals_total{limit="rooms"} 1\n' in metrics(nodes)
+    report = doctor(nodes)
+    assert "for the limit rooms" in report
+    assert "raise ROOM_LIMIT on all nodes" in report
+
+
+def test_each_operation_of_a_bulk_names_its_limit(nodes: Cluster) -> None:
+    room = Room(nodes, "tea", 600)
+    wait_for_packs(nodes, room, *NODES)
+    problem = last_result(nodes, [operation("GET", room.path)] * 30)
+    assert (problem["status"], problem["limit"]) == (503, "bulk_size")
+    assert problem["detail"].endswith("send it in another request")
+    deletions = [operation("DELETE", f"{room.path}/{n}?username=ann") for n in range(1, 350, 15)]
+    problem = last_result(nodes, deletions)
+    assert (problem["status"], problem["limit"]) == (503, "rewrites")
+    assert problem["detail"].startswith("Too many old messages")
+
+
+def test_a_source_is_reported_while_it_skips_events(nodes: Cluster) -> None:
+    definition = {"rooms": "tea", "events": ["message"], "limit": 3}
+    nodes.call("PUT", "/queue/bot/sources/a%22b", definition)
+    Room(nodes, "tea", 10)
+    labels = r'queue="bot",source="a\"b"'
+    assert f'parley_source_skipping{{{labels},reason="queue_full"}} 1\n' in metrics(nodes)
+    until(lambda: 'a"b of queue bot skips events (7 so far)' in doctor(nodes), "the diagnosis")
+    until(lambda: "skips events" in (nodes.directory / "node1.log").read_text(), "the warning")
+    nodes.call("DELETE", "/queue/bot")
+    until(lambda: "parley_source_skipping{" not in metrics(nodes), "the source to catch up")
+    assert f"parley_source_skipped_total{{{labels}}} 7\n" in metrics(nodes)
