@@ -236,11 +236,11 @@ def measure_jobs(nodes: list[Node]) -> None:
         short.append(drain(worker))
     usual = sum(count for count, _ in short) / sum(seconds for _, seconds in short)
     follower = nodes[2]
-    before = proc(f"{follower.process.pid}/status", "VmRSS")
+    before = follower.memory("VmRSS")
     with phase("load", nodes):
         send_jobs(nodes[0], JOBS)
     report_size(follower)
-    grown = (proc(f"{follower.process.pid}/status", "VmRSS") - before) * 1024
+    grown = follower.memory("VmRSS") - before
     row("  growth of resident memory per job, bytes", f"{grown / JOBS:.0f}")
     follower.kill()
     start = time.monotonic()

@@ -2,28 +2,28 @@
 """Measures the resident memory of one node, and of Redis if it is installed.
 
 Each server stores jobs or values of 200 bytes, takes a snapshot, and restarts. Then a node is kept
-at its STATE_LIMIT with messages of several sizes. `make bench-peers PART=memory` runs this.
+at its STATE_LIMIT with messages of several sizes. `make bench-peers PART=memory` runs this, with
+the arguments of bench_cluster.py. ITEMS=1000000 sets the number of items, a multiple of 50.
 """
 
-import argparse
-import http.client
 import json
 import os
 import shutil
 import socket
-import subprocess
 import sys
-import tempfile
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Any, TypeVar
 
+from bench_cluster import BASE_PORT, WORK, Connection, Node, Server, until
+
 MIB = 1 << 20
+ITEMS = int(os.environ.get("ITEMS") or 1_000_000)
 ITEM_BYTES = 200
 BATCH = 50
 STATE_LIMIT = 256 * MIB
+#: The first port of node 4, because nodes 1 to 3 belong to bench-peers.
+PORT = BASE_PORT + 40
 
 
 def document(size: int) -> str:
@@ -31,69 +31,22 @@ def document(size: int) -> str:
     return '{"data":"' + "x" * (size - 11) + '"}'
 
 
-class Server:
-    """A process with a data directory, which can be restarted."""
-
-    def __init__(self, command: list[str], environment: dict[str, str]) -> None:
-        self.command, self.environment = command, environment
-        self.start()
-
-    def start(self) -> None:
-        self.process = subprocess.Popen(
-            self.command, env=self.environment, stdout=subprocess.DEVNULL, stderr=subprocess.STDOUT
-        )
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
-
-    def wait_until(self, condition: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + 300
-        while self.process.poll() is None and time.monotonic() < deadline:
-            try:
-                if condition():
-                    return
-            except (OSError, http.client.HTTPException):
-                pass
-            time.sleep(0.05)
-        sys.exit(f"{self.command[0]} has exited or does not respond")
-
-    def memory(self, field: str) -> int:
-        """In bytes: `VmRSS` is the current size, and `VmHWM` the peak since the start."""
-        lines = Path(f"/proc/{self.process.pid}/status").read_text().splitlines()
-        return next(int(line.split()[1]) << 10 for line in lines if line.startswith(field))
-
-
-class Node(Server):
+class Parley(Node):
     """A cluster of one node."""
 
-    def __init__(self, program: str, directory: str, port: int, limit: int) -> None:
-        settings = {
-            "NODE_ID": 1,
-            "PEERS": f"1=127.0.0.1:{port}",
-            "DATA_DIR": directory,
-            "BIND": "127.0.0.1",
-            "WEBSOCKET_HOST": "127.0.0.1",
-            "WEBSOCKET_PORT": port + 1,
-            "PORT": port + 2,
-            "XMLRPC_HOST": "127.0.0.1",
-            "XMLRPC_PORT": port + 3,
-            "RATE_LIMIT": 0,
-            "STATE_LIMIT": f"{limit // MIB}M",
-        }
-        self.connection = http.client.HTTPConnection("127.0.0.1", port + 2, timeout=60)
-        super().__init__([program], {name: str(value) for name, value in settings.items()})
+    def __init__(self, limit: int) -> None:
+        peers = f"4=127.0.0.1:{PORT}"
+        super().__init__(4, {"PEERS": peers, "STATE_LIMIT": f"{limit // MIB}M", "THREADS": ""})
 
-    def request(self, method: str, path: str, body: str | None = None) -> tuple[int, Any]:
-        try:
-            self.connection.request(method, path, body)
-            response = self.connection.getresponse()
-            return response.status, json.loads(response.read())
-        except (OSError, http.client.HTTPException):
-            self.connection.close()
-            raise
+    def request(self, method: str, path: str, body: str = "") -> tuple[int, Any]:
+        self.connection.send(method, path, body.encode())
+        status, reply = self.connection.receive()
+        return status, json.loads(reply)
 
     def is_ready(self) -> bool:
+        """Also connects, since a restart closes the connection."""
+        self.check_running()
+        self.connection = Connection(self)
         # This read is answered only when the whole log is applied.
         return self.request("GET", "/queues")[0] == 200
 
@@ -127,18 +80,20 @@ class Node(Server):
 class Redis(Server):
     """Jobs are entries of a stream, which is the most compact queue that Redis has."""
 
-    def __init__(self, directory: str, port: int) -> None:
-        self.port = port
-        options = ["--port", str(port), "--bind", "127.0.0.1", "--dir", directory, "--save", ""]
-        super().__init__(["redis-server", *options], dict(os.environ))
+    def __init__(self) -> None:
+        self.directory = WORK / "redis-memory"
+        self.directory.mkdir()
+        options = ["--port", str(PORT), "--bind", "127.0.0.1", "--dir", str(self.directory)]
+        super().__init__("redis-memory", ["redis-server", *options, "--save", ""], dict(os.environ))
 
     def run(self, commands: list[str]) -> bytes:
         """Sends inline commands, and returns all replies."""
-        with socket.create_connection(("127.0.0.1", self.port), timeout=60) as connection:
+        with socket.create_connection(("127.0.0.1", PORT), timeout=60) as connection:
             connection.sendall("\r\n".join([*commands, "QUIT", ""]).encode())
             return connection.makefile("rb").read()
 
     def is_ready(self) -> bool:
+        self.check_running()
         return self.run(["PING"]).startswith(b"+PONG")
 
     def fill(self, kind: str, count: int) -> None:
@@ -153,28 +108,27 @@ class Redis(Server):
         self.run(["SAVE"])
 
 
-S = TypeVar("S", Node, Redis)
+S = TypeVar("S", Parley, Redis)
 
 
 @contextmanager
-def running(start: Callable[[str], S], parent: str) -> Iterator[S]:
-    with tempfile.TemporaryDirectory(dir=parent) as directory:
-        server = start(directory)
-        try:
-            server.wait_until(server.is_ready)
-            yield server
-        finally:
-            server.kill()
+def running(server: S) -> Iterator[S]:
+    try:
+        until(server.is_ready, f"{server.name} to start")
+        yield server
+    finally:
+        server.kill()
+        shutil.rmtree(server.directory, ignore_errors=True)
 
 
-def peak_of_restart(server: Node | Redis) -> int:
+def peak_of_restart(server: Parley | Redis) -> int:
     server.kill()
     server.start()
-    server.wait_until(server.is_ready)
+    until(server.is_ready, "the restart")
     return server.memory("VmHWM")
 
 
-def measure_items(server: Node | Redis, kind: str, count: int) -> list[int]:
+def measure_items(server: Parley | Redis, kind: str, count: int) -> list[int]:
     """The size with all items stored, and the peaks until a snapshot and during a restart."""
     server.fill(kind, count)
     steady = server.memory("VmRSS")
@@ -182,7 +136,7 @@ def measure_items(server: Node | Redis, kind: str, count: int) -> list[int]:
     return [steady, server.memory("VmHWM"), peak_of_restart(server)]
 
 
-def measure_limit(node: Node, size: int) -> list[int]:
+def measure_limit(node: Parley, size: int) -> list[int]:
     """The same figures for a full state, whose values are then replaced during two snapshots."""
     per_request = max(1, min(BATCH, 500_000 // size))
 
@@ -214,28 +168,18 @@ def print_row(name: str, figures: list[int], reference: int) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", help="the path of parley-node")
-    parser.add_argument("directory", help="where the servers keep their data")
-    parser.add_argument("port", type=int, help="the first of four free ports")
-    parser.add_argument("--items", type=int, default=1_000_000, help="a multiple of 50")
-    options = parser.parse_args()
-
-    def node(limit: int) -> Callable[[str], Node]:
-        return lambda directory: Node(options.program, directory, options.port, limit)
-
     print(f"{'Resident MiB, and ratio':<30}{'steady':>15}{'snapshot peak':>15}{'restart peak':>15}")
-    payload = options.items * ITEM_BYTES
+    payload = ITEMS * ITEM_BYTES
     for kind in ("jobs", "values"):
-        print(f"{options.items:,} {kind} of {ITEM_BYTES} bytes, against their bytes")
-        with running(node(4096 * MIB), options.directory) as server:
-            print_row("Parley", measure_items(server, kind, options.items), payload)
+        print(f"{ITEMS:,} {kind} of {ITEM_BYTES} bytes, against their bytes")
+        with running(Parley(4096 * MIB)) as server:
+            print_row("Parley", measure_items(server, kind, ITEMS), payload)
         if shutil.which("redis-server"):
-            with running(lambda path: Redis(path, options.port), options.directory) as redis:
-                print_row("Redis", measure_items(redis, kind, options.items), payload)
+            with running(Redis()) as redis:
+                print_row("Redis", measure_items(redis, kind, ITEMS), payload)
     print(f"A full node, against its STATE_LIMIT of {STATE_LIMIT // MIB}M")
     for size in (200, 20_000, 900_000):
-        with running(node(STATE_LIMIT), options.directory) as server:
+        with running(Parley(STATE_LIMIT)) as server:
             print_row(f"values of {size:,} bytes", measure_limit(server, size), STATE_LIMIT)
 
 

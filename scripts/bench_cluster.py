@@ -1,7 +1,7 @@
-"""Starts three nodes for a benchmark, sends them requests, and reports on them.
+"""Starts nodes for a benchmark, sends them requests, and reports on them.
 
 The arguments of the script are the directory of the programs, a directory for the data, and the
-first of 40 ports.
+first of 50 ports.
 """
 
 import contextlib
@@ -105,11 +105,38 @@ def back_off(statuses: list[int], reply: object, deadline: float) -> None:
     time.sleep(0.02)
 
 
-class Node:
+class Server:
+    """A process with a log, which can be restarted."""
+
+    def __init__(self, name: str, arguments: list[str], environment: dict[str, str]) -> None:
+        self.name, self.arguments, self.environment = name, arguments, environment
+        self.log = WORK / f"{name}.log"
+        self.start()
+
+    def start(self) -> None:
+        with self.log.open("ab") as log:
+            self.process = subprocess.Popen(
+                self.arguments, env=self.environment, stdout=log, stderr=log
+            )
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def check_running(self) -> None:
+        if self.process.poll() is not None:
+            sys.exit(f"{self.name} has exited: {self.log.read_text()[-1000:]}")
+
+    def memory(self, field: str) -> int:
+        """In bytes: `VmRSS` is the current size, and `VmHWM` the peak."""
+        self.check_running()
+        return proc(f"{self.process.pid}/status", field) * 1024
+
+
+class Node(Server):
     def __init__(self, number: int, settings: dict[str, str]) -> None:
-        self.name, self.port = f"node{number}", BASE_PORT + 10 * number
-        self.directory, self.log = WORK / f"disk{number}/data", WORK / f"{self.name}.log"
-        self.environment = {
+        self.port, self.directory = BASE_PORT + 10 * number, WORK / f"disk{number}/data"
+        environment = {
             "NODE_ID": str(number),
             "PEERS": ",".join(f"{n}=127.0.0.1:{BASE_PORT + 10 * n}" for n in (1, 2, 3)),
             "DATA_DIR": str(self.directory),
@@ -121,20 +148,10 @@ class Node:
             **dict.fromkeys(["BIND", "WEBSOCKET_HOST", "XMLRPC_HOST"], "127.0.0.1"),
             **settings,
         }
-        self.start()
-
-    def start(self) -> None:
-        with self.log.open("ab") as log:
-            program = PROGRAMS / "parley-node"
-            self.process = subprocess.Popen([program], env=self.environment, stderr=log)
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
+        super().__init__(f"node{number}", [str(PROGRAMS / "parley-node")], environment)
 
     def get(self, path: str) -> Any:
-        if self.process.poll() is not None:
-            sys.exit(f"{self.name} has exited: {self.log.read_text()[-1000:]}")
+        self.check_running()
         return json.loads(Connection(self).call("GET", path))
 
     def is_ready(self) -> bool:
@@ -177,7 +194,7 @@ def wait_until_applied(nodes: list[Node]) -> None:
 
 
 def memory(nodes: list[Node], field: str = "VmHWM") -> str:
-    return ", ".join(f"{proc(f'{n.process.pid}/status', field) * 1024 / 1e6:.0f}" for n in nodes)
+    return ", ".join(f"{node.memory(field) / 1e6:.0f}" for node in nodes)
 
 
 @contextlib.contextmanager
