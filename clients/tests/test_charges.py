@@ -62,7 +62,8 @@ def watch(nodes: Cluster, node: int, room: str, access: str) -> socket.socket:
         client.sendall(b"".join(protocol.data_to_send()))
         received = b""
         while expected not in received:
-            assert (part := client.recv(4096)), received
+            part = client.recv(4096)
+            assert part, received
             received += part
         protocol.receive_data(received)
 

@@ -6,11 +6,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from test_history import SETTINGS, Room, settled, wait_for_packs
 from test_isolation import Caller
 from test_work import operation
 
 from cluster import NODES, PROGRAMS, Cluster, until
+from test_history import SETTINGS, Room, settled, wait_for_packs
 
 
 @pytest.fixture

@@ -63,7 +63,7 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 def serve_others(
     nodes: Cluster, kind: str, greedy: str, path: str, request: object = None, executed: int = 200
 ) -> None:
-    """The greedy token repeats a request, until it or an operation has got the status `executed`."""
+    """The greedy token repeats a request, until it or an operation has the status `executed`."""
     body = None if request is None else json.dumps(request, separators=(",", ":")).encode()
     fields = {"Authorization": f"Bearer {greedy}"}
     stop = threading.Event()
