@@ -121,7 +121,7 @@ extension Federation {
         if let spare, node.state.byteCount - spare >= node.stateLimit {
             // Not `unavailable`: the caller would keep retrying, and block later calls that may
             // free space.
-            return (.invalidRequest, "The storage limit is reached")
+            return (.invalidRequest, FederationRefusal.storageFullText)
         }
         return nil
     }
@@ -424,6 +424,9 @@ extension FederationCall {
 }
 
 extension FederationRefusal {
+    /// The protocol has no code for this, so guests recognize the text.
+    package static let storageFullText = "The storage limit is reached"
+
     /// Maps a client error to the refusal sent to another cluster.
     init(_ error: RequestError) {
         self =

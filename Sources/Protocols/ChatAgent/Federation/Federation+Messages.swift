@@ -116,6 +116,9 @@ extension Federation {
             node.mark(.federationRejoined)
             retry(index, &node)
             submit(.rejoin(room: forward.room), &node)
+        case .answered(.refused(.invalidRequest, FederationRefusal.storageFullText)):
+            forwards.remove(at: index)
+            fail(forward, .stateFull, &node)
         case .answered(.refused(let refusal, _)):
             forwards.remove(at: index)
             if refusal == .roomNotFound {

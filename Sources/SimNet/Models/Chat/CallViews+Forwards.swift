@@ -82,6 +82,8 @@ extension CallViews {
         // The host has lost track of the user, who joins again.
         case .answered(.refused(.notMember, _)) where isMember:
             owe(.rejoin(room: message.room), step)
+        case .answered(.refused(.invalidRequest, FederationRefusal.storageFullText)):
+            fail(position, .stateFull)
         case .answered(.refused(let refusal, _)):
             if refusal == .roomNotFound { owe(.rejoin(room: message.room), step) }
             let error: RequestError =
