@@ -231,5 +231,9 @@ def test_a_killed_restore_starts_no_node_and_can_be_repeated(
     )
     assert node.returncode != 0
     assert "run parley restore again" in node.stderr
+    (target / "ballast").touch()
+    assert "is not empty" in restore(backup, "--data-dir", target, code=1)
+    assert list(target.glob("images/*"))
+    (target / "ballast").unlink()
     assert "1 images" in restore(backup, "--data-dir", target)
     assert "is not empty" in restore(backup, "--data-dir", target, code=1)

@@ -54,7 +54,7 @@ def test_each_operation_of_a_bulk_names_its_limit(nodes: Cluster) -> None:
     assert problem["detail"].startswith("Too many old messages")
 
 
-def test_a_source_is_reported_while_it_skips_events(nodes: Cluster) -> None:
+def test_a_source_that_skips_events_is_reported(nodes: Cluster) -> None:
     definition = {"rooms": "tea", "events": ["message"], "limit": 3}
     nodes.call("PUT", "/queue/bot/sources/a%22b", definition)
     Room(nodes, "tea", 10)
@@ -63,5 +63,6 @@ def test_a_source_is_reported_while_it_skips_events(nodes: Cluster) -> None:
     until(lambda: 'a"b of queue bot skips events (7 so far)' in doctor(nodes), "the diagnosis")
     until(lambda: "skips events" in (nodes.directory / "node1.log").read_text(), "the warning")
     nodes.call("DELETE", "/queue/bot")
-    until(lambda: "parley_source_skipping{" not in metrics(nodes), "the source to catch up")
+    until(lambda: nodes.call("GET", "/queue/bot/sources/a%22b")["jobs"] == 4, "the gap job")
+    assert "parley_source_skipping{" in metrics(nodes)
     assert f"parley_source_skipped_total{{{labels}}} 7\n" in metrics(nodes)

@@ -73,7 +73,7 @@ final class InputScheduler {
     private func parse(_ connection: ClientConnection, in lane: Lane) {
         let start = loop.now
         let caller = TextKey(lane.caller ?? "")
-        demand?.record(caller, at: start)
+        if lane.caller != nil { demand?.record(caller, at: start) }
         let isCharged =
             lane.isLarge && percent > 0 && demand?.exists(besides: caller, at: start) != false
         let cpuStart = isCharged ? Self.cpuTime : nil

@@ -13,7 +13,7 @@ extension LiveNode {
     func checkPools(_ now: Instant) {
         guard now >= poolsCheckedAt + Self.poolCheckInterval else { return }
         poolsCheckedAt = now
-        logSkippingSources(now)
+        checkSources(now)
         for pool in pools where pool.isNearlyExhausted && isWarningDue(pool.name, now) {
             log.warning(
                 "pool nearly exhausted",

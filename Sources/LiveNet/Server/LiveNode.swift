@@ -47,6 +47,7 @@ public final class LiveNode: PeerLinkOwner {
     var blocksSent = 0
     lazy var lastBackupTime = readLastBackupTime()
     var explainer = FailureExplainer()
+    var sourceMonitor = SourceMonitor()
     private var trimmer = HeapTrimmer()
     private var pauses = PauseDetector()
     private var recorder: Recorder?

@@ -146,7 +146,8 @@ extension LiveNode {
         }
         writePools(to: &writer)
         explainer.refusals.write(to: &writer, at: loop.now)
-        writeSkippingSources(to: &writer)
+        checkSources(loop.now)
+        sourceMonitor.write(to: &writer)
         for (name, histogram, _) in histograms {
             writer.key(name)
             writer.beginObject()
@@ -199,10 +200,11 @@ extension LiveNode {
         text += poolMetrics
         begin("refusals_total", "counter", "Requests and operations that each limit has refused.")
         text += explainer.refusals.samples
-        let sources = sourceSamples
+        checkSources(loop.now)
+        let sources = sourceMonitor.samples
         begin("source_skipped_total", "counter", "Events that got no job of their own, by source.")
         text += sources.skipped
-        begin("source_skipping", "gauge", "1 while a source skips events, labeled with the reason.")
+        begin("source_skipping", "gauge", "1 if a source has had gaps in the last minute, and why.")
         text += sources.skipping
         let now = loop.now
         text += QueueMetrics.text { first in

@@ -4,8 +4,11 @@ extension Chat {
     package func maxWork(of query: ChatQuery) -> Int {
         let (examined, items) =
             switch query.subject {
-            case .inbox(_, let paging, _):
-                (Rooms.maxInboxRooms, min(paging.limit, ChatQuery.maximumScatteredItems))
+            case .inbox(_, let paging, let visibility):
+                (
+                    rooms.maxCandidates(visibility, of: query.requester.user),
+                    min(paging.limit, ChatQuery.maximumScatteredItems)
+                )
             case .rooms(nil, let paging, _): (2 * Self.maxExaminedRooms, min(paging.limit, count))
             case .history(let range): (0, range.limit)
             case .changes, .members, .users: (0, ChatQuery.maximumScatteredItems)

@@ -110,6 +110,18 @@ extension Rooms {
         return (page, false, candidates.count)
     }
 
+    /// An upper bound for the number of `candidates`, without looking at them.
+    func maxCandidates(_ visibility: RoomVisibility, of user: String?) -> Int {
+        guard let user, visibility.moderated.isEmpty,
+            visibility.readable.isEmpty || visibility.readable.contains(.all)
+        else { return Self.maxInboxRooms }
+        let lowest = RoomPosition(.zero, .minimum)
+        let listed = privateRoomsByUser.count(
+            in: Pair(TextKey(user), lowest)..<Pair(TextKey(user + "\0"), lowest))
+        return min(
+            listed + (visibility.readable.isEmpty ? 0 : publicPositions.count), Self.maxInboxRooms)
+    }
+
     /// Includes all rooms of the inbox, some perhaps twice. They are looked up by user and by
     /// permission, or if that finds too many, by prefix alone.
     func candidates(

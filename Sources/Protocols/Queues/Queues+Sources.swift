@@ -11,6 +11,8 @@ extension Queues {
     /// How many gaps an event may send to make way for its job. The leader sends the rest.
     private static let maxGapsPerEvent = 4
     private static let maxGapsPerRun = 100
+    /// A shorter queue needs no allowance, so that a burst causes no gaps in unrelated sources.
+    private static let shortQueueLength = 10
     /// A source with more gaps forgets the rooms that were both created and deleted during theirs.
     /// So its gaps are bounded by the number of rooms that exist at one time.
     static let maxShortLivedRooms = 10_000
@@ -66,7 +68,11 @@ extension Queues {
     public func maySend(_ source: JobSource, to queue: TextKey) -> Bool {
         let length = table.read(queue) { $0.messages.count } ?? 0
         return source.status == .active && length < source.definition.limit
-            && sources.allowance != 0
+            && (sources.allowance != 0 || length < Self.shortQueueLength)
+    }
+
+    package func isAtLimit(_ source: JobSource, of queue: TextKey) -> Bool {
+        table.read(queue) { $0.messages.count } ?? 0 >= source.definition.limit
     }
 
     // MARK: Events
@@ -151,7 +157,7 @@ extension Queues {
             queue.deliver(&entry, &work)
         }
         source.jobs &+= 1
-        sources.allowance? -= 1
+        if sources.allowance != 0 { sources.allowance? -= 1 }
         entry.work += Work.operation + Work.item
     }
 }

@@ -84,4 +84,16 @@ struct AdmissionTests {
         #expect(budgets.mayStart(ann, pendingWork: 0, at(20_010)))
         #expect(budgets.mayStart(ben, pendingWork: 0, at(20_000)))
     }
+
+    @Test("the entries that another node has admitted leave a debt shorter than the longest delay")
+    func foreignEntries() {
+        var budgets = admission { _ in }.budgets
+        for time in 0..<20_000 {
+            budgets.demand.record(ben, at: at(time))
+            budgets.charge(1_000, to: ann, at(time))
+        }
+        budgets.demand.record(ben, at: at(21_000))
+        #expect(
+            [20_000, 21_100].map { budgets.mayStart(ann, pendingWork: 0, at($0)) } == [false, true])
+    }
 }

@@ -217,6 +217,17 @@ struct SourcesTests {
         #expect(entry.work > Work.ordinary && entry.charges.isEmpty)
     }
 
+    @Test(
+        "once the allowance is used up, only a source with a short queue sends",
+        arguments: [(0, 10), (15, 15)])
+    func allowance(count: UInt64, jobs: Int) {
+        var log = ServiceLog<Queues>()
+        _ = log.apply(put("s", ""))
+        _ = log.apply(.allowSourceJobs(count))
+        for _ in 0..<20 { log.service.notice(.message) }
+        #expect(log.service.source?.jobs == jobs && log.service.source?.skipped == 20 - jobs)
+    }
+
     @Test("defining, replacing and deleting need a moderator's permission for the whole prefix")
     func permissions() {
         var net = NodeNet.closed()

@@ -8,7 +8,7 @@ package struct Admission: Equatable, Sendable {
     private let maxStateBytes, maxRequests, maxRequestBytes: Int
     private var rates: RateLimits
     private var ledger = StateLedger()
-    /// The jobs of sources again, by the source's creator.
+    /// The jobs of sources again, by the source's creator, unless that is their author.
     private var sourceLedger = StateLedger()
     var budgets: WorkBudgets
     var disks = DiskLimits()
@@ -175,8 +175,10 @@ package struct Admission: Equatable, Sendable {
             return
         }
         for change in changes {
-            ledger.record(change, by: change.caller.map(TextKey.init))
-            sourceLedger.record(change, by: change.sourceCreator.map(TextKey.init))
+            let caller = change.caller.map(TextKey.init)
+            ledger.record(change, by: caller)
+            let creator = change.sourceCreator.map(TextKey.init)
+            sourceLedger.record(change, by: creator == caller ? nil : creator)
         }
     }
 

@@ -38,8 +38,10 @@ package struct WorkBudgets: Equatable, Sendable {
     /// The work that a caller may have in flight at one node. Other callers wait behind it.
     private static let window = Interval.milliseconds(50)
     private static let busyWindow = Interval.milliseconds(15)
-    /// Another node may have lent the time for the entries that this one charges for.
-    private static let maxDebt = Interval.seconds(30)
+    /// Another node may have lent the time for the entries that this one charges for, so they add no
+    /// debt beyond this.
+    private static let maxDebt = Interval.seconds(1)
+    private static let maxDeliveryDebt = Interval.seconds(30)
     static let maxDelay = Interval.seconds(3)
     static let retryInterval = Interval.milliseconds(2)
 
@@ -58,25 +60,33 @@ package struct WorkBudgets: Equatable, Sendable {
     // MARK: Charges
 
     mutating func charge(_ work: Int, to caller: TextKey, _ now: Instant) {
+        charge(work, to: caller, maxDebt: Self.maxDebt, now)
+    }
+
+    private mutating func charge(_ work: Int, to caller: TextKey, maxDebt: Interval, _ now: Instant)
+    {
         guard isEnabled else { return }
         for _ in 0..<2 { _ = fullAt.popFirst(through: now) }
-        var start = max(fullAt.time(of: caller) ?? now, now)
-        if lends {
+        let isLent = lends && spareWork(for: caller, now) > 0
+        func drained(_ fullAt: Instant, percent: Int, burst: Interval) -> Instant {
+            let (start, refill) = (max(fullAt, now), unit * Int64(work * 100 / percent))
+            guard lends else { return start + refill }
             // Time that nobody else needed is not paid back.
-            let debt = spareWork(for: caller, now) > 0 ? .zero : Self.maxDebt
-            start = min(start, now + Self.burst + debt)
-            spareFullAt =
-                min(max(spareFullAt, now), now + Self.spareBurst + debt) + unit * Int64(2 * work)
+            return isLent
+                ? min(start, now + burst) + refill
+                : max(start, min(start, now + burst + maxDebt) + refill)
         }
-        fullAt.schedule(caller, at: start + unit * Int64(work * 100 / percent))
+        let own = drained(fullAt.time(of: caller) ?? now, percent: percent, burst: Self.burst)
+        if lends { spareFullAt = drained(spareFullAt, percent: 50, burst: Self.spareBurst) }
+        fullAt.schedule(caller, at: own)
         // A request has ended, so the next one may fit into the window.
         if hasDelayed(caller) { retries.schedule(caller, at: now) }
     }
 
     /// The receivers need the node until their messages are sent.
     mutating func charge(deliveries work: Int, to caller: TextKey, _ now: Instant) {
-        demand.recordOthers(at: now + min(unit * Int64(2 * work), Self.maxDebt))
-        charge(work, to: caller, now)
+        demand.recordOthers(at: now + min(unit * Int64(2 * work), Self.maxDeliveryDebt))
+        charge(work, to: caller, maxDebt: Self.maxDeliveryDebt, now)
     }
 
     /// What the caller may still use; negative if its budget is overdrawn.

@@ -137,7 +137,7 @@ extension QueueStep {
 
     private func maySend(_ source: QueueModel.Source) -> Bool {
         source.progress.status == .active && queue.length < source.progress.definition.limit
-            && sourceAllowance != 0
+            && (sourceAllowance != 0 || queue.length < 10)
     }
 
     /// A gap job names the earliest message to read again, and the revision before the gap.
@@ -183,7 +183,7 @@ extension QueueStep {
         _ = send(job, origin: nil)
         deliver()
         source.progress.jobs += 1
-        sourceAllowance? -= 1
+        sourceAllowance = sourceAllowance.map { max($0, 1) - 1 }
         movesTimers = true
     }
 }

@@ -26,10 +26,18 @@ final class RestoreTarget {
         guard !isNew || errno == ENOENT else { throw BackupError(at: path) }
         let markerPath = "\(path)/\(Restorer.markerName)"
         let previous = access(markerPath, F_OK) == 0 ? try Self.lock(markerPath) : nil
-        if previous != nil { Self.deleteData(in: path) }
-        let ignored = ["lost+found", DataFile.lockName, Restorer.markerName]
-        guard Files.names(in: path).allSatisfy(ignored.contains) else {
+        // An older node ignores the marker. If one has run here, it has left other files too.
+        func mayReplace(_ name: String) -> Bool {
+            ["lost+found", DataFile.lockName, Restorer.markerName].contains(name)
+                || previous != nil && (name == "images" || DataFile(name: name) != .other)
+        }
+        guard Files.names(in: path).allSatisfy(mayReplace) else {
             throw BackupError("\(path) is not empty; choose another directory")
+        }
+        if previous != nil {
+            let lock = try Self.lock("\(path)/\(DataFile.lockName)")
+            Self.deleteData(in: path)
+            close(lock)
         }
         packs = try OfflinePacks(path: path)
         marker = try previous ?? Self.lock(markerPath)
@@ -56,7 +64,8 @@ final class RestoreTarget {
         guard file >= 0 else { throw BackupError(at: path) }
         guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
             close(file)
-            throw BackupError("\(path) is locked: another restore is writing to this directory")
+            throw BackupError(
+                "\(path) is locked: another restore or a node is using this directory")
         }
         return file
     }

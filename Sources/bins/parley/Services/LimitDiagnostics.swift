@@ -30,6 +30,8 @@ extension DoctorCommand.Report {
                 case "suspended":
                     "Its creator is revoked. Define it again with another token, or delete it."
                 case "cluster_full": "The cluster is nearly full. Start workers, or delete data."
+                case "burst":
+                    "A burst exceeded the source's limit or the free memory. Add workers, or raise that limit or STATE_LIMIT."
                 default:
                     "Its queue has reached the source's limit. Start workers, retry or purge the dead letters, or raise that limit."
                 }
