@@ -226,8 +226,11 @@ extension NodeEvent {
     fileprivate func commandVersion(from client: ConnectionID) -> UInt32 {
         if case .request(client, .chat(let request)) = self { return request.minVersion }
         guard case .request(client, .service(let message, _)) = self else { return 0 }
-        let commands = message.batch?.commands ?? [message]
-        return commands.map { Services.traits(of: $0).since }.max() ?? 0
+        // A bulk is refused as a whole only if all of its operations are.
+        return message.operations.map { operation in
+            (operation.batch?.commands ?? [operation]).map { Services.traits(of: $0).since }.max()
+                ?? 0
+        }.min() ?? 0
     }
 }
 

@@ -141,7 +141,7 @@ struct RaftModel: StepModel {
             onLinkUp(peer, log)
         case .persisted(let token): onPersisted(token, log)
         case .snapshotSaved(let token): onSnapshotSaved(token, log)
-        case .storage(.snapshotWritten(.local, _)): return
+        case .storage(.snapshotWritten(.local, _)), .storage(.compacted): return
         case .storage(let result): onStorage(result)
         case .transfer(let target): startTransfer(to: target)
         case .drain where !isDraining: startTransfer(to: nil)
