@@ -34,6 +34,7 @@ extension ScenarioRun {
 @Suite struct ScenarioTests {
     /// All scenarios. `TidyTests` reports a file that is missing from this list.
     static let names = [
+        "absent-member-may-have-block", "incomplete-member-abstains",
         "chat-message-survives-leader", "chat-reader-behind-snapshot", "chat-reader-comes-back",
         "chat-retry-says-it-once", "commit-stops-at-match", "compacted-previous-is-no-conflict",
         "conflicting-suffix-replaced", "corrupt-log-is-refused", "corrupt-snapshot-is-refused",

@@ -25,7 +25,8 @@ private struct InboxDriver {
     }
 
     func answer(_ subject: ChatQuery.Subject, of key: String = "") -> RoomAnswer {
-        chat.answer(ChatQuery(subject, by: "ben"), of: key) { $0 }
+        var examined = 0
+        return chat.answer(ChatQuery(subject, by: "ben"), of: key, examined: &examined) { $0 }
     }
 
     /// The pages of ben's inbox, with each room's name and last message.
@@ -84,7 +85,7 @@ struct InboxTests {
         driver.post("f", in: 1)
         let query = ChatQuery(.inbox(prefix: "", Paging(limit: 2), everyPublicRoom), by: "ben")
         let needed = driver.chat.rooms.blocks(readBy: query, of: "")
-        #expect(needed.map(\.room) == [roomID(2)])
+        #expect(needed.map(\.owner) == [.history(room: roomID(2))])
         for item in written where needed.contains(item.reference) {
             driver.chat.rooms.load(item.block, into: item.reference)
         }

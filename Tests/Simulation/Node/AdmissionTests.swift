@@ -6,7 +6,8 @@ import Testing
 
 @Suite("Admission, without a node")
 struct AdmissionTests {
-    private let (ann, ben) = (TextKey("web/ann"), TextKey("web/ben"))
+    private let ann = TextKey("web/ann")
+    private let ben = TextKey("web/ben")
     private let client = ConnectionID(slot: 1, generation: 0)
 
     private func admission(_ configure: (inout NodeLimits) -> Void) -> Admission {

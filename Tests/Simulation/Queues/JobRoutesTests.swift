@@ -29,7 +29,7 @@ struct JobRoutesTests {
         (definition.startAt, definition.endAt) = (wall(1_001), wall(2_000))
         (definition.isPaused, definition.skipsOverlap) = (false, true)
         var named = NewMessage(message.body)
-        (named.name, named.replaces, named.at) = ("ticket/7", true, wall(1_001))
+        (named.jobKey, named.replaces, named.at) = ("ticket/7", true, wall(1_001))
         var source = SourceDefinition(rooms: "ticket/")
         (source.events, source.limit) = ([.edited, .roomDeleted], 7)
         source.options.backoff = .seconds(2)

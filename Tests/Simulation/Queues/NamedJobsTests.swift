@@ -5,7 +5,7 @@ private func job(
     _ name: String = "k", replaces: Bool = false, _ change: (inout NewMessage) -> Void = { _ in }
 ) -> QueueCommand {
     var message = NewMessage(Array("{}".utf8))
-    (message.name, message.replaces) = (name, replaces)
+    (message.jobKey, message.replaces) = (name, replaces)
     change(&message)
     return .send(message)
 }

@@ -208,15 +208,15 @@ struct QueuesTests {
     @Test("keys deduplicate for five minutes, a full queue refuses, and a purge keeps waiters")
     func bounds() {
         var table = Table()
-        #expect(table.send("x") { $0.key = "k" } == .sent(1, isRepeated: false))
-        #expect(table.send("x") { $0.key = "k" } == .sent(1, isRepeated: true))
+        #expect(table.send("x") { $0.deduplicationID = "k" } == .sent(1, isRepeated: false))
+        #expect(table.send("x") { $0.deduplicationID = "k" } == .sent(1, isRepeated: true))
         #expect(table.send("y") { $0.limit = 1 } == .full(1))
         #expect(table.apply(.purge) == .purged(1))
         #expect(table.receive(wait: 600) == nil)
         #expect(table.apply(.purge) == .purged(0))
         #expect(table.view().waiting == 1)
         table.expire(at: 300)
-        #expect(table.send("x") { $0.key = "k" } == .sent(3, isRepeated: false))
+        #expect(table.send("x") { $0.deduplicationID = "k" } == .sent(3, isRepeated: false))
         #expect(table.texts(table.lateAnswers[5]) == ["x"])
         let invalidChanges: [(inout NewMessage) -> Void] = [
             { $0.priority = 10 }, { $0.attempts = 0 }, { $0.delay = .seconds(-1) },
@@ -228,7 +228,7 @@ struct QueuesTests {
     @Test("a snapshot restores every message, consumer and key")
     func snapshot() throws {
         var table = Table()
-        table.send("x") { $0.key = "k" }
+        table.send("x") { $0.deduplicationID = "k" }
         table.send("y") { $0.delay = .seconds(50) }
         table.send("z") { $0.attempts = 1 }
         _ = table.receive(2)
