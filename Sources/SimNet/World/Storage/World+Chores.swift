@@ -148,7 +148,12 @@ extension World {
 
     private func isOpen(from: Int, to: Int) -> Bool {
         let path = environment.network.paths[environment.network.path(from, to)]
-        return !path.isCut && path.cloggedUntil <= now && path.knownEpoch != 0
+        // A late message holds up all that follow it. Raft elects a leader only if messages take
+        // less than an election timeout (Raft 5.6).
+        let delaysElection =
+            path.earliestArrival - now > options.raft.electionLower.nanoseconds
+            && nodes[to].raft.leader == nil
+        return !path.isCut && path.cloggedUntil <= now && path.knownEpoch != 0 && !delaysElection
     }
 
     func isHealthy(_ host: Int) -> Bool {
