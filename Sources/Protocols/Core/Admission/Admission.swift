@@ -136,6 +136,19 @@ package struct Admission: Equatable, Sendable {
         return pending + info.precedingSize + info.size > allowance ? .compaction : nil
     }
 
+    /// Whether an unfinished bulk may have another entry. `load` has the other requests.
+    ///
+    /// Each entry carries all remaining operations, so a bulk can take many times the space in the log
+    /// for which it was admitted.
+    mutating func checkRest(of bulk: Bulk, by caller: TextKey?, _ load: NodeLoad, _ now: Instant)
+        -> Limit?
+    {
+        if let caller, budgets.availableWork(of: caller, now) < 0 { return .callerWork }
+        let size = bulk.estimatedSize
+        guard let allowance = disks.allowance, size > allowance else { return nil }
+        return (load.all.pendingBytes + size) * load.members > disks.log ? .compaction : nil
+    }
+
     /// Whether the sources of a creator may send jobs.
     ///
     /// They stop a twentieth of the limit before requests do, so that they do not cause their refusal.

@@ -75,20 +75,21 @@ extension ReplicatedState {
 extension NodeCore {
     /// Proposes the rest of a pending bulk. Returns false if the outcome leaves nothing to do.
     package mutating func continueBulk(_ number: UInt64, after outcome: Outcome) -> Bool {
-        guard let results = outcome.partialResults,
-            case .service(let message)? = requests.commands.read(number, { $0.operation }),
-            var rest = message.bulk
+        guard let results = outcome.partialResults, let pending = requests.commands[number],
+            case .service(let message) = pending.operation, var rest = message.bulk
         else { return false }
-        // Waiting for the caller's budget would hold back the later commands of the node's session.
-        let pending = requests.commands[number]
-        let mustEnd =
-            pending?.caller.map { admission.budgets.availableWork(of: $0, now) < 0 } ?? false
-        for index in rest.items.indices where rest.items[index].error == nil {
-            // The operations that are done are skipped, so the log need not carry them again.
-            if mustEnd || index < results.count { rest.items[index] = .refused(.rateLimited) }
-            if mustEnd, index >= results.count, let client = pending?.client, clients.isOpen(client)
-            {
-                _ = reject(.limit(.callerWork), client, at: index)
+        // The operations that are done are skipped, so the log need not carry them again.
+        for index in rest.items.indices.prefix(results.count) where rest.items[index].error == nil {
+            rest.items[index] = .refused(.rateLimited)
+        }
+        var load = load(of: nil)
+        load.all.pendingBytes -= pending.operation.estimatedSize
+        // Waiting for the limit would hold back the later commands of the node's session.
+        if let limit = admission.checkRest(of: rest, by: pending.caller, load, now) {
+            for index in rest.items.indices where rest.items[index].error == nil {
+                rest.items[index] = .refused(limit.info.error)
+                guard let client = pending.client, clients.isOpen(client) else { continue }
+                _ = reject(.limit(limit), client, at: index)
             }
         }
         propose(number, as: .service(ServiceMessage(rest)))

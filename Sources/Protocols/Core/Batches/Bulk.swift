@@ -65,7 +65,7 @@ public struct Bulk: Wire {
         for _ in 0..<count { items.append(try Item(from: &reader)) }
     }
 
-    private var estimatedSize: Int {
+    var estimatedSize: Int {
         items.reduce(4) { $0 + 8 + ($1.message.map { $0.key.utf8.count + $0.body.count } ?? 0) }
     }
 }
