@@ -74,14 +74,16 @@ package struct Disk: Sendable {
         index(of: name).map { allocatedBytes(entries[$0].file) }
     }
 
-    /// The size of the whole pages of a file that take space, but hold only zeros.
-    package func emptyPageBytes(of name: String) -> Int {
+    /// The size of the whole pages of a file that take space, but hold only zeros. Pages that
+    /// overlap `used` do not count, because data may begin or end with zeros.
+    package func emptyPageBytes(of name: String, outside used: [Range<Int>] = []) -> Int {
         guard let file = index(of: name).map({ files[entries[$0].file] }) else { return 0 }
         var holes = file.holes[...]
         let count = (0..<file.bytes.count / pageBytes).count { page in
             let isHole = holes.first == page
             if isHole { holes.removeFirst() }
-            return !isHole && file.isZero(page * pageBytes..<(page + 1) * pageBytes)
+            let range = page * pageBytes..<(page + 1) * pageBytes
+            return !isHole && file.isZero(range) && !used.contains { $0.overlaps(range) }
         }
         return count * pageBytes
     }

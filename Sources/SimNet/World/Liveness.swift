@@ -133,7 +133,8 @@ extension World {
         // A world of several clusters continues until all of them have converged.
         if let core, remoteClusters == nil { return finish(core) }
         let start = max(options.duration - options.settling, .zero)
-        guard core == nil, now > (start + options.livenessBound).nanoseconds else {
+        let overtime = now - (start + options.livenessBound).nanoseconds
+        guard core == nil, overtime > 0, overtime > timeToMoveBlocks.nanoseconds else {
             return push(.checkConverged, after: .milliseconds(20))
         }
         phase = .finished

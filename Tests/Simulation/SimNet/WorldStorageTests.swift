@@ -47,6 +47,7 @@ struct WorldStorageTests {
         #expect(disk.freeBytes == 256 && disk.emptyPageBytes(of: "a") == 256)
         disk.fillHoles()
         #expect(disk.freeBytes == 0 && disk.emptyPageBytes(of: "a") == 512)
+        #expect(disk.emptyPageBytes(of: "a", outside: [0..<257]) == 256)
     }
 
     @Test(

@@ -67,6 +67,17 @@ extension World {
         }
     }
 
+    /// How far the run may exceed its liveness bound while nodes still free dead space.
+    ///
+    /// With the smallest packs, a survey moves a single block, and the next one starts at the first
+    /// tick after a second. `inspectStorage` still bounds the time for each pack.
+    var timeToMoveBlocks: Interval {
+        let counts = hosts.indices.filter(mustServe).map { hosts[$0].storage }
+            .filter { $0.inspection.due[StorageChore.freeingPages.rawValue] != nil }
+            .compactMap { $0.writer?.files.packs.count }
+        return .milliseconds(1_250 * Int64(counts.max() ?? 0))
+    }
+
     private func problem(_ chore: StorageChore, _ host: Int) -> String? {
         switch chore {
         case .repairing:
@@ -110,9 +121,9 @@ extension World {
     private func wastefulPack(_ host: Int) -> String? {
         let disk = environment.hosts[host].disk
         guard case let packs = disk.packs, !packs.isEmpty else { return nil }
-        var liveBytes: [String: Int] = [:]
+        var liveRanges: [String: [Range<Int>]] = [:]
         for copy in hosts[host].storage.writer?.files.packs.copies ?? [] {
-            liveBytes[copy.file, default: 0] += copy.range.count
+            liveRanges[copy.file, default: []].append(copy.range)
         }
         // Freeing the smaller pieces takes space for a second copy of the blocks.
         let mayMove = hasSpace(host) && !options.disks.areSmall
@@ -120,8 +131,9 @@ extension World {
             guard let size = disk.size(of: pack), !hosts[host].packs.files.contains(pack) else {
                 return false
             }
-            let live = liveBytes[pack] ?? 0
-            return disk.emptyPageBytes(of: pack) > live / 8
+            let ranges = liveRanges[pack] ?? []
+            let live = ranges.reduce(0) { $0 + $1.count }
+            return disk.emptyPageBytes(of: pack, outside: ranges) > live / 8
                 || mayMove
                     && min(size.allocated, size.length) > 2 * live + options.segmentBytes / 256
         }
