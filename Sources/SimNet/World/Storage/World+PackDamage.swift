@@ -56,7 +56,8 @@ extension World {
             guard !files.isEmpty else { return }
             let struck = prng.chance(1, in: 2) ? files : [prng.pick(files)]
             for file in struck { disk.damage(file, prng.pick([.flip, .truncate, .delete]), &prng) }
-            hosts[host].isDamaged = struck == files
+            // The crash may already have damaged the log.
+            if struck == files { hosts[host].isDamaged = true }
             hosts[host].packs.files += disk.packs
             recordDamage(to: checkers.blocks.names(of: hosts[host].id), host)
         case .copy:
