@@ -85,7 +85,12 @@ extension Rooms {
             let sent = table.read(room) {
                 $0.keys.find(user: TextKey(user), clientMessageID: TextKey(id)).message?.sequence
             }
-            return (sent ?? nil).map { blocks(of: room, holding: [$0]) } ?? []
+            guard let sequence = sent ?? nil else { return [] }
+            // A message in the tail needs no copy. Nobody may have checked that one is left, because
+            // a retry can be proposed before its original is applied.
+            return blocks(of: room, holding: [sequence]).filter {
+                sequences(in: $0)?.contains(sequence) == true
+            }
         }
         switch command {
         case .send(let new), .federation(.send(_, let new)):
