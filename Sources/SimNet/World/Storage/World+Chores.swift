@@ -41,9 +41,11 @@ extension World {
             hosts[host].storage.inspection.due[chore.rawValue] = problem.map { ($0, since) }
             guard let problem else { continue }
             // With small packs, a survey covers 64 blocks a second, and a move takes two laps.
+            // It moves an eighth as many, and the blocks of all other packs may go first.
             let count =
                 chore == .freeingPages ? hosts[host].storage.writer?.files.packs.count ?? 0 : 0
-            let bound = choreBound + .seconds(Int64(count / 32))
+            let movesPerSecond = max(options.segmentBytes / 256, 64) / 8
+            let bound = choreBound + .seconds(Int64(count / 32 + count / movesPerSecond))
             guard now - since >= bound.nanoseconds else { continue }
             fail(
                 chore.checker,
