@@ -6,7 +6,8 @@ struct ReplyObserver: Sendable {
         /// request, so it must fit one of these.
         var requests: [ChatRequest] = []
         var answerCount = 0
-        /// The rooms that it has joined, unless it has ever asked to leave them.
+        /// The rooms that it has joined and not been removed from, unless it has ever asked to leave
+        /// them.
         var joined: [UniqueID] = []
         var left: [UniqueID] = []
         /// The users as whom it has asked to join.
@@ -72,6 +73,13 @@ struct ReplyObserver: Sendable {
         case .readPosition(_, let position): isTrue = isOutcome(.readPosition(position))
         case .history, .joined, .watching, .roomsList, .roomsPage, .globalRoomsList:
             for id in ids { try checkAnswer(reply, to: id, token(id), step) }
+        case .memberLeft(let room, let user, _, .inactive, _),
+            .memberLeft(let room, let user, _, .removed, _):
+            // A join with an unknown outcome may give the client a seat again, but only a confirmed
+            // one starts the delivery.
+            for id in ids where clients[step.id, id].users.contains(user) {
+                clients.update(step.id, id) { $0.joined.removeAll { $0 == room } }
+            }
         default: break
         }
         try step.require(isTrue, "tells \(ids) \(reply), which contradicts the model")
