@@ -85,6 +85,16 @@ extension World {
             || !core.allSatisfy { isMajority(core, of: nodes[$0].raft.quorum.voters) }
     }
 
+    /// A leader counts a member as reachable for `electionUpper` after its last response. If node3 of
+    /// three falls silent when the core is chosen, node1 may still remove node2, and then needs node3.
+    private mutating func recordUntimelyRemoval() {
+        let start = max(options.duration - options.settling, .zero)
+        // The margin covers clock drift, responses in flight and the period of this check.
+        let end = start + options.raft.electionUpper + .milliseconds(100)
+        guard now <= end.nanoseconds, !environment.hosts.allSatisfy(\.isCore) else { return }
+        hasUntimelyRemoval = hasLostQuorum
+    }
+
     private func isMajority(_ core: [Int], of voters: [NodeID]) -> Bool {
         let present = core.count { voters.contains(hosts[$0].id) }
         return present > voters.count / 2
@@ -129,6 +139,7 @@ extension World {
     mutating func checkConverged() {
         if phase == .leaving { return checkLeftovers() }
         guard phase == .settling else { return }
+        recordUntimelyRemoval()
         let core = now >= options.duration.nanoseconds ? convergedCore : nil
         // A world of several clusters continues until all of them have converged.
         if let core, remoteClusters == nil { return finish(core) }
@@ -138,12 +149,12 @@ extension World {
             return push(.checkConverged, after: .milliseconds(20))
         }
         phase = .finished
-        // Only the loss of disks excuses that of the quorum.
+        // Only the loss of disks or an untimely removal excuses the loss of the quorum.
         let hasLostDisk = hosts.indices.contains {
             hosts[$0].isDamaged || hosts[$0].isWiped || environment.hosts[$0].status == .lost
         }
         verdict =
-            checkers.isMuted("liveness") || hasLostQuorum && hasLostDisk
+            checkers.isMuted("liveness") || hasLostQuorum && (hasLostDisk || hasUntimelyRemoval)
             ? .held : .stuck(explainStuck())
     }
 

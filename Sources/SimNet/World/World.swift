@@ -90,6 +90,8 @@ public struct World: Sendable {
     /// Events that come from other clusters.
     var remoteEvents = Pool<NodeEvent>(empty: .tick)
 
+    /// A removal cost the core its majority before the leader could notice that the rest had failed.
+    var hasUntimelyRemoval = false
     /// When the leftover check began, after all clients had left; 0 before that.
     var leftoverCheckStart: Int64 = 0
     /// The number of leftover checks that passed.
