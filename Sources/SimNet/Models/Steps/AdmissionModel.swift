@@ -90,7 +90,7 @@ struct AdmissionModel: StepModel {
             let maybeInvalid: [RequestError?] = isValid == nil ? [.invalidRequest] : []
             if isUnavailable { return [.unavailable] + maybeInvalid }
             let commands = operation.batch?.commands ?? [operation]
-            if commands.contains(where: { Services.traits(of: $0).since > version }) {
+            if commands.contains(where: { minVersion(of: $0, step) > version }) {
                 return [.unavailable, .overloaded] + maybeInvalid
             }
             if isOverloaded(request, step) { return [.overloaded] + maybeInvalid }
@@ -99,6 +99,15 @@ struct AdmissionModel: StepModel {
             return (operation.batch?.key == nil ? [.stateFull] : [.stateFull, nil]) + maybeInvalid
         }
         pendingBulk = (client, isQuery, allowed)
+    }
+
+    /// A node that knows the cluster's version omits optional fields that are too new, such as the
+    /// trace of a failed job. One without a session or a leader may have missed an upgrade.
+    private func minVersion(of message: ServiceMessage, _ step: NodeStep) -> UInt32 {
+        guard step.node.pointee.core.session != nil, step.node.pointee.raft.leader != nil,
+            let command = message.command(to: Queues.self)
+        else { return Services.traits(of: message).since }
+        return Services.traits(of: .queue(message.key, command.withoutOptionalFields)).since
     }
 
     private mutating func checkBulk(_ step: NodeStep) throws(Violation) {
