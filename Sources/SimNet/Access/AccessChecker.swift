@@ -242,7 +242,8 @@ package struct AccessChecker: Checker {
         guard let known = view.connections[connection] else { return }
         let isCommand =
             if case .service(let message, _) = request { !message.isQuery } else { false }
-        let isEarly = isCommand && step.node.pointee.core.session == nil
+        // A delayed request is judged when its turn comes, and a revocation may be lifted by then.
+        let isEarly = isCommand && !isRequestDelayed && step.node.pointee.core.session == nil
         let isWaiting = request.maxWait > .zero
         view.connections.update(connection) {
             ($0.isWaiting, $0.isEarly, $0.mustFail) = (isWaiting, isEarly, false)
