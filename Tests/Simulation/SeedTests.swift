@@ -65,6 +65,12 @@ func run(
         }
     }
 
+    /// A bulk that filled a disk with its further entries, and a retry that waited for a lost block.
+    @Test("seeds that have found a bug pass", arguments: [7_302_235, 7_304_319] as [UInt64])
+    func regressions(seed: UInt64) {
+        #expect(run(seeds: seed..<seed + 1, codecs: chatCodecs).failures.isEmpty)
+    }
+
     @Test("every other mix passes", arguments: Mix.allCases.filter { $0 != .swarm })
     func mixesHold(mix: Mix) {
         let result = run(seeds: 0..<25, mix: mix, codecs: chatCodecs)
