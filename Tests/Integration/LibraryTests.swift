@@ -19,8 +19,11 @@ extension Live {
         func programs() throws {
             let programs = package + "/Tests/Promises/Programs"
             let manifest = try String(contentsOfFile: package + "/Package.swift", encoding: .utf8)
-            let objects = manifest.matches(of: /\n    pure\("(\w+)"/).map { "\($0.1).build/*.o" }
-                .joined(separator: " ")
+            let modules = manifest.matches(of: /\n    pure\("(\w+)"/).map(\.1).joined(
+                separator: "|")
+            // The build directory also keeps the objects of files that were renamed.
+            let objects =
+                "$(grep -oE '/(\(modules))[.]build/.*[.]o' parleyPackageTests.product/Objects.LinkFileList | cut -c2-)"
             let directory = TemporaryDirectory()
             for commit in names(in: programs, prefix: "") {
                 let (end, output) = try run(
