@@ -161,9 +161,17 @@ def fill_with_foreign_file(cluster: Cluster, *nodes: int) -> None:
 def test_jobs_are_refused_before_the_smallest_disk_is_full(nodes: Cluster) -> None:
     jobs = fill(nodes, "queue:reports", send_job)
     assert len(jobs) * len(PADDING) > (min(MEGABYTES) << 20) / 6
+    ann = Caller(nodes, 2, token(nodes, "ann", "queue:reports"))
+
+    def warnings() -> list[str]:
+        # Jobs need less space once they are in packs, so the first refusal may come early.
+        while (response := settled(lambda: send_job(ann)))[0] == 200:
+            jobs.append(response[1])
+        report = parley(nodes, "doctor", check=False)
+        return [line for line in report.splitlines() if "the pool disk" in line]
+
+    [line] = until(warnings, "the warning about the disk")
     expect_modest_write(nodes)
-    report = parley(nodes, "doctor", check=False)
-    [line] = [line for line in report.splitlines() if "the pool disk" in line]
     assert "at node2; web/ann holds the most" in line
     restart(nodes)
     for job in jobs:

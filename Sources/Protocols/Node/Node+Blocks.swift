@@ -21,12 +21,23 @@ extension Node {
     }
 
     mutating func onBlocks(_ result: BlockResult) {
+        func reportDamage(to client: ConnectionID?) {
+            if let client, core.clients.isOpen(client) {
+                _ = core.reject(.limit(.damagedData), client)
+            }
+        }
         for (waiter, isLoaded) in core.onBlocks(result) {
             switch waiter {
             case .delivery(let room, let connection):
                 agents.first.resumeDelivery(of: room, to: connection, isLoaded: isLoaded, &core)
-            case .read(let number): if !isLoaded { abandonRead(number) }
-            case .command(let number): if !isLoaded { abandon(number) }
+            case .read(let number):
+                guard !isLoaded else { continue }
+                reportDamage(to: core.requests.reads[number]?.client)
+                abandonRead(number)
+            case .command(let number):
+                guard !isLoaded else { continue }
+                reportDamage(to: core.requests.commands[number]?.client)
+                abandon(number)
             // These look again by themselves.
             case .entry, .outbox, .call, .sweep: break
             }
