@@ -204,6 +204,8 @@ public struct Checkers: Sendable {
                 id, node.pointer, event, effects, didApply: applied != before?.applied))
         guard memory.isDue() else { return }
         try muted.filter(memory.check(id, node.pointer))
+        // The report of a pause does no other work, so the next step evicts the tail.
+        if case .paused = event { return }
         if let before { try muted.filter(memory.checkTail(id, node.pointer, before: before)) }
     }
 
