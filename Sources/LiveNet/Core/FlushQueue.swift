@@ -19,7 +19,7 @@ package struct FlushQueue {
     private static let callBytes = 8 << 10
     /// A stream with more to send, or more memory of its own, does not wait. That slows down the
     /// senders before a client seems too slow.
-    private static let maxBacklog = 2 << 20
+    private static let maxBacklog = 3_500 << 10
     private static let maxHeldBytes = 256 << 10
 
     /// Smaller fan-outs must not wait behind large ones.

@@ -21,7 +21,10 @@ extension NodeCore {
             for item in report.charges {
                 let caller = TextKey(item.caller)
                 admission.budgets.demand.record(caller, at: now)
-                if item.work > 0 { charge(item.work, to: caller) }
+                if item.work > 0 {
+                    admission.budgets.charge(
+                        item.work, to: caller, members: state.members.count, now)
+                }
                 guard item.deliveries > Work.ordinary else { continue }
                 charge(deliveries: item.deliveries, to: item.caller)
                 // The sender's node does not know how many clients this one has.

@@ -59,12 +59,15 @@ package struct WorkBudgets: Equatable, Sendable {
 
     // MARK: Charges
 
-    mutating func charge(_ work: Int, to caller: TextKey, _ now: Instant) {
-        charge(work, to: caller, maxDebt: Self.maxDebt, now)
+    /// An entry counts against the spare time once for each of the `members` that apply it. All other
+    /// writes wait for the slowest of a majority, so the log has less time to lend than a node.
+    mutating func charge(_ work: Int, to caller: TextKey, members: Int = 1, _ now: Instant) {
+        charge(work, to: caller, members: members, maxDebt: Self.maxDebt, now)
     }
 
-    private mutating func charge(_ work: Int, to caller: TextKey, maxDebt: Interval, _ now: Instant)
-    {
+    private mutating func charge(
+        _ work: Int, to caller: TextKey, members: Int = 1, maxDebt: Interval, _ now: Instant
+    ) {
         guard isEnabled else { return }
         for _ in 0..<2 { _ = fullAt.popFirst(through: now) }
         let isLent = lends && spareWork(for: caller, now) > 0
@@ -77,7 +80,10 @@ package struct WorkBudgets: Equatable, Sendable {
                 : max(start, min(start, now + burst + maxDebt) + refill)
         }
         let own = drained(fullAt.time(of: caller) ?? now, percent: percent, burst: Self.burst)
-        if lends { spareFullAt = drained(spareFullAt, percent: 50, burst: Self.spareBurst) }
+        if lends {
+            spareFullAt = drained(
+                spareFullAt, percent: max(50 / max(members, 1), 1), burst: Self.spareBurst)
+        }
         fullAt.schedule(caller, at: own)
         // A request has ended, so the next one may fit into the window.
         if hasDelayed(caller) { retries.schedule(caller, at: now) }
