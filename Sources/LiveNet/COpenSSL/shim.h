@@ -6,6 +6,7 @@
 #include <openssl/err.h>
 #include <openssl/params.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <sys/random.h>
 
 // HKDF with SHA-256, extract and expand (RFC 5869); returns 1 on success. Written in C because the
