@@ -170,7 +170,7 @@ let modules: [Target] = [
     live("Console", "bins/Console", uses: "ParleyKernel CBuild"),
     // The state and screen of `parley chat`.
     live("TerminalClient", "bins/parley/Terminal", uses: "EdgeCodecs"),
-    program("parley", uses: "LiveNet TerminalClient Console CNcurses", exclude: ["Terminal"]),
+    program("parley", uses: "LiveNet TerminalClient Console CNcurses COpenSSL", exclude: ["Terminal"]),
     program("parley-node", uses: "LiveNet Console"),
     program("parley-sim", uses: "SimCodecs Console CReport"),
     program("parley-bench", uses: "SimNet LiveNet Console"),

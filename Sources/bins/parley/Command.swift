@@ -6,6 +6,8 @@ let parley = Program(
     """
     usage: parley COMMAND [options]
 
+      up           start three nodes on this machine
+      down         stop those nodes
       chat         chat in a room, full screen or line by line
       room         manage chat rooms and their users, or show an inbox
       lock         run a command while holding a lock, or list the locks
@@ -15,7 +17,7 @@ let parley = Program(
       cache        get, set, increment and delete values
       images       upload, list, download and delete images
       status       show the status of each node
-      cluster      show, add, replace and remove members
+      cluster      set up a cluster on servers; show and change its members
       access       manage keys and tokens
       doctor       diagnose problems and suggest remedies
       blocks       verify stored history and jobs, and give up what is lost
@@ -24,8 +26,11 @@ let parley = Program(
       completion   print a shell completion script
 
     Run parley COMMAND --help for details, or parley --version for the version and commit.
+    parley --version --verbose also lists the versions of the libraries.
     """,
     [
+        .init("up", UpCommand.usage) { try UpCommand(&$0).run() },
+        .init("down", DownCommand.usage, run: DownCommand.run),
         .init("chat", ChatOptions.usage, run: chat),
         .init("room", RoomsCommand.usage, run: RoomsCommand.run),
         .init("lock", LockCommand.usage, takesRawArguments: true, run: LockCommand.run),
@@ -35,7 +40,9 @@ let parley = Program(
         .init("cache", CacheCommand.usage, run: CacheCommand.run),
         .init("images", ImagesCommand.usage, takesRawArguments: true, run: ImagesCommand.run),
         .init("status", StatusCommand.usage, run: StatusCommand.run),
-        .init("cluster", ClusterCommand.usage, run: ClusterCommand.run),
+        .init("cluster", SetupCommand.usage + "\n\n" + ClusterCommand.usage) {
+            try SetupCommand.run(&$0) ?? ClusterCommand.run(&$0)
+        },
         .init("access", AccessCommand.usage, run: AccessCommand.run),
         .init("doctor", DoctorCommand.usage, run: DoctorCommand.run),
         .init("blocks", BlocksCommand.usage, run: BlocksCommand.run),

@@ -13,12 +13,12 @@ enum Completion {
 
     private static let candidates: KeyValuePairs<String, String> = [
         "parley":
-            "chat room lock queue schedule source cache images status cluster access doctor blocks backup restore completion --help --version",
+            "up down chat room lock queue schedule source cache images status cluster access doctor blocks backup restore completion --help --version",
         "lock": "run list", "schedule": "set list get delete", "cache": "get set increment delete",
         "queue": "send receive ack nack extend stats purge "
             + JobCommand.actions.joined(separator: " "),
         "images": "status discover send-image list get-image delete-image",
-        "cluster": "status create add replace remove transfer", "blocks": "list verify give-up",
+        "cluster": "init install renew status create add replace remove transfer", "blocks": "list verify give-up",
         "access": "key token show revoke allow", "completion": "bash",
         "room": "list delete close reopen users add remove inbox", "source": "set list get delete",
     ]

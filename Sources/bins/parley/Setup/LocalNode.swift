@@ -1,0 +1,95 @@
+import Console
+import Glibc
+import LiveNet
+
+/// One of the three nodes of `parley up`, with its files in `.parley/nodeN`.
+struct LocalNode {
+    static let stateDirectory = ".parley"
+
+    let number: Int
+    /// An absolute path.
+    let directory: String
+
+    /// Returns the nodes of the current directory. Concurrent commands could start a node twice, so
+    /// they are locked out.
+    static func lockAll() throws -> [LocalNode] {
+        try SetupFiles.lock("\(stateDirectory)/lock", against: "parley up or parley down")
+        let current = try SetupFiles.resolved(".")
+        return (1...3).map {
+            LocalNode(number: $0, directory: "\(current)/\(stateDirectory)/node\($0)")
+        }
+    }
+
+    var name: String { "node\(number)" }
+    var dataDirectory: String { directory + "/data" }
+    var logFile: String { directory + "/log" }
+    var pidFile: String { directory + "/pid" }
+
+    /// Nil unless the node is running. A stale ID may belong to another process by now, so the
+    /// program and its data directory must be this node's.
+    var process: NodeProcess? {
+        guard let id = (try? SetupFiles.words(in: pidFile))?.first.flatMap({ pid_t($0) }) else {
+            return nil
+        }
+        let process = NodeProcess(id: id)
+        let isNode = ["/parley-node", "/parley-node (deleted)"].contains(
+            where: process.program.hasSuffix)
+        return isNode && process.variable("DATA_DIR") == dataDirectory ? process : nil
+    }
+
+    func start(_ program: String, environment: [String: String]) throws -> NodeProcess {
+        try SetupFiles.makeDirectory(dataDirectory, mode: 0o777)
+        let id = try Subprocess.start([program], environment: environment, log: logFile)
+        guard Files.write("\(id)\n", to: pidFile) else {
+            // `parley down` could not find it.
+            defer { kill(id, SIGKILL) }
+            throw SetupError(at: pidFile)
+        }
+        return NodeProcess(id: id)
+    }
+
+    /// An error that includes the end of the node's log.
+    func failure(_ problem: String) -> SetupError {
+        let lines = (Files.contents(of: logFile) ?? []).suffix(16_384).split(separator: 0x0A)
+            .suffix(15)
+        return SetupError(
+            "\(name) \(problem). The end of its log, \(Self.stateDirectory)/\(name)/log:\n"
+                + lines.map { "    \(String(decoding: $0, as: UTF8.self))\n" }.joined()
+                + "parley down stops the nodes that are running.")
+    }
+}
+
+/// What /proc says about a node's process.
+struct NodeProcess {
+    let id: pid_t
+
+    var program: String {
+        var path = [CChar](repeating: 0, count: Int(PATH_MAX) + 1)
+        _ = readlink("/proc/\(id)/exe", &path, path.count - 1)
+        return SystemString.string(path)
+    }
+
+    /// True once its ports and files are closed, which happens when its last thread exits. In a
+    /// container without an init process, it then remains a zombie.
+    var hasExited: Bool {
+        guard let status = Files.contents(of: "/proc/\(id)/status") else { return true }
+        let text = String(decoding: status, as: UTF8.self)
+        return text.contains("State:\tZ") && text.contains("Threads:\t1\n")
+    }
+
+    func variable(_ name: String) -> String? {
+        let prefix = "\(name)=".utf8
+        return Files.contents(of: "/proc/\(id)/environ")?.split(separator: 0)
+            .first { $0.starts(with: prefix) }
+            .map { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) }
+    }
+}
+
+extension Arguments {
+    /// The number in an environment variable that provides an option's default; nil if it is unset.
+    static func number(fromVariable name: String, in range: ClosedRange<Int>) throws -> Int? {
+        guard let text = Subprocess.environment[name] else { return nil }
+        var value = Arguments([SettingValue.trimmed(text)])
+        return try value.number(of: name, in: range)
+    }
+}

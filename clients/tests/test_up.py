@@ -1,0 +1,88 @@
+"""`parley up` and `parley down`, in an empty directory and without any other program."""
+
+import contextlib
+import os
+import signal
+import socket
+import ssl
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from cluster import NODES, PROGRAMS, until
+from ports import DEFAULT_PORTS, free_offset
+
+
+class Project:
+    def __init__(self, directory: Path) -> None:
+        directory.mkdir()
+        self.directory = directory
+        self.offset = free_offset(DEFAULT_PORTS)
+        self.up = f"up --port-offset {self.offset}"
+
+    def parley(self, arguments: str, code: int = 0, **variables: str) -> str:
+        done = subprocess.run(
+            ["parley", *arguments.split()],
+            cwd=self.directory,
+            env={"PATH": str(PROGRAMS), "PARLEY_HTTP_NODES": f"127.0.0.1:{8_001 + self.offset}"}
+            | variables,
+            capture_output=True,
+            text=True,
+            timeout=180,
+        )
+        assert done.returncode == code, done.stdout + done.stderr
+        return done.stdout + done.stderr
+
+    def pids(self) -> list[int]:
+        return [int((self.directory / f".parley/node{node}/pid").read_text()) for node in NODES]
+
+
+@pytest.fixture
+def project(tmp_path: Path) -> Iterator[Project]:
+    project = Project(tmp_path / "my café")
+    yield project
+    project.parley("down", DOWN_SECONDS="0")
+
+
+def test_nodes_start_restart_and_keep_their_data(project: Project) -> None:
+    assert "No nodes" in project.parley("down")
+    project.parley(f"{project.up} --access closed", PORT="1", PEERS="x", CONFIG_FILE="app.json")
+    project.parley("cache set kept yes --timeout 60")
+    pids = project.pids()
+    assert [os.getsid(pid) for pid in pids] == pids
+    assert (project.directory / ".parley/key").stat().st_mode & 0o077 == 0
+
+    os.kill(pids[1], signal.SIGKILL)
+    until(lambda: not Path(f"/proc/{pids[1]}/exe").exists(), "node 2 to end")
+    assert "other ports" in project.parley(f"up --port-offset {project.offset + 1}", code=1)
+    assert "Started: node2\n" in project.parley(project.up)
+    assert project.parley("down --timeout 2m").count("has stopped") == 3
+
+    trust = ssl.create_default_context(cafile=project.directory / ".parley/tls/ca.crt")
+    trust.verify_flags |= ssl.VERIFY_X509_STRICT
+    assert "require tokens" in project.parley(project.up)
+    assert "yes" in project.parley("cache get kept --timeout 60")
+    with socket.create_connection(("127.0.0.1", 8_001 + project.offset)) as connection:
+        trust.wrap_socket(connection, server_hostname="localhost").close()
+
+    os.kill(project.pids()[0], signal.SIGSTOP)
+    assert "node1 did not stop in time" in project.parley("down --timeout 200ms")
+
+
+def test_a_failed_start_names_its_cause(project: Project) -> None:
+    with socket.create_server(("127.0.0.1", 8_083 + project.offset)):
+        assert f"port {8_083 + project.offset} is in use" in project.parley(project.up, code=1)
+    assert not list(project.directory.glob(".parley/node*"))
+    assert "UP_SECONDS must be" in project.parley(project.up, code=2, UP_SECONDS="soon")
+    assert "STATE_LIMIT" in project.parley(project.up, code=1, STATE_LIMIT="lots")
+
+
+def test_down_spares_a_process_that_has_a_stale_pid(project: Project) -> None:
+    with subprocess.Popen(["sleep", "600"]) as other, contextlib.ExitStack() as cleanup:
+        cleanup.callback(other.kill)
+        (project.directory / ".parley/node1").mkdir(parents=True)
+        (project.directory / ".parley/node1/pid").write_text(f"{other.pid}\n")
+        assert "node1 was not running" in project.parley("down")
+        assert other.poll() is None
