@@ -7,7 +7,7 @@ MAKEFLAGS += --no-print-directory
 .PHONY: help help-all up down status logs build test try lint format clean docs recording \
 	sim replay demo-bug soak coverage kill-matrix mutants bench load-test bench-peers bench-node \
 	bench-services bench-images live-check rolling-restart partition trial isolation-trial celery-trial \
-	dist deb libraries test-deb test-docker test-examples test-pythons
+	dist deb wheel libraries test-portable test-deb test-docker test-examples test-pythons
 
 list = awk -F ':.* \#+ ' '$(1) { printf "  make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
@@ -120,16 +120,22 @@ isolation-trial: ### let one caller exhaust a closed cluster, and print the effe
 
 ##@ Packages
 
-dist: ### build an archive that runs on Debian without Swift
+dist: ### build an archive that runs on any Linux with glibc 2.28
 	@scripts/package archive
 
 deb: ### build the Debian package parley-server
 	@scripts/package deb
 
+wheel: ### build the wheels parley-server and parley-client for pip
+	@scripts/package wheel
+
 libraries: ### build the archives of the client libraries for Python, JavaScript and Swift
 	@scripts/package libraries
 
-test-deb: ### install, upgrade and purge the Debian package on a clean Debian; needs root
+test-portable: ### run the shipped programs on Debian 11 to 13, on a bare glibc, and from the wheel; needs root
+	@scripts/test-portable
+
+test-deb: ### install, upgrade and purge the Debian package on Debian 11 to 13; needs root
 	@scripts/test-deb
 
 test-pythons: ### test the Python library on the oldest and the newest Python; needs micromamba

@@ -1,27 +1,35 @@
 # shellcheck shell=bash
-# For scripts that run the commands of docs/Deployment.md on a clean Debian. Source it after lib.sh, and
+# For scripts that run the commands of the guides on a clean Debian. Source it after lib.sh, and
 # set `work` to a temporary directory.
 # shellcheck disable=SC2154
 
-cache=$root/.build-docker
+# Debian 11, 12 and 13.
+suites=(bullseye bookworm trixie)
 
 # make_root NAME PACKAGE...: creates a minimal Debian as $cache/NAME.tar, unless it exists.
+# The release is Debian 12, or that in `suite`.
 make_root() {
     local directory=$cache/$1
     [[ -s $directory.tar ]] && return
     say "Creating a minimal Debian (only the first time): $1"
     rm -rf "$directory"
     mkdir -p "$cache"
-    {
-        debootstrap --variant=minbase bookworm "$directory" &&
-            chroot "$directory" apt-get install -y --no-install-recommends "${@:2}"
-    } >"$cache/log" 2>&1 || die "debootstrap failed: $(tail -n 3 "$cache/log")"
+    quietly debootstrap --variant=minbase "${suite:-bookworm}" "$directory"
+    quietly chroot "$directory" apt-get install -y --no-install-recommends "${@:2}"
     rm -rf "$directory"/var/cache/apt/*
     # The containers of the test have no network access.
     [[ $1 != base ]] || rm -rf "$directory/var/lib/apt/lists"/* "$directory/etc/apt/sources.list"
     tar -cf "$directory.new" -C "$directory" .
     mv "$directory.new" "$directory.tar"
     rm -rf "$directory"
+}
+
+# unpack_debian SUITE DIRECTORY: a clean Debian with systemd.
+unpack_debian() {
+    [[ " ${suites[*]} " == *" $1 "* ]] || die "$1 is neither a part of this test nor one of: ${suites[*]}"
+    suite=$1 make_root "$1" systemd systemd-sysv dbus
+    mkdir "$2"
+    tar -xf "$cache/$1.tar" -C "$2"
 }
 
 # Waits until a command succeeds.
@@ -51,5 +59,6 @@ commands() {
         $0 == marker { wanted = 1 }
         /^```/ && inside { exit }
         inside
-        /^```/ { inside = wanted }' "${2:-docs/Deployment.md}"
+        /^```/ { inside = wanted }' "${2:-docs/Deployment.md}" | grep '' ||
+        say "echo 'no commands have the marker $1' >&2; false"
 }

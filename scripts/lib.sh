@@ -12,12 +12,20 @@ state=$root/.parley
 nodes=(1 2 3)
 version=$(<VERSION)
 dist=$(realpath -m "${DIST:-.dist}")
+# Static libraries, and the systems on which packages are tested. Clones can share it, one at a time.
+cache=$(realpath -m "${PACKAGING_CACHE:-.build-packaging}")
 
 say() { printf '%s\n' "$*"; }
 warn() { printf '%s\n' "$*" >&2; }
 die() {
     warn "$(basename "$0"): $*"
     exit 1
+}
+
+# Runs a command, and shows the end of its output only if it fails.
+quietly() {
+    local output
+    output=$("$@" 2>&1 </dev/null) || die "${1##*/} failed:"$'\n'"$(tail -n 20 <<<"$output")"
 }
 
 # dispatch NAME: runs the function command_NAME, or prints the comment at the top of the script.

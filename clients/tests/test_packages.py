@@ -3,6 +3,7 @@
 import re
 import signal
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,8 @@ from cluster import PROGRAMS, ROOT, Cluster, until
 from installing import VERSION, Installations, run
 
 ORIGINS = pytest.mark.parametrize("origin", ["archive", "git"])
+#: Only the shipped programs contain their libraries.
+IS_PORTABLE = (PROGRAMS / "THIRD-PARTY-LICENSES").exists()
 
 COMMONJS = """
 const { Parley, Conflict } = require("parley-client");
@@ -128,7 +131,8 @@ def test_the_debian_package_has_programs_that_run(tmp_path: Path) -> None:
     run("nice", "scripts/package", "deb", directory=ROOT, DIST=str(tmp_path), **options)
     [package] = tmp_path.glob("*.deb")
     assert run("dpkg-deb", "--field", package, "Version").startswith(f"{VERSION}-")
-    assert "libuv1" in run("dpkg-deb", "--field", package, "Depends")
+    depends = run("dpkg-deb", "--field", package, "Depends")
+    assert ("libc6 (>= 2.28)" if IS_PORTABLE else "libuv1") in depends
     files = tmp_path / "files"
     run("dpkg-deb", "--extract", package, files)
     for name in ["parley", "parley-node"]:
@@ -140,3 +144,45 @@ def test_the_debian_package_has_programs_that_run(tmp_path: Path) -> None:
     assert "ExecStart=/usr/bin/parley-backup" in unit
     assert "BACKUP_KEEP" in run(files / "usr/bin/parley-backup", "--help")
     assert (files / "lib/systemd/system/parley-backup.timer").exists()
+    licenses = (files / "usr/share/doc/parley-server/copyright").read_text()
+    assert ("== openssl ==" in licenses) == IS_PORTABLE
+
+
+def test_the_wheel_has_programs_that_run(tmp_path: Path) -> None:
+    dist, environment = tmp_path / "with space", tmp_path / "env"
+    run("nice", "scripts/package", "wheel", DIST=str(dist), PROGRAMS=str(PROGRAMS))
+    client, server = sorted(dist.glob("*.whl"))
+    assert ("manylinux_2_28" in server.name) == IS_PORTABLE
+    run(sys.executable, "-m", "venv", environment)
+    run(environment / "bin/pip", "install", "--no-index", "--no-deps", client, server)
+    assert (environment / "share/parley-server/install.sh").exists()
+    licenses = environment.glob("lib/*/*/parley_server-*/licenses/*")
+    assert len(list(licenses)) == (2 if IS_PORTABLE else 1)
+    for name in ["parley", "parley-node"]:
+        printed = run(environment / "bin" / name, "--version", "--verbose")
+        assert printed.startswith(f"{name} {VERSION},")
+        assert ("\nopenssl 3." if IS_PORTABLE else "the system's libraries") in printed
+
+
+def glibc_symbols(*files: str | Path) -> list[tuple[str, int]]:
+    """Each symbol that the files define or use, with the minor version of glibc."""
+    found = re.findall(r"GLIBC_2\.(\d+)\S* +(\w+)", run("objdump", "--dynamic-syms", *files))
+    return [(name, int(minor)) for minor, name in found]
+
+
+@pytest.mark.parametrize("program", ["parley", "parley-node"])
+def test_a_program_calls_only_what_the_oldest_supported_glibc_has(program: str) -> None:
+    glibc = re.findall(r"/\S+/(?:lib[cm]|ld-linux\S*)\.so\.\d", run("ldd", PROGRAMS / program))
+    available = {name for name, minor in glibc_symbols(*glibc) if minor <= 28}
+    # Before glibc 2.33, these were in its static part.
+    available |= {
+        name + bits for name in ["stat", "fstat", "lstat", "fstatat"] for bits in ["", "64"]
+    }
+    # Names with underscores come from the system's headers, not from our sources.
+    used = {name for name, _ in glibc_symbols(PROGRAMS / program) if not name.startswith("_")}
+    assert used and used - available == set()
+
+
+def test_the_image_has_the_numeric_user_that_owns_existing_volumes() -> None:
+    users = re.findall(r"^USER (.*)", (ROOT / "Dockerfile.node").read_text(), re.MULTILINE)
+    assert users == ["10001:10001"]

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs or upgrades Parley on a Debian machine: sh install.sh
+# Installs or upgrades Parley on a Linux machine with systemd: sh install.sh
 # Settings and data are preserved. Run it as root.
 set -eu
 case ${1:-} in
@@ -20,15 +20,38 @@ cd "$(dirname "$0")"
     echo "install.sh: the package parley-server is installed; update that instead" >&2
     exit 1
 }
-# The unit reloads with /bin/kill (procps), and setup.sh runs useradd (passwd).
-if ldd bin/parley-node bin/parley | grep -q 'not found' || [ ! -x /bin/kill ] || [ ! -x /usr/sbin/useradd ] ||
-    [ ! -e /etc/ssl/certs/ca-certificates.crt ]; then
-    echo "Installing the packages that are missing"
-    apt-get update -q
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends ca-certificates libcurl4 \
-        libexpat1 libhiredis0.14 libncursesw6 libsimdjson14 libssl3 libstdc++6 libuv1 passwd procps tzdata zlib1g
+# The wheel has this script in share/parley-server.
+bin=bin
+[ -d bin ] || bin=../../bin
+# Try the new program before it replaces one that works. This directory may be mounted noexec.
+trap 'rm -f /usr/local/bin/.parley-new' EXIT
+install -D "$bin/parley" /usr/local/bin/.parley-new
+/usr/local/bin/.parley-new --version || {
+    echo "install.sh: the programs do not run here. They need glibc 2.28 or later, any library named above," \
+        "and the CPU in the archive's name (this one is $(uname -m))" >&2
+    exit 1
+}
+
+PATH=$PATH:/usr/sbin:/sbin
+# The unit reloads with /bin/kill, and setup.sh runs useradd. Only some features need the optional packages.
+required="" optional=""
+[ -x /bin/kill ] || required="$required /bin/kill"
+command -v useradd >/dev/null || required="$required useradd"
+[ -e /usr/share/zoneinfo/UTC ] || optional="$optional tzdata"
+command -v update-ca-certificates >/dev/null || command -v update-ca-trust >/dev/null ||
+    optional="$optional ca-certificates"
+if [ -n "$required$optional" ] && command -v apt-get >/dev/null; then
+    echo "Installing what is missing:$required$optional"
+    apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
+        ca-certificates passwd procps tzdata && required="" optional=""
 fi
-install -t /usr/local/bin bin/parley-node bin/parley
+[ -z "$required" ] || {
+    echo "install.sh: first install the packages that provide:$required" >&2
+    exit 1
+}
+[ -z "$optional" ] || echo "For time zones in schedules and for verifying HTTPS servers, also install:$optional"
+
+[ "$(realpath "$bin")" = "$(realpath /usr/local/bin)" ] || install -t /usr/local/bin "$bin/parley-node" "$bin/parley"
 install -D -m 644 -t /etc/systemd/system 'parley@.service'
 # The operator may have a backup job of their own under these names.
 own=$(grep -Ls '^# Shipped with Parley' /usr/local/bin/parley-backup \

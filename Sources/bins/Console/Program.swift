@@ -1,7 +1,16 @@
 import CBuild
+import Glibc
 
 /// The commit that this program was built from.
 public let buildCommit = String(cString: build_commit())
+
+/// The name and version of each library inside the program. scripts/portable.sh adds the symbol.
+private func bundledLibraries() -> String {
+    guard let list = dlsym(nil, "parley_libraries") else {
+        return "This build uses the system's libraries."
+    }
+    return String(cString: list.assumingMemoryBound(to: CChar.self))
+}
 
 /// A program with subcommands, such as `parley chat`.
 public struct Program: Sendable {
@@ -47,6 +56,7 @@ public struct Program: Sendable {
         var arguments = Arguments(commandLine.dropFirst())
         if first == "--version" {
             Output.line("\(name) \(String(cString: build_version())), commit \(buildCommit)")
+            if arguments.remaining.contains("--verbose") { Output.line(bundledLibraries()) }
             return 0
         }
         if ["help", "--help", "-h"].contains(first) {

@@ -17,7 +17,7 @@ let program = Program(
     ])
 if let name = arguments.first, !name.hasPrefix("-") { exit(program.run(arguments)) }
 if let option = arguments.first(where: { ["--help", "-h", "--version"].contains($0) }) {
-    exit(program.run([option]))
+    exit(program.run([option] + arguments.filter { $0 == "--verbose" }))
 }
 
 configureAllocator()
@@ -158,7 +158,7 @@ func usage() -> String {
         usage: parley-node [--flag value ...]
                parley-node call METHOD URL [ARGUMENT ...]    (parley-node call --help)
                parley-node healthcheck
-               parley-node --version
+               parley-node --version [--verbose]             (--verbose lists its libraries)
 
         Runs one node of a Parley cluster. Each setting is read from a flag, an environment
         variable or a lowercase key in the JSON file CONFIG_FILE, in that order of precedence.
