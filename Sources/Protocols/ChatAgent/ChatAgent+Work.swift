@@ -1,7 +1,7 @@
 // The author of a message pays for its deliveries.
 extension ChatAgent {
     /// The jobs of as many sources as a room can have.
-    private static let maxSourceWork = Work.page
+    private static let maxSourceWork = 16 * Work.sourceJob
     /// Other nodes report their deliveries only afterward. Assuming this many keeps a caller's long
     /// messages in flight to about 256 KB, so that a burst cannot swamp the clients of such a node.
     private static let assumedReceivers = 400

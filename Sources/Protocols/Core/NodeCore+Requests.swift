@@ -14,7 +14,7 @@ extension NodeCore {
             PendingCommand(
                 client: client, operation: operation, caller: info.caller, numbering: numbering,
                 maxWait: info.maxWait, grants: isRetryable ? [] : info.grants,
-                claims: info.claims, work: info.work + info.deliveryWork,
+                claims: info.claims, work: info.work * state.members.count + info.deliveryWork,
                 rewriteBytes: info.changedBlocks.totalLength,
                 endsWait: endsWait,
                 deadline: now + configuration.limits.requestTimeout))

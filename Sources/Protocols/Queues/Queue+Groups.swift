@@ -7,15 +7,32 @@
 extension Queue {
     /// Puts a message at the end of its group. `order` must be a new number.
     @inline(__always)
-    func join(_ group: TextKey, _ message: inout QueuedMessage, as order: UInt64) {
+    func join(
+        _ group: TextKey, _ message: inout QueuedMessage, as order: UInt64,
+        after predecessor: UInt64? = nil
+    ) {
+        message.details.predecessor = predecessor
         message.details.order = order
-        message.details.turn = index.first(of: group) == nil ? order : nil
+        message.details.turn = predecessor == nil && index.first(of: group) == nil ? order : nil
     }
 
-    /// Gives the first job of a group its turn, unless it has one or is behind a hold.
-    mutating func advance(_ group: TextKey?, _ entry: inout AppliedEntry, _ work: inout QueueWork) {
+    /// Lets the jobs continue that have waited for a job or its hold: its group, and its successor.
+    mutating func advance(
+        _ group: TextKey?, past ended: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) {
+        advance(group, &entry, &work)
+        guard let successor = index.successor(of: ended), !holds.contains(ended) else { return }
+        updateMessage(successor) { $0.details.predecessor = nil }
+        advance(messages[successor]?.group, &entry, &work)
+    }
+
+    /// Gives the first job of a group its turn, unless it has one or must still wait.
+    private mutating func advance(
+        _ group: TextKey?, _ entry: inout AppliedEntry, _ work: inout QueueWork
+    ) {
         guard let group, let number = index.first(of: group),
-            messages.read(number, { $0.details.turn == nil }) == true
+            messages.read(number, { $0.details.turn == nil && $0.details.predecessor == nil })
+                == true
         else { return }
         let turn = entry.increment(&work.lastNumber)
         updateMessage(number) { $0.details.turn = turn }
@@ -29,7 +46,7 @@ extension Queue {
     mutating func releaseHold(
         _ number: UInt64, _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) {
-        advance(removeHold(number).map { TextKey($0.group) }, &entry, &work)
+        advance(removeHold(number).map { TextKey($0.group) }, past: number, &entry, &work)
     }
 
     /// Answers a command with a stale receipt. The answer tells the worker of a canceled job to

@@ -12,7 +12,7 @@ extension Queue {
         message.state = .done(until: entry.stamp + keep)
         message.details.finishedAt = entry.stamp
         if keep > .zero { add(message, number) }
-        advance(message.group, &entry, &work)
+        advance(message.group, past: number, &entry, &work)
         guard !defersWatchers else { return }
         notifyWatchers(of: number, &entry) {
             var job = message.view(number)
@@ -47,7 +47,7 @@ extension Queue {
         }
         if entry.hasJobs { control.totals.failed &+= 1 }
         guard let deadLetter else { return }
-        advance(deadLetter.group, &entry, &work)
+        advance(deadLetter.group, past: number, &entry, &work)
         notifyWatchers(of: number, &entry) { deadLetter.view(number) }
     }
 
@@ -79,7 +79,7 @@ extension Queue {
     ) -> QueueAnswer {
         guard let message = remove(number) ?? removeFinished(number) else { return .notFound }
         holdGroup(of: message, number)
-        advance(message.group, &entry, &work)
+        advance(message.group, past: number, &entry, &work)
         notifyWatchers(of: number, &entry) { message.view(number).canceled }
         return .canceled(message.jobState)
     }

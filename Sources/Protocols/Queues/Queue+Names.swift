@@ -1,7 +1,7 @@
 /// Jobs with a name, and jobs with an absolute time.
 ///
-/// A name has at most two unfinished jobs: one, and the successor that was sent while it ran. They
-/// share a group, so the successor waits.
+/// A name has at most two unfinished jobs: one, and the successor that was sent while it ran. The
+/// successor waits because they share a group, or else because of `JobDetails.predecessor`.
 extension Queue {
     /// Removes the waiting jobs with the message's name, and sends the message in their place.
     mutating func send(
@@ -9,15 +9,23 @@ extension Queue {
     ) -> QueueAnswer {
         let namesakes = index.jobs(named: new.jobKey)
         if let last = namesakes.last, !new.replaces { return .sent(last, isRepeated: true) }
-        let waiting = namesakes.filter { !index.active.contains($0) }
+        let replacesProvisional = entry.version.supports(.provisionalReplacement)
+        let waiting = namesakes.filter {
+            !index.active.contains($0)
+                || replacesProvisional && messages.read($0) { $0.isProvisional } == true
+        }
         guard messages.count - waiting.count < new.limit else { return .full(messages.count) }
         for number in waiting { _ = cancelJob(number, &entry, &work) }
         entry.work += (1 + waiting.count) * Work.item
         var new = new
-        if let running = namesakes.first(where: index.active.contains) {
+        var predecessor = namesakes.first(where: index.active.contains)
+        if let running = predecessor,
+            new.options.group.isEmpty || !entry.version.supports(.successorGroups)
+        {
             new.options.group = messages.read(running) { $0.details.options.group } ?? ""
+            predecessor = nil
         }
-        let number = append(new, origin: nil, &entry, &work)
+        let number = append(new, origin: nil, after: predecessor, &entry, &work)
         return waiting.last.map { .replaced(number, previous: $0) }
             ?? .sent(number, isRepeated: false)
     }

@@ -165,11 +165,12 @@ struct Queue: Equatable, Sendable {
 
     /// Adds a message, and returns its number.
     mutating func append(
-        _ new: NewMessage, origin: JobOrigin?, _ entry: inout AppliedEntry, _ work: inout QueueWork
+        _ new: NewMessage, origin: JobOrigin?, after predecessor: UInt64? = nil,
+        _ entry: inout AppliedEntry, _ work: inout QueueWork
     ) -> UInt64 {
         let number = entry.increment(&work.lastNumber)
         var message = QueuedMessage(new, origin: origin, at: entry.stamp)
-        if let group = message.group { join(group, &message, as: number) }
+        if let group = message.group { join(group, &message, as: number, after: predecessor) }
         add(message, number)
         work.hasNewPayload = true
         if !new.deduplicationID.isEmpty {

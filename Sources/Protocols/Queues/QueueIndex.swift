@@ -32,6 +32,8 @@ struct QueueIndex: Sendable {
     private struct Labeled {
         var names = OrderedMap<Pair<TextKey, UInt64>, Nothing>()
         var times = OrderedMap<Pair<WallTime, UInt64>, Nothing>()
+        /// By `JobDetails.predecessor`.
+        var successors = OrderedMap<UInt64, UInt64>()
     }
 
     /// The messages without a group that have been ready since they were sent; the position is the
@@ -79,6 +81,8 @@ struct QueueIndex: Sendable {
         labeled.read { $0.names.secondKeys(of: TextKey(name), from: 0) } ?? []
     }
 
+    func successor(of number: UInt64) -> UInt64? { labeled.read { $0.successors[number] } }
+
     /// The earliest absolute time, and the number of its job.
     @inline(__always) var firstWallTime: Pair<WallTime, UInt64>? {
         labeled.read { $0.times.first?.key }
@@ -109,7 +113,9 @@ struct QueueIndex: Sendable {
         if let group { groups[Pair(group, message.details.order)] = isPresent ? number : nil }
         let (name, time) = (message.name, message.at)
         guard !name.isEmpty || time != nil else { return }
+        let predecessor = message.details.predecessor
         let isEmpty = labeled.update(default: Labeled()) { labeled in
+            if let predecessor { labeled.successors[predecessor] = isPresent ? number : nil }
             if !name.isEmpty { labeled.names[Pair(TextKey(name), number)] = mark }
             if let time { labeled.times[Pair(time, number)] = mark }
             return labeled.names.isEmpty && labeled.times.isEmpty
@@ -200,12 +206,14 @@ extension QueueIndex {
             }
             guard !message.name.isEmpty else { continue }
             check("a job has at most one successor", jobs(named: message.name).count <= 2)
+            if let other = message.details.predecessor { expected.successors[other] = number }
             expected.names[Pair(TextKey(message.name), number)] = Nothing()
         }
         let actual = labeled.read { copy $0 } ?? Labeled()
         check(
             "exactly the unfinished jobs are indexed by name and time",
-            actual.names == expected.names && actual.times == expected.times)
+            actual.names == expected.names && actual.times == expected.times
+                && actual.successors == expected.successors)
     }
 
     mutating func shrinkBlocks(to length: Int) {

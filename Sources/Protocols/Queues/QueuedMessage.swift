@@ -247,6 +247,8 @@ struct JobDetails {
     var order: UInt64 = 0
     /// The place of a group's first job in the line for workers; nil for the jobs behind it.
     var turn: UInt64?
+    /// The job with the same name, or its hold, that must end before this one gets a turn.
+    var predecessor: UInt64?
     var finishedAt: ClusterTime?
     var progress: [UInt8]?
     var result: Payload?
@@ -278,6 +280,7 @@ extension JobDetails: Wire {
     func write(to writer: inout ByteWriter) {
         options.write(to: &writer)
         if !name.isEmpty || at != nil { writer.write(kind: addedFieldsMarker, name, at) }
+        if let predecessor { writer.write(kind: addedFieldsMarker, predecessor) }
         writer.write(fields: origin, order, turn, finishedAt)
         writer.write(fields: progress, result, isResultDropped, history)
     }
@@ -287,6 +290,7 @@ extension JobDetails: Wire {
         if reader.hasAddedFields() {
             name = try reader.read()
             at = try reader.read()
+            if !name.isEmpty, reader.hasAddedFields() { predecessor = try UInt64(from: &reader) }
         }
         origin = try reader.read()
         order = try reader.read()

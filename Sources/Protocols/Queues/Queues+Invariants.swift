@@ -126,7 +126,12 @@ extension Queue {
                 "a job is in its group", index.groups[Pair(group, message.details.order)] == number)
             check(
                 "exactly the first job of a group has a turn",
-                (message.details.turn != nil) == isFirst)
+                (message.details.turn != nil) == (isFirst && message.details.predecessor == nil))
+            if let other = message.details.predecessor {
+                check(
+                    "a predecessor has not ended",
+                    holds.contains(other) || state(of: other) ?? .dead != .dead)
+            }
             grouped += 1
             guard let hold = message.hold else { continue }
             check("only the first job of a group runs", isFirst)

@@ -158,6 +158,7 @@ extension Queues {
         }
         source.jobs &+= 1
         if sources.allowance != 0 { sources.allowance? -= 1 }
-        entry.work += Work.operation + Work.item
+        entry.work +=
+            entry.version.supports(.sourceJobWork) ? Work.sourceJob : Work.operation + Work.item
     }
 }

@@ -99,6 +99,12 @@ public struct ClusterFeature: Sendable {
     public static let sourceAllowance = Self(version: 19)
     /// Members report the work of delivering a caller's messages. Before, each counts only its own.
     public static let deliveryCharges = Self(version: 19)
+    /// The job of a source counts as `Work.sourceJob`. Before, it counts a third of that.
+    public static let sourceJobWork = Self(version: 20)
+    /// A job can be replaced until its delivery is confirmed. Before, it gets a successor.
+    public static let provisionalReplacement = Self(version: 20)
+    /// A successor keeps the group that it names. Before, it joins that of its predecessor.
+    public static let successorGroups = Self(version: 20)
 }
 
 extension UInt32 {

@@ -13,6 +13,8 @@ public enum Work {
     public static let rollback = 8
     /// Storing and delivering the answer to a command that has waited.
     public static let lateAnswer = 4
+    /// Writing an event as JSON, and adding it to a queue and a group.
+    package static let sourceJob = 12
     /// Reading a page of jobs or messages.
     public static let page = 100
     /// Loading an evicted block. A node charges for it, but it is not part of an entry's count.

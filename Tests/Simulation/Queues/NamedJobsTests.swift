@@ -62,6 +62,44 @@ struct NamedJobsTests {
         #expect(log.takeOne()?.message == 4)
     }
 
+    @Test(
+        "a successor waits for its predecessor and its own group", arguments: [false, true],
+        [false, true])
+    func successorInGroup(groupEndsFirst: Bool, isCanceled: Bool) throws {
+        var log = ServiceLog<Queues>()
+        _ = log.apply(job { $0.options.group = "a" })
+        _ = log.apply(job("") { $0.options.group = "b" })
+        let receipts = [log.takeOne(), log.takeOne()]
+        #expect(
+            log.apply(job(replaces: true) { $0.options.group = "b" }) == .sent(5, isRepeated: false)
+        )
+        if isCanceled { _ = log.apply(.cancelJob(1)) }
+        log.service = try log.service.restored()
+        for receipt in groupEndsFirst ? receipts.reversed() : receipts {
+            #expect(log.takeOne() == nil)
+            _ = log.apply(.acknowledge([try #require(receipt)]))
+        }
+        #expect(log.takeOne()?.message == 5 && log.named()?.group == "b")
+    }
+
+    @Test(
+        "a job is replaced until its delivery is confirmed", arguments: [false, true],
+        [false, true])
+    func provisional(isConfirmed: Bool, isOlder: Bool) {
+        var (log, options) = (ServiceLog<Queues>(), ReceiveOptions())
+        if isOlder { log.version = ClusterFeature.provisionalReplacement.version - 1 }
+        (options.wait, options.isProvisional) = (.seconds(5), true)
+        _ = log.apply(.receive(options))
+        _ = log.apply(job())
+        let confirm = QueueCommand.extend(QueueReceipt(message: 2, delivery: 3), .seconds(5))
+        if isConfirmed { #expect(log.apply(confirm) == .extended) }
+        let stays = isConfirmed || isOlder
+        #expect(
+            log.apply(job(replaces: true))
+                == (stays ? .sent(4, isRepeated: false) : .replaced(4, previous: 2)))
+        #expect(log.apply(confirm) == (stays ? .extended : .stale))
+    }
+
     @Test("canceling removes both jobs, and the next one waits until the worker has stopped")
     func canceling() throws {
         var log = ServiceLog<Queues>()

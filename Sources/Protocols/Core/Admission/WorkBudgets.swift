@@ -36,6 +36,7 @@ package struct WorkBudgets: Equatable, Sendable {
     static let burst = Interval.seconds(2)
     private static let spareBurst = Interval.milliseconds(100)
     /// The work that a caller may have in flight at one node. Other callers wait behind it.
+    /// A command counts once per member, because each of them may add as much to the log.
     private static let window = Interval.milliseconds(50)
     private static let busyWindow = Interval.milliseconds(15)
     /// Another node may have lent the time for the entries that this one charges for, so they add no

@@ -17,6 +17,7 @@ struct QueueModel: Sendable {
         var order: UInt64
         /// Its place in the line for workers. Nil while it is behind another member of its group.
         var turn: UInt64?
+        var predecessor: UInt64?
 
         /// Jobs with the same key run one at a time, as if they had a group of their own.
         var group: String {

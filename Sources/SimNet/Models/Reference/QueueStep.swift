@@ -91,21 +91,27 @@ struct QueueStep {
         if let last = namesakes.last, !new.replaces {
             return .done(.sent(last.view.id, isRepeated: true))
         }
-        // A running job is not replaced. The new one runs after it, in its group.
-        let replaced = namesakes.filter { $0.view.state != .active }
+        // A running job is not replaced. The new one runs after it, by default in its group.
+        let replaced = namesakes.filter {
+            $0.view.state != .active
+                || $0.isProvisional && entry.version.supports(.provisionalReplacement)
+        }
         guard queue.length - replaced.count < new.limit else {
             return .refused(.full(queue.length))
         }
         for job in replaced { cancel(job) }
         var options = new.options
-        options.group = namesakes.first { $0.view.state == .active }?.options.group ?? options.group
+        let running = queue.jobs(named: new.jobKey).first
+        let keepsGroup = !options.group.isEmpty && entry.version.supports(.successorGroups)
+        if let running, !keepsGroup { options.group = running.options.group }
         let id = nextNumber()
         var view = JobView(id: id, state: new.delay > .zero ? .delayed : .ready, sentAt: stamp)
         (view.body, view.attempts, view.priority) = (new.body, new.attempts, new.priority)
         (view.group, view.origin, view.name) = (options.group, origin, new.jobKey)
         if new.delay > .zero { (view.dueAt, view.at) = (stamp + new.delay, new.at) }
         var job = QueueModel.Job(view: view, options: options, readySince: stamp, order: id)
-        job.turn = hasMembers(job.group) ? nil : id
+        job.predecessor = keepsGroup ? running?.view.id : nil
+        job.turn = hasMembers(job.group) || running != nil ? nil : id
         queue.jobs.append(job)
         if !new.deduplicationID.isEmpty {
             let end = stamp + entry.limits.deduplicationWindow
@@ -120,7 +126,7 @@ struct QueueStep {
     private mutating func cancel(_ job: QueueModel.Job) {
         queue.jobs.removeAll { $0.view.id == job.view.id }
         hold(job)
-        passTurn(in: job.group)
+        passTurn(in: job.group, from: job.view.id)
         notifyWatchers(of: job.canceledView)
     }
 
@@ -178,7 +184,7 @@ struct QueueStep {
             queue.jobs[index].view.name = ""
         }
         let group = queue.jobs[index].group
-        queue.jobs[index].turn = id
+        (queue.jobs[index].turn, queue.jobs[index].predecessor) = (id, nil)
         if !group.isEmpty {
             let order = nextNumber()
             let turn = hasMembers(group) ? nil : order
@@ -249,7 +255,7 @@ struct QueueStep {
         job.view.dueAt = keep > .zero ? stamp + keep : nil
         if keep > .zero { queue.jobs[index] = job } else { queue.jobs.remove(at: index) }
         if entry.hasJobs { queue.totals.completed += 1 }
-        passTurn(in: job.group)
+        passTurn(in: job.group, from: job.view.id)
         guard defersWatchers else { return notifyWatchers(of: job.view) }
         for watcher in watchers { queue.watchers[watcher].expiresAt = entry.stamp }
     }
@@ -279,7 +285,7 @@ struct QueueStep {
         (job.view.state, job.view.dueAt) = (.dead, nil)
         if entry.hasJobs { job.view.finishedAt = stamp }
         queue.jobs[index] = job
-        passTurn(in: job.group)
+        passTurn(in: job.group, from: job.view.id)
         notifyWatchers(of: job.view)
     }
 
@@ -292,6 +298,15 @@ struct QueueStep {
                 || queue.jobs.contains { !$0.isFinished && $0.group == group })
     }
 
+    private mutating func passTurn(in group: String, from id: UInt64) {
+        passTurn(in: group)
+        guard !queue.holds.contains(where: { $0.receipt.message == id }),
+            let next = queue.jobs.firstIndex(where: { !$0.isFinished && $0.predecessor == id })
+        else { return }
+        queue.jobs[next].predecessor = nil
+        passTurn(in: queue.jobs[next].group)
+    }
+
     /// Sends the first job of a group to the back of the line, unless it is in the line already.
     private mutating func passTurn(in group: String) {
         guard !group.isEmpty else { return }
@@ -299,7 +314,8 @@ struct QueueStep {
             !queue.jobs[$0].isFinished && queue.jobs[$0].group == group
         }
         guard let first = members.min(by: { queue.jobs[$0].order < queue.jobs[$1].order }),
-            queue.jobs[first].turn == nil, !queue.holds.contains(where: { $0.group == group })
+            queue.jobs[first].turn == nil, queue.jobs[first].predecessor == nil,
+            !queue.holds.contains(where: { $0.group == group })
         else { return }
         queue.jobs[first].turn = nextNumber()
     }
@@ -317,7 +333,7 @@ struct QueueStep {
         guard let index = queue.holds.firstIndex(where: { $0.receipt.message == id }) else {
             return
         }
-        passTurn(in: queue.holds.remove(at: index).group)
+        passTurn(in: queue.holds.remove(at: index).group, from: id)
     }
 
     // MARK: Waiting lookups

@@ -27,6 +27,7 @@ struct KeyWorkload: ServiceWorkload {
             var receive = ReceiveOptions()
             (receive.count, receive.visibility) = (2, options.randomDuration(1_000..<4_000, &prng))
             receive.wait = .milliseconds(prng.pick([0, 300]))
+            receive.isProvisional = receive.wait > .zero && prng.chance(1, in: 2)
             return .queue(Self.queue, .receive(receive))
         default: return .queue(Self.queue, .send(message(name, &prng)))
         }
