@@ -34,6 +34,40 @@ struct SettingsTests {
         return try withExtendedLifetime(directory) { try body(path) }
     }
 
+    @Test("sizes, addresses and names are accepted as Kubernetes writes them")
+    func kubernetes() throws {
+        for size in ["512Mi", "0.5Gi", "5.36870912e+08"] {
+            #expect(try read(["CLIENT_MEMORY": size]).clientMemory == 512 << 20)
+        }
+        for size in ["nan", "inf", "1e99", "-1Gi", "Mi"] {
+            #expect(refusal(["CLIENT_MEMORY": size]) != "")
+        }
+        let settings = try read([
+            "BIND": "fd00::7", "WEBSOCKET_HOST": "[::]", "WEBSOCKET_PORT": "tcp://127.0.0.1:80",
+            "NODE_ID": "parley-2.members",
+        ])
+        #expect(
+            settings.http == Endpoint(host: "fd00::7", port: 8000) && settings.node == NodeID(2))
+        #expect(settings.webSocket == Endpoint(host: "::", port: 8080))
+        #expect(refusal(["NODE_ID": "parley-0"]).contains("ordinals.start"))
+        #expect(
+            refusal(["PEERS": "parley-0.members:7000,parley-1.members:7000"]).contains(
+                "ordinals.start"))
+    }
+
+    @Test("a key can come from a file, which must not be empty or missing")
+    func keyFile() throws {
+        let settings = try withFile("\u{FEFF}\(Self.key)\r\n") {
+            try read(["CLUSTER_KEY_FILE": $0])
+        }
+        #expect(settings.keySource == .cluster)
+        #expect(withFile("\n") { refusal(["CLUSTER_KEY_FILE": $0]) }.hasSuffix("is empty"))
+        #expect(
+            refusal(["CLUSTER_KEY_FILE": "/missing"]).hasPrefix("CLUSTER_KEY_FILE=/missing: cannot")
+        )
+        #expect(refusal(["CLUSTER_KEY_FILE": "/missing", "CLUSTER_KEY": Self.key]) == "")
+    }
+
     @Test("by default a node runs alone on the standard ports")
     func defaults() throws {
         let settings = try read()

@@ -178,7 +178,6 @@ extension Live {
             #expect(try curl(trusting).contains("ready"))
             #expect(try curl("https://" + address).contains("certificate"))
             try files.renew()
-            #expect(try curl(trusting).contains("certificate"), "the old one is still used")
             node.process?.signal(SIGHUP)
             try node.waitForLog("certificate read again")
             #expect(try curl(trusting).contains("ready"))

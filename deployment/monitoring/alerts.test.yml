@@ -26,6 +26,27 @@ tests:
           - exp_labels: {severity: ticket, instance: b}
             exp_annotations: {summary: "b runs, but does not serve. Its /ready says why."}
 
+  - name: a member leaves service discovery, and a certificate gets old
+    interval: 1m
+    input_series:
+      - {series: 'parley_voters{instance="a"}', values: "3x20"}
+      - {series: 'parley_voters_connected{instance="a"}', values: "3x9 2x10"}
+      - {series: 'parley_failures_tolerated{instance="a"}', values: "1x9 0x10"}
+      - {series: 'parley_certificate_expiring{instance="a"}', values: "0x9 1x10"}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: ParleyMemberMissing}
+      - {eval_time: 12m, alertname: ParleyCertificateExpiring}
+      - eval_time: 16m
+        alertname: ParleyMemberMissing
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "A member is missing. Further failures that the cluster can take: 0."}
+      - eval_time: 16m
+        alertname: ParleyCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations: {summary: "The certificate of a expires soon, or has expired."}
+
   - name: the last backup, of which only one node knows, gets old
     interval: 4m
     input_series:

@@ -24,6 +24,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} runs, but does not serve. Its /ready says why."
 
+      # Unlike ParleyNodeDown, it also fires for a member that service discovery no longer lists.
+      - alert: ParleyMemberMissing
+        expr: max(parley_failures_tolerated) and max(parley_voters_connected) < max(parley_voters)
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A member is missing. Further failures that the cluster can take: {{ $value }}."
+
+      - alert: ParleyCertificateExpiring
+        expr: parley_certificate_expiring == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires soon, or has expired."
+
       # It also fires if there has never been a backup.
       - alert: ParleyBackupOld
         expr: time() - max(parley_backup_last_success_timestamp_seconds) > 26 * 3600

@@ -1,4 +1,5 @@
 import COpenSSL
+import Glibc
 
 /// An error in the TLS configuration or on a TLS connection.
 public struct TLSError: Error, Equatable, CustomStringConvertible {
@@ -50,6 +51,24 @@ public final class TLSContext {
     }
 
     deinit { SSL_CTX_free(raw) }
+
+    /// That of a server's certificate.
+    package var expiry: CertificateExpiry? {
+        SSL_CTX_get0_certificate(raw).map(CertificateExpiry.init(of:))
+    }
+
+    /// The file with the system's CA certificates; nil if there is none, or SSL_CERT_FILE names one.
+    /// A statically linked OpenSSL knows only the place of the system on which it was built.
+    package static var systemAuthorities: String? {
+        guard getenv("SSL_CERT_FILE") == nil else { return nil }
+        return [
+            "/etc/ssl/certs/ca-certificates.crt",  // Debian, Ubuntu, Arch
+            "/etc/pki/tls/certs/ca-bundle.crt",  // Red Hat
+            "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora
+            "/etc/ssl/ca-bundle.pem",  // SUSE
+            "/etc/ssl/cert.pem",
+        ].first { access($0, R_OK) == 0 }
+    }
 
     /// Creates a server context from the content of two PEM files. `certificate` may also hold
     /// intermediate certificates, in any order. A key with a passphrase is rejected.
@@ -111,6 +130,9 @@ public final class TLSContext {
             }
         } else {
             SSL_CTX_set_default_verify_paths(context.raw)
+            if let systemAuthorities {
+                SSL_CTX_load_verify_locations(context.raw, systemAuthorities, nil)
+            }
         }
         return context
     }
@@ -276,7 +298,9 @@ public final class TLSSession {
                 return plain
             default:
                 hasFailed = true
-                throw TLSError("TLS failed")
+                let result = SSL_get_verify_result(session)
+                let cause = String(cString: X509_verify_cert_error_string(result))
+                throw TLSError(result == X509_V_OK ? "TLS failed" : "TLS failed (\(cause))")
             }
         }
     }

@@ -20,14 +20,37 @@ public struct HTTPClient {
         self.prefix = prefix
     }
 
+    /// The endpoint, with the IP address to which the client is pinned.
+    package var address: Endpoint { Endpoint(host: ip ?? endpoint.host, port: endpoint.port) }
+
+    /// One client for each server behind the host name. A server may have addresses of both IP
+    /// versions, as localhost does, so only one version is used.
+    package func eachServer() -> [HTTPClient] {
+        let all = eachAddress()
+        let (v4, v6) = (
+            all.filter { !$0.address.host.contains(":") },
+            all.filter { $0.address.host.contains(":") }
+        )
+        let prefersV6 =
+            v4.isEmpty
+            || !v6.isEmpty
+                && v4.allSatisfy { (try? $0.checkConnection(within: .seconds(1))) == nil }
+        let servers = prefersV6 ? v6 : v4
+        return servers.count > 1 ? servers.sorted { $0.address.host < $1.address.host } : [self]
+    }
+
     /// One client for each address that the host name resolves to; none if the lookup fails. The
     /// name is still used for the Host field and the certificate.
     public func eachAddress() -> [HTTPClient] {
+        guard ip == nil else { return [self] }
         var hints = SocketAddress.hints
         var list: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(endpoint.host, "\(endpoint.port)", &hints, &list) == 0 else { return [] }
         defer { freeaddrinfo(list) }
-        let ips = SocketAddress.list(list).map { SocketAddress.text($0) }
+        var seen: Set<String> = []
+        let ips = SocketAddress.list(list).map { SocketAddress.text($0) }.filter {
+            seen.insert($0).inserted
+        }
         // A link-local address cannot be pinned, because its string form lacks the interface.
         guard ips.count > 1, !ips.contains(where: { $0.hasPrefix("fe80:") }) else { return [self] }
         return ips.map { ip in

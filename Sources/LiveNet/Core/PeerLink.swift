@@ -7,12 +7,14 @@ final class PeerLink: StreamHandler {
     /// The authenticated peer; nil until it has proved that it has the key.
     private(set) var peer: NodeID?
     var usesTLS: Bool { channel.usesTLS }
-    /// The remote address, for logging.
+    /// The remote address and port.
     let address: String
     let openedAt: Instant
     private(set) var lastReceivedAt: Instant
     /// A newer link has replaced this one.
     private(set) var isReplaced = false
+    /// Both sides have asked for `AddressHints`.
+    private(set) var carriesHints = false
     private unowned let links: PeerLinks
     private let stream: Stream
     private let channel: SecureChannel
@@ -45,7 +47,9 @@ final class PeerLink: StreamHandler {
         lastReceivedAt = openedAt
         channel = SecureChannel(
             role: role, key: links.settings.key, node: links.settings.node,
-            random: randomBytes(32), payload: SecureChannel.tls,
+            random: randomBytes(32),
+            payload: SecureChannel.tls
+                + (links.settings.hints == nil ? [] : [UInt8(ascii: " ")] + AddressHints.offer),
             maximumFrame: PeerLinks.maximumMessageBytes)
     }
 
@@ -155,9 +159,14 @@ final class PeerLink: StreamHandler {
 
     private func on(_ event: SecureChannelEvent) throws {
         switch event {
-        case .established(let node, _):
+        case .established(let node, let words):
+            carriesHints =
+                links.settings.hints != nil
+                && words.split(separator: UInt8(ascii: " ")).contains(AddressHints.offer[...])
             peer = node
             links.onEstablished(self, with: node)
+        case .frame(let payload) where carriesHints && payload.first == AddressHints.marker:
+            links.onHints(AddressHints(payload.dropFirst()))
         case .frame(let payload):
             guard let peer, !payload.isEmpty else { return }
             try links.owner.receive(payload, from: peer)

@@ -18,6 +18,8 @@ package struct PeerLinkSettings {
     package var keyName = "CLUSTER_KEY"
     /// If true, a node that is not in `members` is refused even if it has the key.
     package var isMembershipFixed = false
+    /// The hints to begin with; nil to exchange none, so that messages may begin with any byte.
+    package var hints: AddressHints?
 
     package init(node: NodeID, key: EncryptionKey, members: [PeerAddress]) {
         self.node = node
@@ -61,19 +63,28 @@ package final class PeerLinks {
     private struct Dial {
         /// The peer's configured address, then the one that it advertises. Either may be wrong.
         var addresses: [PeerAddress]
-        /// The index of the address to try next. It advances when an attempt fails.
-        private var index = 0
+        /// See `AddressHints`. It is tried first, in place of a host name.
+        var hint: String?
+        /// Selects the address to try next. It advances when an attempt fails.
+        var attempt = 0
         var failures = 0
         var retryAt: Instant?
         var isReported = false
+        /// Set until it has connected or failed.
+        var connector: Connector?
 
-        init(addresses: [PeerAddress], retryAt: Instant) {
-            self.addresses = addresses
-            self.retryAt = retryAt
+        var named: PeerAddress? {
+            addresses.first { SocketAddress.numeric($0.endpoint.host) == nil }
         }
 
-        var address: PeerAddress { addresses[index % addresses.count] }
-        mutating func tryNextAddress() { index = (index + 1) % addresses.count }
+        var address: PeerAddress {
+            var all = addresses
+            if var first = named, let hint {
+                first.endpoint.host = hint
+                all.insert(first, at: 0)
+            }
+            return all[attempt % all.count]
+        }
     }
 
     package init(owner: any PeerLinkOwner, loop: Loop, log: Log, settings: PeerLinkSettings) {
@@ -99,10 +110,11 @@ package final class PeerLinks {
 
     /// Updates the addresses that the peers advertise. If a peer's configured address differs,
     /// dialing alternates between the two: the peer may have moved, or may not know how others
-    /// reach it.
-    package func updateAddresses(_ advertised: [PeerAddress]) {
+    /// reach it. The `removed` node numbers are no longer dialed; such a node dials if it returns.
+    package func updateAddresses(_ advertised: [PeerAddress], removed: [UInt32] = []) {
         let localNumber = settings.node.number
-        let all = settings.members + advertised
+        for number in removed { dialing[NodeID(number)] = nil }
+        let all = (settings.members + advertised).filter { !removed.contains($0.id.number) }
         for number in Set(all.map(\.id.number)) where number != localNumber {
             let addresses = all.filter { $0.id.number == number }
             let key = NodeID(number)
@@ -111,7 +123,7 @@ package final class PeerLinks {
                 continue
             }
             dialing[key] = Dial(
-                addresses: addresses,
+                addresses: addresses, hint: settings.hints?.hosts[number],
                 retryAt: loop.now + (number < localNumber ? Self.dialGracePeriod : .zero))
         }
         owner.updateDeadline()
@@ -160,14 +172,15 @@ package final class PeerLinks {
             dialing.update(peer) { $0.retryAt = loop.now + Self.dialGracePeriod }
             return
         }
-        dialing.update(peer) { $0.retryAt = nil }
-        Connector(
+        dialing[peer]?.connector?.cancel()
+        let connector = Connector(
             loop: loop, host: address.endpoint.host, port: address.endpoint.port,
             timeoutMilliseconds: 2_000,
             // Each unresponsive name server delays a lookup by 5 s.
             lookupTimeoutMilliseconds: 12_000
         ) { [weak self] result in
             guard let self else { return }
+            dialing.update(peer) { $0.connector = nil }
             switch result {
             case .success(let stream):
                 begin(
@@ -175,10 +188,11 @@ package final class PeerLinks {
                         self, stream, role: .initiator, expected: peer,
                         upgrade: address.transport == .upgrade ? address.endpoint : nil))
             case .failure(let error):
-                dialing.update(peer) { $0.tryNextAddress() }
+                dialing.update(peer) { $0.attempt += 1 }
                 retry(peer, "\(error)")
             }
         }
+        dialing.update(peer) { ($0.retryAt, $0.connector) = (nil, connector) }
     }
 
     private func begin(_ link: PeerLink, leftover: [UInt8] = []) {
@@ -233,6 +247,31 @@ package final class PeerLinks {
         log.info(
             "link up", ["peer": "\(peer)", "tls": .text(link.usesTLS ? "yes" : "no")])
         owner.linkUp(peer)
+        let frame = [AddressHints.marker] + hints.text.utf8
+        for link in established.values where link.carriesHints { link.send(frame) }
+    }
+
+    /// Where the current links lead.
+    package var hints: AddressHints {
+        var hints = AddressHints()
+        for (peer, link) in established { hints.hosts[peer.number] = Endpoint(link.address)?.host }
+        return hints
+    }
+
+    /// True if some peer is found through DNS.
+    package var usesNames: Bool { dialing.values.contains { $0.named != nil } }
+
+    func onHints(_ hints: AddressHints) {
+        for (number, host) in hints.hosts {
+            dialing.update(NodeID(number)) { dial in
+                guard dial.named != nil, dial.hint != host else { return }
+                (dial.hint, dial.attempt) = (host, 0)
+                // An attempt at the old address may take seconds to fail.
+                let isHandshaking = dial.retryAt == nil && dial.connector == nil
+                if number > settings.node.number, !isHandshaking { dial.retryAt = loop.now }
+            }
+        }
+        owner.updateDeadline()
     }
 
     /// The link's stream has closed.
@@ -256,7 +295,7 @@ package final class PeerLinks {
                     ])
             }
             // Another program may be listening on this address.
-            if let peer = link.expected { dialing.update(peer) { $0.tryNextAddress() } }
+            if let peer = link.expected { dialing.update(peer) { $0.attempt += 1 } }
         }
         if let peer = link.expected ?? link.peer { retry(NodeID(peer.number), reason) }
     }

@@ -32,13 +32,14 @@ public final class LiveNode: PeerLinkOwner {
     var poolsCheckedAt = Instant.zero
     /// When the last warning about each pool was logged.
     var poolWarnings: [String: Instant] = [:]
-    /// The TLS context for clients; nil if no certificate is configured.
-    private var certificate: TLSContext?
+    /// Nil if no certificate is configured.
+    let certificate: CertificateMonitor?
     private var outbox = Outbox<NodeEffect>()
     /// Events raised while effects were being performed, to be stepped afterwards.
     private var deferredEvents: [NodeEvent] = []
     private var isPerforming = false
     private var wallClockSentAt = Instant.zero
+    private var addressesUpdatedAt = Instant.zero
     private(set) var timeZones = TimeZoneMonitor()
     /// Log writes that are not durable yet, with their start times.
     private var pendingWrites: [(token: PersistToken, since: Instant)] = []
@@ -102,7 +103,7 @@ public final class LiveNode: PeerLinkOwner {
         let recorded = isRecording ? opened.durable : DurableState()
         do {
             node = try Node(configuration, taking: &opened.durable, now: now)
-            certificate = try settings.loadCertificate()
+            certificate = try CertificateMonitor(settings, log: log)
             images = try ImageStore(
                 loop: loop, path: settings.imageDirectory, dataPath: settings.dataDirectory,
                 onFailure: { [unowned self] in
@@ -117,7 +118,7 @@ public final class LiveNode: PeerLinkOwner {
             guard let refusal = error as? StartRefusal else { throw StartError("\(error)") }
             throw StartError(refusal, directory: settings.dataDirectory)
         }
-        links = PeerLinks(owner: self, loop: loop, log: log, settings: settings.links)
+        links = makeLinks()
         federation = FederationLinks(
             loop: loop, log: log, peers: settings.federation.peers,
             onResult: { [unowned self] in step(.called($0, $1)) })
@@ -228,7 +229,7 @@ public final class LiveNode: PeerLinkOwner {
                     loop: loop, host: endpoint.host, port: endpoint.port
                 ) { [unowned self] stream in
                     guard clients.admit(at: port, self) else { return refuse(stream) }
-                    clients.accept(stream, at: port, certificate)
+                    clients.accept(stream, at: port, certificate?.context)
                 })
             log.info("\(name) server started", ["address": "\(endpoint)"])
         }
@@ -256,14 +257,7 @@ public final class LiveNode: PeerLinkOwner {
     }
 
     /// Reloads the certificate. Existing connections are not affected.
-    public func reloadCertificate() {
-        do throws(SettingError) {
-            certificate = try settings.loadCertificate()
-            if certificate != nil { log.info("certificate read again") }
-        } catch {
-            log.error("the old certificate stays: \(error)")
-        }
-    }
+    public func reloadCertificate() { certificate?.reload() }
 
     private func refuse(_ stream: Stream) {
         counters.connectionsRefused += 1
@@ -360,17 +354,12 @@ public final class LiveNode: PeerLinkOwner {
         step(.wallClock(loop.wallTime))
     }
 
-    /// Passes the peers' current addresses to the links, because nodes may have moved.
-    func updatePeerAddresses() {
-        links.updateAddresses(
-            node.addresses.compactMap { PeerAddress(id: NodeID($0.id.number), $0.address) })
-    }
-
     private func onDeadline(_ now: Instant) {
         if let due = node.deadline, due <= now {
             counters.lags.add(now - due)
-            if now - wallClockSentAt >= .seconds(1) {
-                stepWallClock()
+            if now - wallClockSentAt >= .seconds(1) { stepWallClock() }
+            if now - addressesUpdatedAt >= .seconds(1) {
+                addressesUpdatedAt = now
                 updatePeerAddresses()
             }
             for event in timeZones.changes(for: &node, at: now) { step(event) }
@@ -382,6 +371,7 @@ public final class LiveNode: PeerLinkOwner {
             if trimmer.isDue(now) { trimmer.check(stateBytes: withNode { $0.state.byteCount }) }
         }
         links.onDeadline(now)
+        certificate?.check(now)
         if let recorder, recorder.deadline <= now { recorder.flush(node, now) }
         updateDeadline()
     }
@@ -532,6 +522,7 @@ public final class LiveNode: PeerLinkOwner {
         let deadline = loop.now + .milliseconds(300)
         while clients.count > 0, loop.now < deadline { loop.runOnce(waiting: false) }
         clients.stop()
+        saveAddressHints()
         links.close()
         federation.close()
         redis?.stop()
@@ -553,10 +544,6 @@ public final class LiveNode: PeerLinkOwner {
         }
         HeapTrimmer.trim()
     }
-}
-
-extension NodeSettings {
-    var links: PeerLinkSettings { PeerLinkSettings(node: node, key: key, members: members) }
 }
 
 /// A one-line explanation of why a node cannot start.

@@ -74,7 +74,31 @@ extension LiveNode {
                 "dead_letters", node.state.services.state(of: Queues.self)?.deadCount ?? 0,
                 "The dead letters of all queues."),
             Metric("memory_bytes", Self.residentBytes, "Resident memory of the process."),
-        ] + blockMetrics + redisMetrics + legacyMetrics
+        ] + [quorumMetrics, certificateMetrics, blockMetrics, redisMetrics, legacyMetrics].joined()
+    }
+
+    private var quorumMetrics: [Metric] {
+        let (voters, connected) = (node.members.count, node.liveMembers.count)
+        return [
+            Metric("voters", voters, "The members that count for a majority."),
+            Metric(
+                "voters_connected", connected, "The voters that this node reaches, with itself."),
+            Metric(
+                "failures_tolerated", max(connected - (voters / 2 + 1), 0),
+                "How many more voters may fail before writes stop."),
+        ]
+    }
+
+    private var certificateMetrics: [Metric] {
+        let expiry = certificate?.context.expiry
+        return [
+            Metric(
+                "certificate_expiry_timestamp_seconds", expiry?.time ?? 0,
+                "When the certificate for clients expires; 0 without one."),
+            Metric(
+                "certificate_expiring", expiry?.isNear == true ? 1 : 0,
+                "1 once less than 14 days and a quarter of the certificate's lifetime are left."),
+        ]
     }
 
     private var blockMetrics: [Metric] {

@@ -35,6 +35,14 @@ extension Node {
     public var leavers: [NodeID] {
         members.filter { core.desiredMembers?[$0]?.desiredState == .leaves }
     }
+    /// The node numbers whose incarnations have all been removed.
+    package var removedNumbers: [UInt32] {
+        let rows = core.desiredMembers?.rows ?? []
+        let current = members + learners + rows.filter { $0.desiredState != .leaves }.map { $0.id }
+        return rows.map { $0.id.number }.filter { number in
+            !current.contains { $0.number == number }
+        }
+    }
     /// The peer addresses that nodes have announced.
     public var addresses: [(id: NodeID, address: String)] {
         let rows = core.desiredMembers?.rows ?? []

@@ -89,7 +89,9 @@ struct ClientToken {
             if let cluster = try credentials(environment) { return cluster }
         } catch {
             // Without CLUSTER_KEY, ignore the error: CONFIG_FILE may belong to another program.
-            if environment["CLUSTER_KEY"] != nil { throw UsageError("\(error)") }
+            if environment["CLUSTER_KEY"] ?? environment["CLUSTER_KEY_FILE"] != nil {
+                throw UsageError("\(error)")
+            }
         }
         var sources: [[String: String]] = []
         if let key = try? Files.text(of: ".parley/key") { sources.append(["CLUSTER_KEY": key]) }
@@ -116,6 +118,7 @@ struct AccessRefusal: Error, CustomStringConvertible {
     /// The message for a node that requires a token when none was sent.
     static let noToken =
         "this node requires a token: set PARLEY_ACCESS, or run this on one of the cluster's servers"
+        + " with an address from its PEERS or PARLEY_HTTP_NODES"
 
     let response: HTTPResponse
     let description: String

@@ -95,6 +95,8 @@ enum KeySource: Equatable, Sendable {
             guard parley_curl_trust_only(curl, pem, pem.count) == CURLE_OK else {
                 throw SettingError("cannot be fetched: this libcurl does not support ca_file")
             }
+        } else if let path = TLSContext.systemAuthorities {
+            parley_curl_set_string(curl, CURLOPT_CAINFO, path)
         }
         if let token { _ = parley_curl_set_bearer(curl, try readToken(token)) }
 

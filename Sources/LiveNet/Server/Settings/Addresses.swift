@@ -47,6 +47,8 @@ enum PeerList {
         let ids = numbers(entries)
         var members: [PeerAddress] = []
         for (entry, id) in zip(entries, ids) {
+            try refuseZero(
+                in: entry.name.isEmpty ? hostName(entry.endpoint) : entry.name, variable: variable)
             guard let id else { throw SettingError(variable, text, expected) }
             members.append(
                 PeerAddress(
@@ -93,6 +95,14 @@ enum PeerList {
         guard !digits.isEmpty, digits.count < 10 else { return nil }
         let value = digits.reversed().reduce(UInt32(0)) { $0 * 10 + UInt32($1 - 48) }
         return value > 0 ? value : nil
+    }
+
+    /// Explains the refusal of the name that a StatefulSet gives its first pod by default.
+    static func refuseZero(in name: some StringProtocol, variable: String) throws(SettingError) {
+        guard name.hasSuffix("-0") else { return }
+        throw SettingError(
+            "\(variable) names \(name), but members are numbered from 1: in a StatefulSet, set ordinals.start to 1"
+        )
     }
 
     /// Splits a list at commas, semicolons, spaces and line breaks. A space next to `=` or `:` does

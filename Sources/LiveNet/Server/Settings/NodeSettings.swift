@@ -98,10 +98,13 @@ public struct NodeSettings: Sendable {
     }
 
     private static func node(_ source: SettingSource) throws(SettingError) -> NodeID {
+        try PeerList.refuseZero(in: source["NODE_ID"] ?? "", variable: "NODE_ID")
         let number = try source.value(
             "NODE_ID", "a number from 1, or a name that ends in one"
         ) {
-            $0.utf8.allSatisfy { $0 < 128 } ? PeerList.number(atEndOf: $0) : nil
+            $0.utf8.allSatisfy { $0 < 128 }
+                ? PeerList.number(atEndOf: $0) ?? PeerList.number(atEndOf: $0.prefix { $0 != "." })
+                : nil
         }
         return NodeID(number ?? 1)
     }
@@ -225,7 +228,7 @@ public struct NodeSettings: Sendable {
             try source.port(variable) ?? (hasExplicitPorts ? nil : defaultPort)
         }
         func endpoint(_ host: String?, _ port: UInt16?) -> Endpoint? {
-            port.map { Endpoint(host: host ?? "0.0.0.0", port: $0) }
+            port.map { Endpoint(host: host?.filter { !"[]".contains($0) } ?? "0.0.0.0", port: $0) }
         }
         webSocket = endpoint(source["WEBSOCKET_HOST"], try port("WEBSOCKET_PORT", 8080))
         edge.allowsCompression =
@@ -247,10 +250,11 @@ public struct NodeSettings: Sendable {
     ) throws(SettingError) -> (host: String?, port: UInt16?) {
         guard let text = source["BIND"] else { return (nil, nil) }
         if let endpoint = Endpoint(text) { return (endpoint.host, endpoint.port) }
-        guard !text.contains(":") || text.hasPrefix("["), !text.contains("/") else {
+        // An IPv6 address has at least two colons.
+        guard text.count(where: { $0 == ":" }) != 1, !text.contains("/") else {
             throw SettingError("BIND", text, "expected address or address:port")
         }
-        return (text.hasPrefix("[") ? text.filter { !"[]".contains($0) } : text, nil)
+        return (text, nil)
     }
 
     // MARK: Other settings

@@ -14,7 +14,10 @@ struct SettingSource {
     /// Parses flags (`--name value`, `--name=value`, or `--name` for a switch), then reads
     /// `CONFIG_FILE` if a flag or the environment sets it.
     init(arguments: [String], environment: [String: String]) throws(SettingError) {
-        self.environment = environment
+        // Kubernetes sets REDIS_PORT=tcp://... in every pod if a Service is named redis.
+        self.environment = environment.filter {
+            !($0.key.hasSuffix("_PORT") && $0.value.hasPrefix("tcp://"))
+        }
         var rest = arguments[...]
         while let argument = rest.popFirst() {
             let parts = argument.split(
@@ -39,6 +42,15 @@ struct SettingSource {
         if let path = path("CONFIG_FILE") {
             let read = try SettingsFile(path: path)
             (file, filePeers, ignored) = (read.values, read.peers, read.ignored)
+        }
+        for variable in ["CLUSTER_KEY", "ENCRYPTION_KEY", "REDIS_PASSWORD"]
+        where self[variable] == nil {
+            let setting = variable + "_FILE"
+            guard let path = path(setting) else { continue }
+            do { file[variable] = try readText(path) } catch {
+                throw SettingError(setting, path, "\(error)")
+            }
+            if self[variable] == nil { throw SettingError(setting, path, "is empty") }
         }
     }
 
@@ -91,20 +103,23 @@ struct SettingSource {
         try number(variable, of: "a port", in: 1...65_535).map { UInt16($0) }
     }
 
-    /// A size: `512M`, `2 GB`, `65536K` or a plain number of bytes.
+    /// A size: `512M`, `2 GB`, `1.5Gi`, `65536K` or a plain number of bytes.
     func size(
         _ variable: String, from minimum: Int, orZero: Bool = false, _ expected: String
     ) throws(SettingError) -> Int? {
         try value(variable, expected) { text in
-            let units: [Character: Int] = ["K": 10, "M": 20, "G": 30]
-            // 512MB, 512 MiB and 512M are the same.
+            let units: [Character: Int] = ["K": 10, "M": 20, "G": 30, "T": 40]
+            // 512MB, 512 MiB, 512Mi and 512M are the same.
             var text = text.uppercased().filter { !$0.isWhitespace }[...]
-            if text.hasSuffix("B") { text = text.dropLast(text.hasSuffix("IB") ? 2 : 1) }
+            if text.hasSuffix("B") { text.removeLast() }
+            if text.hasSuffix("I") { text.removeLast() }
             let shift = text.last.flatMap { units[$0] }
-            guard let count = Int(shift == nil ? text : text.dropLast()),
-                shift == nil || (0..<1 << 20).contains(count)
+            // Helm writes a large number as 5.36870912e+08.
+            guard let count = Double(shift == nil ? text : text.dropLast()),
+                shift == nil || (0..<0x1p20).contains(count),
+                let bytes = Int(text)
+                    ?? Int(exactly: shift.map { (count * Double(1 << $0)).rounded(.up) } ?? count)
             else { return nil }
-            let bytes = count << (shift ?? 0)
             return bytes >= minimum || orZero && bytes == 0 ? bytes : nil
         }
     }

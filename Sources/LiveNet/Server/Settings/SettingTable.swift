@@ -40,9 +40,11 @@ extension Setting {
             "encryption_key", "64 hex digits",
             "the key of clients that send images in frames; also the members' key if CLUSTER_KEY is not set"
         ),
+        .init("cluster_key_file", "path", "a file with CLUSTER_KEY, used if that is not set"),
+        .init("encryption_key_file", "path", "the same for ENCRYPTION_KEY"),
         .init(
             "tls_cert", "file.pem",
-            "the TLS certificate for clients; reloaded on SIGHUP"),
+            "the TLS certificate for clients; reloaded when it changes"),
         .init("tls_key", "file.pem", "the certificate's private key"),
         .init("insecure", "1", "allow members on other machines without a key"),
         .init(
@@ -90,6 +92,7 @@ extension Setting {
         .init("redis_port", "port", "the Redis port (6379)"),
         .init("redis_user", "name", "the Redis ACL user (the default user)"),
         .init("redis_password", "text", "the Redis password"),
+        .init("redis_password_file", "path", "a file with REDIS_PASSWORD, used if that is not set"),
         .init(
             "federation_peers", "node2:http://host:port,...",
             "other clusters, by their XML-RPC addresses; a name may be repeated"),

@@ -30,9 +30,9 @@ enum BackupCommand {
             return report?.leader != nil && report?.leader == report?.name
         }
         var nodes = nodes
-        let all = try nodes.addresses()
+        let all = try nodes.eachNode()
         let leader = all.first(where: isLeader)
-        nodes.nodes = all.filter { $0.endpoint != leader?.endpoint } + [leader].compactMap { $0 }
+        nodes.nodes = all.filter { $0.address != leader?.address } + [leader].compactMap { $0 }
         return nodes
     }
 

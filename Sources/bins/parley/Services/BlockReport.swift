@@ -51,7 +51,7 @@ struct BlockReport {
             let lost = blocks.filter(\.possibleHolders.isEmpty)
             report.bad(
                 "unrecoverable blocks at \(node): \(examples(lost, of: unrecoverable))",
-                "No member has a good copy. Restore a backup, or accept the loss: parley blocks give-up."
+                "No member has a good copy. Restore a backup, or accept the loss: parley blocks give-up --accept-loss"
             )
         }
         if damaged > unrecoverable {
@@ -65,7 +65,7 @@ struct BlockReport {
             report.bad(
                 "\(node) cannot apply entry \(stalledEntry), which needs a damaged block",
                 "It catches up from any member that has applied the entry. If none has, stop the nodes and "
-                    + "restore a new cluster: parley restore DIR --accept-loss --data-dir NEW_DIR.")
+                    + "restore a new cluster: parley restore DIR --accept-loss --data-dir NEW_DIR")
         }
     }
 }

@@ -37,7 +37,7 @@ enum BlocksCommand {
             return true
         }
         var nodes: [NodeClient] = []
-        let addresses = try all.addresses()
+        let addresses = try all.eachNode()
         for address in addresses {
             var node = all
             // A refused token is an error even with --json.

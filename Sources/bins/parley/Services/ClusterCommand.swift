@@ -9,9 +9,9 @@ enum ClusterCommand {
     static let usage = """
         usage: parley cluster status
                parley cluster create --node HOST:PORT
-               parley cluster add NODE
-               parley cluster replace NODE
-               parley cluster remove NODE
+               parley cluster add NODE [--if-needed]
+               parley cluster replace NODE [--if-needed]
+               parley cluster remove NODE [--if-needed]
                parley cluster transfer NODE
 
         status     list the voters, the learners and the nodes that ask to join
@@ -23,6 +23,10 @@ enum ClusterCommand {
         remove     remove a member permanently; refused if the rest would have no quorum
         transfer   transfer leadership to NODE
 
+        NODE is a member's name, such as node3 or node3.2, or that of its pod, such as parley-3.
+        With --if-needed, a command also succeeds if nothing is left to do, so a script can repeat it.
+        Then remove node3 also removes a later incarnation, such as node3.2, as a pod's name always does.
+
         Each command reports its progress and waits until it is done. For add and replace, that includes
         copying images and unfinished uploads: do not replace another disk before the command exits.
 
@@ -32,17 +36,19 @@ enum ClusterCommand {
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let action = arguments.next() ?? ""
         var name: String?
+        var ifNeeded = false
         let nodes = try NodeClient(&arguments) { argument, _ throws(UsageError) in
-            guard !argument.hasPrefix("--") else { return false }
+            if argument == "--if-needed" { ifNeeded = true }
+            guard !argument.hasPrefix("--") else { return argument == "--if-needed" }
             guard name == nil else { throw UsageError("'\(argument)' is an unexpected argument") }
             name = Int(argument) == nil ? argument : "node\(argument)"
             return true
         }
-        return try perform(action, name, nodes)
+        return try perform(action, name, ifNeeded: ifNeeded, nodes)
     }
 
     private static func perform(
-        _ action: String, _ name: String?, _ nodes: NodeClient
+        _ action: String, _ name: String?, ifNeeded: Bool, _ nodes: NodeClient
     ) throws -> Int32 {
         if action == "status", name == nil { return try status(nodes) }
         if action == "create", name == nil { return try create(nodes) }
@@ -52,53 +58,65 @@ enum ClusterCommand {
             )
         }
         guard var membership = try MembershipView(nodes) else { return reportUnreachable() }
+        let ordinal = name.split(separator: "-").dropFirst().last.flatMap { UInt16($0) }
+        let node = ordinal.map { "node\($0)" } ?? name
+        guard !ifNeeded || NodeID(name: node) != nil else {
+            throw UsageError("\(name) is not a name such as node3 or parley-3")
+        }
         switch action {
         case "add":
-            func canAdd(_ current: MembershipView) -> Bool {
-                // An interrupted command can be run again.
-                (current.newcomers + current.learners + current.leavers).contains(name)
-                    || current.lacksImages(name)
-            }
-            membership = try wait(for: name, membership, nodes, until: canAdd)
-            return canAdd(membership) ? try add(name, nodes) : reportNotJoining(name, membership)
-        case "replace":
-            let number = name.prefix { $0 != "." }
-            func isSameNode(_ other: String) -> Bool { other.prefix { $0 != "." } == number }
-            /// The node's newest incarnation, even if it is already a learner.
-            func newest(_ current: MembershipView) -> String? {
-                (current.members + current.learners + current.newcomers).filter(isSameNode)
-                    .compactMap(NodeID.init(name:)).max()?.description
-            }
-            membership = try wait(for: name, membership, nodes) { current in
-                newest(current) != current.members.first(where: isSameNode)
-            }
-            let old = membership.members.first(where: isSameNode)
-            guard let new = newest(membership) else { return reportNotJoining(name, membership) }
-            guard new != old else {
-                return membership.lacksImages(new)
-                    ? try add(new, nodes) : reportNotJoining(new, membership)
-            }
-            // An earlier incarnation that was lost as a learner would block every change.
-            for lost in membership.learners where isSameNode(lost) && lost != new {
-                let code = try requestChange(nodes, "DELETE", lost) { !$0.learners.contains(lost) }
+            membership = try wait(for: node, membership, nodes) { $0.canAdd($0.resolve(node)) }
+            let new = membership.resolve(node)
+            return membership.canAdd(new)
+                ? try add(new, nodes) : reportNotJoining(new, membership, ifNeeded: ifNeeded)
+        case "replace": return try replace(node, ifNeeded: ifNeeded, membership, nodes)
+        case "remove":
+            // Otherwise a repeated `remove node3` must not remove the node's replacement.
+            let leavers =
+                ifNeeded || ordinal != nil
+                ? membership.incarnations(of: node) : membership.all.filter { $0 == node }
+            for leaver in leavers {
+                let others = try addingOtherMembers(nodes, besides: leaver, membership)
+                let code = try requestChange(others, "DELETE", leaver) {
+                    !($0.members + $0.learners).contains(leaver)
+                }
                 guard code == 0 else { return code }
             }
-            return try add(new, replacing: old, nodes)
-        case "remove":
-            let all = membership.members + membership.learners + membership.newcomers
-            guard all.contains(name) else {
-                Output.error(
-                    "parley: \(name) is not a member; the known nodes are \(all.joined(separator: ", "))"
-                )
-                return 1
-            }
-            return try requestChange(
-                try addingOtherMembers(nodes, besides: name, membership), "DELETE", name
-            ) {
-                !($0.members + $0.learners).contains(name)
-            }
-        default: return try requestChange(nodes, "POST", name, path: "/lead") { $0.leader == name }
+            guard leavers.isEmpty else { return 0 }
+            let known = membership.all.joined(separator: ", ")
+            Output.error("parley: \(node) is not a member; the known nodes are \(known)")
+            return ifNeeded && membership.isKnown ? 0 : 1
+        default:
+            let leader = membership.resolve(node)
+            return try requestChange(nodes, "POST", leader, path: "/lead") { $0.leader == leader }
         }
+    }
+
+    private static func replace(
+        _ name: String, ifNeeded: Bool, _ before: MembershipView, _ nodes: NodeClient
+    ) throws -> Int32 {
+        let number = String(name.prefix { $0 != "." })
+        /// The node's newest incarnation, even if it is already a learner.
+        func newest(_ current: MembershipView) -> String? {
+            current.incarnations(of: number).compactMap(NodeID.init(name:)).max()?.description
+        }
+        func voter(_ current: MembershipView) -> String? {
+            current.incarnations(of: number).first(where: current.members.contains)
+        }
+        let membership = try wait(for: name, before, nodes) { newest($0) != voter($0) }
+        guard let new = newest(membership), new != voter(membership) else {
+            let current = newest(membership) ?? name
+            return membership.lacksImages(current)
+                ? try add(current, nodes)
+                : reportNotJoining(current, membership, ifNeeded: ifNeeded)
+        }
+        // An earlier incarnation that was lost as a learner would block every change.
+        for lost in membership.incarnations(of: number)
+        where lost != new && membership.learners.contains(lost) {
+            let code = try requestChange(nodes, "DELETE", lost) { !$0.learners.contains(lost) }
+            guard code == 0 else { return code }
+        }
+        return try add(new, replacing: voter(membership), nodes)
     }
 
     /// Polls until `isReady` holds: a node with an empty disk asks to join a few seconds after it
@@ -110,7 +128,7 @@ enum ClusterCommand {
         var current = members
         let deadline = NodeClient.now + nodes.timeout
         var hasPrinted = false
-        while !isReady(current), current.isKnown, !current.isReachableMember(name),
+        while !isReady(current), current.isKnown, !current.isReachableMember(current.resolve(name)),
             NodeClient.now < deadline
         {
             if !hasPrinted { Output.line("waiting until \(name) asks to join") }
@@ -181,82 +199,6 @@ enum ClusterCommand {
     /// How long to wait without progress. Fetching the largest image may take this long.
     private static let stallTimeout = Interval.seconds(3_600)
 
-    /// The membership according to the node with the highest applied index, since a newcomer knows
-    /// nothing yet.
-    private struct MembershipView {
-        let members: [String]
-        let learners: [String]
-        let newcomers: [String]
-        /// The members that are marked for removal.
-        let leavers: [String]
-        /// What the current membership change is waiting for, according to the leader.
-        let blocker: String?
-        let leader: String
-        let missingImages: [(name: String, count: Int64)]
-        /// Grows while the leader sends history and jobs to a node that catches up.
-        let blocksSent: Int64
-        /// The nodes that responded.
-        let responders: [String]
-        /// The node with the highest applied index and the peers that it is connected to.
-        let reachable: [String]
-        /// False if only newcomers responded.
-        let isKnown: Bool
-
-        init?(_ nodes: NodeClient) throws {
-            let servers = try nodes.addresses()
-            let deadline = NodeClient.now + nodes.timeout
-            var reports: [NodeReport] = []
-            while true {
-                reports = try servers.compactMap { server -> NodeReport? in
-                    let timeout = min(nodes.timeout, .seconds(2))
-                    do {
-                        let response = try server.requestWithToken(
-                            "GET", "/cluster", within: timeout)
-                        return response.status == .ok ? try? NodeReport(response) : nil
-                    } catch is HTTPClient.Failure { return nil }
-                }
-                guard reports.isEmpty, NodeClient.now < deadline else { break }
-                usleep(200_000)
-            }
-            func applied(_ report: NodeReport) -> Int64 { report.number("applied_index") ?? 0 }
-            guard let report = reports.max(by: { applied($0) < applied($1) }) else { return nil }
-            isKnown = reports.contains { report in
-                applied(report) > 0 && report.name.map(report.names("members").contains) == true
-            }
-            responders = reports.compactMap(\.name)
-            reachable = report.names("connected") + [report.name ?? ""]
-            members = report.names("members")
-            learners = report.names("learners")
-            // Some members may not know of a newcomer yet.
-            newcomers = Set(reports.flatMap { $0.names("newcomers") }).sorted()
-            leavers = report.names("leavers")
-            blocker = reports.lazy.compactMap { $0.text("change_waits") }.first
-            leader = report.leader ?? ""
-            missingImages = report.missingImages
-            blocksSent = reports.reduce(0) { $0 + ($1.number("blocks_sent") ?? 0) }
-        }
-
-        func isReachableMember(_ name: String) -> Bool {
-            reachable.contains(name) && members.contains(name)
-        }
-
-        /// True if the member is reachable and still fetching images.
-        func lacksImages(_ name: String) -> Bool {
-            isReachableMember(name) && missingImages.contains { $0.name == name }
-        }
-
-        var summary: String {
-            var parts = ["\(members.joined(separator: ", ")) vote"]
-            if !learners.isEmpty { parts.append("\(learners.joined(separator: ", ")) learns") }
-            if !newcomers.isEmpty {
-                parts.append("\(newcomers.joined(separator: ", ")) asks to join")
-            }
-            if !leader.isEmpty { parts.append("\(leader) leads") }
-            if let blocker { parts.append(blocker) }
-            return parts.joined(separator: "; ")
-        }
-    }
-
     private static func status(_ nodes: NodeClient) throws -> Int32 {
         guard let members = try MembershipView(nodes) else { return reportUnreachable() }
         if !nodes.isJSON {
@@ -303,12 +245,18 @@ enum ClusterCommand {
         return 3
     }
 
-    private static func reportNotJoining(_ name: String, _ members: MembershipView) -> Int32 {
+    private static func reportNotJoining(_ name: String, _ members: MembershipView, ifNeeded: Bool)
+        -> Int32
+    {
         guard members.isKnown else {
             Output.error(
                 "parley: no member answers, only nodes that ask to join: specify a member with --node"
             )
             return 1
+        }
+        if ifNeeded, members.isReachableMember(name) {
+            Output.line("\(name) is already a member")
+            return 0
         }
         guard !members.isReachableMember(name) else {
             Output.error(

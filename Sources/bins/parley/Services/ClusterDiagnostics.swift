@@ -52,7 +52,7 @@ struct ClusterDiagnostics {
     }
 
     private mutating func checkNode(_ server: HTTPClient) {
-        let address = "\(server.endpoint)"
+        let address = "\(server.address)"
         let node: Node
         do {
             let before = wallMilliseconds()
@@ -69,7 +69,7 @@ struct ClusterDiagnostics {
         } catch let refusal as AccessRefusal {
             report.bad(
                 "\(address): \(refusal)",
-                "On one of the cluster's servers, create a token with parley access token and --read 'node*:'."
+                "On one of the cluster's servers, create a token for PARLEY_ACCESS: parley access token --user doctor --read 'node*:' --for 1h"
             )
             return
         } catch {
@@ -171,6 +171,11 @@ struct ClusterDiagnostics {
                 "Writes are refused at the limit: delete data, or raise STATE_LIMIT on all nodes."
             )
         }
+        if metrics.int64("certificate_expiring") == 1,
+            let time = metrics.int64("certificate_expiry_timestamp_seconds")
+        {
+            report.warnAboutCertificate(of: name, CertificateExpiry(time: Int(time)))
+        }
         report.warnAboutRefusals(at: name, metrics)
         if metrics.int64("connections_refused_total") ?? 0 > 0 {
             report.warn(
@@ -192,7 +197,7 @@ struct ClusterDiagnostics {
                 "the pool \(pool) is \(Int(min(used / limit, 1) * 100)) % full at \(node)"
                     + (caller.map { "; \($0) holds the most" } ?? ""),
                 (Self.remedies[pool] ?? "")
-                    + (caller == nil ? "" : " To block a caller, use parley access revoke."))
+                    + (caller == nil ? "" : " To block a caller, run: parley access revoke CALLER"))
             return true
         }
         return exhausted
@@ -225,19 +230,21 @@ struct ClusterDiagnostics {
         let reachable = members.filter { name in
             nodes.contains { $0.name == name || $0.connected.contains(name) }
         }
-        let unreachable = members.filter { !reachable.contains($0) }.joined(separator: ", ")
+        let absent = members.filter { !reachable.contains($0) }
+        let unreachable = absent.joined(separator: ", ")
         let majority = members.count / 2 + 1
         if reachable.count < majority {
             report.bad(
                 "\(reachable.count) of \(members.count) members are up: writes are unavailable",
                 "Start \(unreachable). If their data is lost for good, stop the other nodes and restore a new cluster "
-                    + "from a surviving data directory: parley restore DIR --data-dir NEW_DIR.")
+                    + "from a surviving data directory: parley restore DIR --data-dir NEW_DIR")
         } else if reachable.count < members.count {
             report.warn(
                 "\(reachable.count) of \(members.count) members are up"
                     + (reachable.count == majority
                         ? ": one more failure would make writes unavailable" : ""),
-                "Start \(unreachable) or, if it is permanently lost, run: parley cluster remove \(unreachable)."
+                "Start \(unreachable) or, if it is permanently lost, run: "
+                    + absent.map { "parley cluster remove \($0)" }.joined(separator: " && ")
             )
         } else if members.count == 1 {
             report.warn(

@@ -43,7 +43,7 @@ enum DoctorCommand {
             let nodes = try NodeClient(&arguments)
             report.isJSON = nodes.isJSON
             var diagnostics = ClusterDiagnostics(report)
-            diagnostics.run(try nodes.addresses())
+            diagnostics.run(try nodes.eachNode())
         }
         return report.finish()
     }
@@ -70,6 +70,12 @@ enum DoctorCommand {
                 "anyone who reaches \(nodes) can read and change everything",
                 "ACCESS=closed requires a token (see parley access); ACCESS=watch only logs what would be refused."
             )
+        }
+
+        func warnAboutCertificate(of node: String, _ expiry: CertificateExpiry) {
+            add(
+                expiry.isPast ? .bad : .warning, "the certificate of \(node) \(expiry)",
+                "Replace the files TLS_CERT and TLS_KEY. The node reloads them by itself.")
         }
 
         private func add(_ level: Level, _ message: String, _ remedy: String) {

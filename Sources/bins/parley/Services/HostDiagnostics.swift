@@ -17,8 +17,9 @@ struct HostDiagnostics {
         let names = settings.members.map { "\($0.id)" }.joined(separator: ", ")
         report.ok("the settings are for \(settings.node); the members are \(names)")
         do {
-            if try settings.loadCertificate() != nil {
+            if let expiry = try settings.loadCertificate()?.expiry {
                 report.ok("the certificate matches its key")
+                if expiry.isNear { report.warnAboutCertificate(of: "\(settings.node)", expiry) }
             }
         } catch {
             report.bad(

@@ -108,6 +108,11 @@ struct NodeClient {
         return try Self.endpoints(Self.environmentNodes ?? Self.localNodes, of: "PARLEY_HTTP_NODES")
     }
 
+    /// Like `addresses`, but with a client for each of the nodes that a name stands for.
+    func eachNode() throws(UsageError) -> [HTTPClient] {
+        try addresses().flatMap { $0.eachServer() }
+    }
+
     /// Retries until a node answers with anything but 503. A response that is not from a node
     /// counts as no response.
     ///

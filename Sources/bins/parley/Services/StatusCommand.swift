@@ -25,7 +25,7 @@ enum StatusCommand {
         var bodies: [String] = []
         var areAllReady = true
         var refusal: AccessRefusal?
-        for node in try nodes.addresses() {
+        for node in try nodes.eachNode() {
             let timeout = min(nodes.timeout, .seconds(2))
             let response: HTTPResponse
             let report: NodeReport
@@ -40,7 +40,7 @@ enum StatusCommand {
                 areAllReady = false
                 bodies.append("null")
                 let state = error is AccessRefusal ? "refuses" : "away"
-                table.add(["\(node.endpoint)", state] + Array(repeating: "", count: 6))
+                table.add(["\(node.address)", state] + Array(repeating: "", count: 6))
                 continue
             }
             bodies.append(String(decoding: response.body, as: UTF8.self))
@@ -49,7 +49,7 @@ enum StatusCommand {
                 report.number($0).map { "\($0)" } ?? ""
             }
             table.add(
-                ["\(node.endpoint)", report.name ?? "", report.role, report.leader ?? "none"]
+                ["\(node.address)", report.name ?? "", report.role, report.leader ?? "none"]
                     + numbers + [report.isReady ? "yes" : "no"])
         }
         Output.line(nodes.isJSON ? "[\(bodies.joined(separator: ","))]" : table.text)

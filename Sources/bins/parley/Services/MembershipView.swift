@@ -1,0 +1,94 @@
+import Glibc
+import LiveNet
+import Protocols
+
+/// The membership according to the node with the highest applied index, since a newcomer knows
+/// nothing yet.
+struct MembershipView {
+    let members: [String]
+    let learners: [String]
+    let newcomers: [String]
+    /// The members that are marked for removal.
+    let leavers: [String]
+    /// What the current membership change is waiting for, according to the leader.
+    let blocker: String?
+    let leader: String
+    let missingImages: [(name: String, count: Int64)]
+    /// Grows while the leader sends history and jobs to a node that catches up.
+    let blocksSent: Int64
+    /// The nodes that responded.
+    let responders: [String]
+    /// The node with the highest applied index and the peers that it is connected to.
+    let reachable: [String]
+    /// False if only newcomers responded.
+    let isKnown: Bool
+
+    init?(_ nodes: NodeClient) throws {
+        let deadline = NodeClient.now + nodes.timeout
+        var reports: [NodeReport] = []
+        while true {
+            reports = try nodes.eachNode().compactMap { server -> NodeReport? in
+                let timeout = min(nodes.timeout, .seconds(2))
+                do {
+                    let response = try server.requestWithToken(
+                        "GET", "/cluster", within: timeout)
+                    return response.status == .ok ? try? NodeReport(response) : nil
+                } catch is HTTPClient.Failure { return nil }
+            }
+            guard reports.isEmpty, NodeClient.now < deadline else { break }
+            usleep(200_000)
+        }
+        func applied(_ report: NodeReport) -> Int64 { report.number("applied_index") ?? 0 }
+        guard let report = reports.max(by: { applied($0) < applied($1) }) else { return nil }
+        isKnown = reports.contains { report in
+            applied(report) > 0 && report.name.map(report.names("members").contains) == true
+        }
+        responders = reports.compactMap(\.name)
+        reachable = report.names("connected") + [report.name ?? ""]
+        members = report.names("members")
+        learners = report.names("learners")
+        // Some members may not know of a newcomer yet.
+        newcomers = Set(reports.flatMap { $0.names("newcomers") }).sorted()
+        leavers = report.names("leavers")
+        blocker = reports.lazy.compactMap { $0.text("change_waits") }.first
+        leader = report.leader ?? ""
+        missingImages = report.missingImages
+        blocksSent = reports.reduce(0) { $0 + ($1.number("blocks_sent") ?? 0) }
+    }
+
+    var all: [String] {
+        members + learners + newcomers.filter { !(members + learners).contains($0) }
+    }
+
+    /// The known nodes for which a name may stand: node3 for node3 and node3.2. Voters come first.
+    func incarnations(of name: String) -> [String] {
+        all.filter { $0 == name || $0.hasPrefix(name + ".") }
+    }
+
+    func resolve(_ name: String) -> String { incarnations(of: name).first ?? name }
+
+    /// Also true while the node is being added, so that an interrupted command can be run again.
+    func canAdd(_ name: String) -> Bool {
+        (newcomers + learners + leavers).contains(name) || lacksImages(name)
+    }
+
+    func isReachableMember(_ name: String) -> Bool {
+        reachable.contains(name) && members.contains(name)
+    }
+
+    /// True if the member is reachable and still fetching images.
+    func lacksImages(_ name: String) -> Bool {
+        isReachableMember(name) && missingImages.contains { $0.name == name }
+    }
+
+    var summary: String {
+        var parts = ["\(members.joined(separator: ", ")) vote"]
+        if !learners.isEmpty { parts.append("\(learners.joined(separator: ", ")) learns") }
+        if !newcomers.isEmpty {
+            parts.append("\(newcomers.joined(separator: ", ")) asks to join")
+        }
+        if !leader.isEmpty { parts.append("\(leader) leads") }
+        if let blocker { parts.append(blocker) }
+        return parts.joined(separator: "; ")
+    }
+}
