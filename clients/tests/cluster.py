@@ -102,6 +102,9 @@ class Cluster:
     def port(self, node: int) -> int:
         return self._ports[node][0]
 
+    def peer_port(self, node: int) -> int:
+        return self._ports[node][1]
+
     def url(self, node: int) -> str:
         return f"http://127.0.0.1:{self.port(node)}"
 
@@ -111,7 +114,7 @@ class Cluster:
         return {**os.environ, "PARLEY_HTTP_NODES": self.nodes, "PARLEY_ACCESS": self.access}
 
     def start(self, *nodes: int, wait: bool = True) -> None:
-        peers = ",".join(f"{node}=127.0.0.1:{self._ports[node][1]}" for node in NODES)
+        peers = ",".join(f"{node}=127.0.0.1:{self.peer_port(node)}" for node in NODES)
         self.directory.mkdir(parents=True, exist_ok=True)
         for node in nodes:
             http, _, chat, calls = map(str, self._ports[node])
@@ -137,6 +140,11 @@ class Cluster:
         process = self._processes.pop(node)
         process.kill()
         process.wait()
+
+    def stop(self, node: int) -> None:
+        process = self._processes.pop(node)
+        process.terminate()
+        assert process.wait(60) == 0
 
     def pause(self, node: int) -> None:
         self._processes[node].send_signal(signal.SIGSTOP)

@@ -134,6 +134,13 @@ public final class Stream: Handle {
 
     /// The memory that unsent bytes occupy. A shared payload counts for only one of its streams.
     package var heldBytes: Int { retainedBytes + tail.count + headInFlight + plaintext.count }
+    /// True if its bytes cross a network unencrypted.
+    package var isExposed: Bool {
+        tls == nil
+            && peerAddress.flatMap { Endpoint($0.replacing("[::ffff:127.", with: "[127.")) }?
+                .isLoopback != true
+    }
+
     /// The memory of the TLS session, if there is one.
     package var sessionBytes: Int { tls?.heldBytes ?? 0 }
     /// True while the socket's send buffer is full.

@@ -552,7 +552,12 @@ extension ClientConnection: HTTPHost {
         return cachedToken.access
     }
     func access(by token: HTTPToken?) throws(HTTPProblem) -> Access? {
-        try server.access(by: token, from: id)
+        if token != nil, server.settings.requiresTLS, stream.isExposed {
+            throw HTTPProblem(
+                .forbidden, "TLS required",
+                "This node accepts tokens only over TLS: use https:// or wss://.")
+        }
+        return try server.access(by: token, from: id)
     }
     func methods(at path: [String]) -> [HTTPMethod] { LiveNode.methods(at: path) }
     func calls(in body: [UInt8]) -> RPCRequest {

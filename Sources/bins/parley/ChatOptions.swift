@@ -14,7 +14,7 @@ struct ChatOptions {
     /// was given.
     var allowsCommands: Bool
 
-    /// The nodes that `make up` starts.
+    /// The nodes that `parley up` starts.
     private static let localNodes = "127.0.0.1:8081,127.0.0.1:8082,127.0.0.1:8083"
 
     static let usage = """
@@ -25,7 +25,7 @@ struct ChatOptions {
 
           --node ADDR      a node, such as 127.0.0.1:8081. List all nodes, with commas or by
                            repeating the option. Default: PARLEY_NODES, or the three nodes of
-                           make up (127.0.0.1:8081 to 8083)
+                           parley up (127.0.0.1:8081 to 8083)
           --url URL        same as --node
           --user NAME      your name. Default: PARLEY_USER, or a form with your login name
           --room NAME      join this room immediately

@@ -21,7 +21,7 @@ struct ClientToken {
         Each command sends the first token that it finds:
           1. PARLEY_ACCESS: a token, or a file as /PATH or @PATH
           2. the file ~/.config/parley/access
-          3. a token signed with the CLUSTER_KEY from the environment, CONFIG_FILE, .parley/key (make up) or
+          3. a token signed with the CLUSTER_KEY from the environment, CONFIG_FILE, .parley/key (parley up) or
              /etc/parley/parley.env; sent only to this machine and the nodes in PEERS and PARLEY_HTTP_NODES
         """
 

@@ -5,10 +5,10 @@ import LiveNet
 import Protocols
 
 /// Decides when `parley` uses TLS and which certificate authorities it trusts: those in the file
-/// PARLEY_CA, else the one that `make up` created, else the system's.
+/// PARLEY_CA, else the one that `parley up` created, else the system's.
 enum TLSTrust {
     private static let localAuthority = ".parley/tls/ca.crt"
-    /// The ports of the nodes that `make up` starts.
+    /// The ports of the nodes that `parley up` starts.
     private static let localPorts: Set<UInt16> = [8001, 8002, 8003, 8081, 8082, 8083]
 
     /// The TLS context for a connection to this address; nil for plaintext.

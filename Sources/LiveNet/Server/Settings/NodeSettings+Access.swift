@@ -47,6 +47,10 @@ extension NodeSettings {
             }
             configuredURLs.append(parts.joined(separator: "//"))
         }
+        requiresTLS = try source.flag("TLS_REQUIRED")
+        guard !requiresTLS || access == .closed && certificate != nil else {
+            throw SettingError("TLS_REQUIRED needs ACCESS=closed, TLS_CERT and TLS_KEY")
+        }
         guard access == .open || keySource == .cluster else {
             throw SettingError(
                 "ACCESS=\(access) needs CLUSTER_KEY: it authenticates the members, and the keys for "

@@ -46,6 +46,7 @@ extension Setting {
             "tls_cert", "file.pem",
             "the TLS certificate for clients; reloaded when it changes"),
         .init("tls_key", "file.pem", "the certificate's private key"),
+        .init("tls_required", "1", "refuse tokens that other machines send without TLS"),
         .init("insecure", "1", "allow members on other machines without a key"),
         .init(
             "access", "open|watch|closed",

@@ -55,6 +55,7 @@ enum ClusterCommand {
         guard let name, ["add", "replace", "remove", "transfer"].contains(action) else {
             throw UsageError(
                 "cluster expects status, create, add NODE, replace NODE, remove NODE or transfer NODE"
+                    + "; init, install and renew set up machines"
             )
         }
         guard var membership = try MembershipView(nodes) else { return reportUnreachable() }

@@ -17,7 +17,7 @@ struct NodeClient {
     /// The version that a value must have; 0 if it must not exist.
     var version: Int?
 
-    /// The nodes that `make up` starts. If none of them is listening, the default address of an
+    /// The nodes that `parley up` starts. If none of them is listening, the default address of an
     /// installed node.
     private static let localNodes: String = {
         func isListening(_ address: String) -> Bool {
@@ -44,7 +44,7 @@ struct NodeClient {
                            optionally with a path prefix; separate several with commas. Every
                            address of a host name is tried. HTTPS certificates are verified
                            against PARLEY_CA if it is set, or else the system's authorities.
-                           Default: PARLEY_HTTP_NODES, or the nodes of make up (127.0.0.1:8001
+                           Default: PARLEY_HTTP_NODES, or the nodes of parley up (127.0.0.1:8001
                            to 8003), or 127.0.0.1:8000 if a node listens only there
           --timeout TIME   how long to retry while no node is available (default 10s)
           --json           print the node's response verbatim
