@@ -1,22 +1,25 @@
 """A pytest plugin with the fixture `parley_node`. Installing the library registers it.
 
-Every run of pytest then imports this module. So it imports neither the library nor `ssl`, which
-would come before the monkey patches of a project that uses gevent.
+Every run of pytest then imports this module. So only the fixture imports the library, whose `ssl`
+would otherwise come before the monkey patches of a project that uses gevent.
 """
 
 import os
 import shutil
 import socket
 import subprocess
+import sysconfig
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 import pytest
 
 _HOST = "127.0.0.1"
 _START_SECONDS = 60
+#: The same for all tests, because an application keeps its tokens.
+_CLUSTER_KEY = os.urandom(32).hex()
 
 
 @dataclass(frozen=True)
@@ -27,6 +30,27 @@ class Node:
     url: str
     #: For Celery's `broker_url` and `result_backend`.
     celery_url: str
+    _is_closed: bool = False
+
+    def token(self, user: str, *, read: Iterable[str] = (), write: Iterable[str] = ()) -> str:
+        """A token with permissions such as `queue:mail`, for `parley_closed_node`."""
+        options = ["--user", user, "--for", "30d"]
+        for option, entries in [("--read", read), ("--write", write)]:
+            for entry in [entries] if isinstance(entries, str) else entries:
+                options += [option, entry]
+        return self._access("token", *options)
+
+    def key(self, issuer: str) -> str:
+        """The key with which a backend of this name signs its own tokens."""
+        return self._access("key", issuer)
+
+    def _access(self, *arguments: str) -> str:
+        command = [_find("parley", os.path.dirname(_node_program())), "access", *arguments]
+        variables = {"CLUSTER_KEY": _CLUSTER_KEY}
+        result = subprocess.run(command, env=variables, capture_output=True, text=True)
+        if result.returncode:
+            raise ValueError(result.stderr.strip())
+        return result.stdout.strip()
 
 
 @pytest.fixture(scope="session")
@@ -40,20 +64,37 @@ def _parley_port() -> Iterator[int]:
 
 
 @pytest.fixture
-def parley_node(_parley_port: int, monkeypatch: pytest.MonkeyPatch) -> Iterator[Node]:
-    """A real, empty node for one test, which `Parley()` and Celery then use by default.
+def parley_closed_node(parley_node: Node) -> Node:
+    """Makes `parley_node` require tokens. A client without its own gets one that allows all."""
+    if not parley_node._is_closed:
+        pytest.fail("parley_node is already open. Make parley_closed_node an argument of the test.")
+    return parley_node
 
-    The program is PARLEY_NODE_PROGRAM, or else `parley-node` in PATH.
+
+@pytest.fixture
+def parley_node(
+    _parley_port: int, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Node]:
+    """A real, empty node for one test, for Celery and for every client without an address.
+
+    The program is PARLEY_NODE_PROGRAM, or else `parley-node` in the Python environment or in PATH.
     """
-    if not (program := shutil.which(os.environ.get("PARLEY_NODE_PROGRAM") or "parley-node")):
-        pytest.fail("Put parley-node in PATH, or name it in PARLEY_NODE_PROGRAM.", pytrace=False)
-    node = Node(f"http://{_HOST}:{_parley_port}", f"parley://{_HOST}:{_parley_port}")
-    monkeypatch.delenv("PARLEY_ACCESS", raising=False)
+    from parley._client import Redirection
+
+    program, address = _node_program(), f"{_HOST}:{_parley_port}"
+    is_closed = "parley_closed_node" in request.fixturenames
+    node = Node(f"http://{address}", f"parley://{address}", is_closed)
+    token = node.token("test", write="*") if is_closed else ""
+    monkeypatch.setenv("PARLEY_ACCESS", token)
+    if not token:
+        monkeypatch.delenv("PARLEY_ACCESS")
     monkeypatch.setenv("PARLEY_HTTP_NODES", node.url)
-    monkeypatch.setenv("CELERY_BROKER_URL", node.celery_url)
-    monkeypatch.setenv("CELERY_RESULT_BACKEND", node.celery_url)
+    monkeypatch.setenv("PARLEY_NODES", address)
+    for name in ["BROKER_URL", "BROKER_READ_URL", "BROKER_WRITE_URL", "RESULT_BACKEND"]:
+        monkeypatch.setenv(f"CELERY_{name}", node.celery_url)
     with tempfile.TemporaryDirectory(prefix="parley-") as directory:
         settings = {"BIND": _HOST, "PORT": str(_parley_port), "DATA_DIR": directory}
+        settings |= {"CLUSTER_KEY": _CLUSTER_KEY, "ACCESS": "closed" if token else "open"}
         settings |= {"THREADS": "1", "RATE_LIMIT": "0", "LOG_LEVEL": "warning"}
         # Even a lone node waits for one election timeout.
         settings |= {"RAFT_HEARTBEAT_MS": "25", "RAFT_ELECTION_MS": "50-100"}
@@ -61,20 +102,39 @@ def parley_node(_parley_port: int, monkeypatch: pytest.MonkeyPatch) -> Iterator[
         with subprocess.Popen([program], env=settings) as process:
             try:
                 deadline = time.monotonic() + _START_SECONDS
-                while not _is_ready(_parley_port):
+                while not _is_ready(_parley_port, token):
                     if process.poll() is not None or time.monotonic() > deadline:
                         pytest.fail(f"{program} has not become ready.", pytrace=False)
                     time.sleep(0.01)
-                yield node
+                with Redirection(node.url, token):
+                    yield node
             finally:
                 process.kill()
 
 
-def _is_ready(port: int) -> bool:
+def _node_program() -> str:
+    return _find(os.environ.get("PARLEY_NODE_PROGRAM") or "parley-node")
+
+
+def _find(name: str, *preferred: str) -> str:
+    """pip installs programs into the environment, which need not be activated."""
+    of_user = sysconfig.get_path("scripts", sysconfig.get_preferred_scheme("user"))
+    folders = [*preferred, sysconfig.get_path("scripts"), *os.get_exec_path(), of_user]
+    if not (program := shutil.which(name, path=os.pathsep.join(folders))):
+        pytest.fail(
+            f"The program {name} was not found. Install the wheel parley-server, put Parley's"
+            " programs in PATH, or set PARLEY_NODE_PROGRAM to the path of parley-node.",
+            pytrace=False,
+        )
+    return program
+
+
+def _is_ready(port: int, token: str) -> bool:
     """/ready may succeed before the newest routes do."""
+    fields = "Host: localhost\r\n" + (f"Authorization: Bearer {token}\r\n" if token else "")
     try:
         with socket.create_connection((_HOST, port), timeout=5) as connection:
-            connection.sendall(b"GET /queues HTTP/1.1\r\nHost: localhost\r\n\r\n")
+            connection.sendall(f"GET /queues HTTP/1.1\r\n{fields}\r\n".encode())
             return connection.recv(4096).startswith(b"HTTP/1.1 200 ")
     except OSError:
         return False

@@ -1,30 +1,69 @@
 """The pytest plugin gives each test an empty node, and the library needs neither it nor Celery."""
 
-import os
 import sys
+import sysconfig
+import venv
 from pathlib import Path
 
 from cluster import PROGRAMS, ROOT
+from gateway import Gateway
 from installing import run
 
 LIBRARY = str(ROOT / "clients/python")
 TESTS = """
+import asyncio, base64, functools, hmac
 import pytest
-from parley import Parley
+from parley import AsyncParley, Parley, ParleyError
 
-@pytest.mark.parametrize("round", [1, 2])
-def test_is_empty(parley_node, round):
-    with Parley() as default, Parley(parley_node.url) as named:
-        assert [default.cache.increment("runs"), named.cache.increment("runs")] == [1, 2]
+shared, concurrent, with_token = Parley(), AsyncParley(), Parley(token="of.another.cluster")
+kept = functools.cache(Parley)
+
+def count_with_all(node):
+    with Parley() as default:
+        counts = [each.cache.increment("runs") for each in (default, shared, kept(node.url))]
+    assert [*counts, asyncio.run(concurrent.cache.increment("runs"))] == [1, 2, 3, 4]
+
+def test_before():
+    shared.cache.get("before")
+
+def test_open(parley_node):
+    count_with_all(parley_node)
+    assert with_token.cache.get("runs") == 4
+    Parley(OTHER).cache.get("explicit")
+
+def test_closed(parley_node, parley_closed_node):
+    count_with_all(node := parley_closed_node)
+    reader = node.token("ann", read=["cache:runs"])
+    signed, signature = reader.encode().rsplit(b".", 1)
+    digest = hmac.digest(node.key("parley").encode(), signed, "sha256")
+    assert base64.urlsafe_b64encode(digest).rstrip(b"=") == signature
+    assert Parley(token=reader).cache.get("runs") == 4
+    for token, status in [("", 401), (reader, 403)]:
+        with pytest.raises(ParleyError) as refusal:
+            Parley(token=token).cache.increment("runs")
+        assert refusal.value.status == status
+
+def test_open_again(parley_node):
+    count_with_all(parley_node)
+    shared.close()
+
+def test_after():
+    shared.cache.get("after")
 """
 
 
-def test_each_test_gets_an_empty_node(tmp_path: Path) -> None:
-    (tmp_path / "test_app.py").write_text(TESTS)
-    variables = {"PYTHONPATH": LIBRARY, "PATH": f"{PROGRAMS}:{os.environ['PATH']}"}
-    command = [sys.executable, "-m", "pytest", "-p", "pytest_parley"]
-    variables |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-    assert "2 passed" in run(*command, directory=tmp_path, **variables)
+def test_clients_without_an_address_get_an_empty_node(gateway: Gateway, tmp_path: Path) -> None:
+    """The programs are only in a Python environment that is not activated."""
+    venv.create(environment := tmp_path / "my env", symlinks=True)
+    for program in ["parley", "parley-node"]:
+        (environment / "bin" / program).symlink_to(PROGRAMS / program)
+    (tmp_path / "test_app.py").write_text(f"OTHER = {gateway.url!r}{TESTS}")
+    variables = {"PYTHONPATH": f"{LIBRARY}:{sysconfig.get_path('purelib')}", "PATH": ""}
+    variables |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PARLEY_HTTP_NODES": gateway.url}
+    command = [str(environment / "bin/python"), "-m", "pytest", "-p", "pytest_parley"]
+    assert "5 passed" in run(*command, directory=tmp_path, **variables)
+    keys = {each.path.removeprefix("/cache/") for each in gateway.requests} - {"/health"}
+    assert keys == {"before", "explicit", "after"}
 
 
 def test_the_library_imports_no_optional_package() -> None:

@@ -1,6 +1,7 @@
 """Code shared by the blocking and the asyncio client."""
 
 import asyncio
+import dataclasses
 import functools
 import math
 import os
@@ -9,7 +10,7 @@ import threading
 import weakref
 from collections.abc import Callable, Coroutine, Iterable
 from datetime import datetime
-from typing import Any, Concatenate, ParamSpec, TypeVar, cast
+from typing import Any, ClassVar, Concatenate, ParamSpec, TypeVar, cast
 
 from ._addresses import parse_addresses
 from ._arguments import Duration, JSONDefault, json_body, json_value, seconds, warn_once
@@ -29,6 +30,32 @@ T = TypeVar("T")
 Nodes = str | Iterable[str] | None
 CertificateAuthority = str | os.PathLike[str] | ssl.SSLContext | None
 Progress = Callable[[int, int], object]
+_Clusters = dict[asyncio.AbstractEventLoop, Cluster]
+
+
+class Redirection:
+    """For the pytest fixture: while it is entered, clients without an address use its node."""
+
+    current: ClassVar["Redirection | None"] = None
+
+    def __init__(self, url: str, token: str) -> None:
+        self.addresses = parse_addresses(url)
+        self.token = token
+        self.clusters = weakref.WeakKeyDictionary["Core", _Clusters]()
+
+    def __enter__(self) -> None:
+        Redirection.current = self
+
+    def __exit__(self, *_: object) -> None:
+        Redirection.current = None
+        # A worker or room that is left running would reach the next test's node.
+        for clusters in list(self.clusters.values()):
+            if cluster := clusters.get(background_loop()):
+                cluster.close().wait()
+
+    @classmethod
+    def current_token(cls) -> str:
+        return current.token if (current := cls.current) else ""
 
 
 class Core:
@@ -59,16 +86,24 @@ class Core:
         elif ca:
             warn_once("ca has no effect, because no address starts with https://.")
         self.json_default = json_default
+        self._has_nodes, self._has_token = nodes is not None, token is not None
+        if token is None and Redirection.current and addresses == Redirection.current.addresses:
+            # It may outlive this test, as Celery's does, and the next node may require a token.
+            token = Redirection.current_token
         self._settings = Settings(addresses, token_source(token), timeout, tls, batching)
-        self._clusters: dict[asyncio.AbstractEventLoop, Cluster] = {}
+        self._clusters: _Clusters = {}
 
     @property
     def cluster(self) -> Cluster:
         """The per-process state. A forked child starts with a new one."""
-        loop = background_loop()
-        if loop not in self._clusters:
-            self._clusters.setdefault(loop, Cluster(self._settings))
-        return self._clusters[loop]
+        loop, clusters, settings = background_loop(), self._clusters, self._settings
+        if (redirection := Redirection.current) and not self._has_nodes:
+            clusters = redirection.clusters.setdefault(self, {})
+            token = settings.token if self._has_token else redirection.token
+            settings = dataclasses.replace(settings, addresses=redirection.addresses, token=token)
+        if loop not in clusters:
+            clusters.setdefault(loop, Cluster(settings))
+        return clusters[loop]
 
     def run(
         self,
