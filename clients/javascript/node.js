@@ -5,7 +5,7 @@ import { AttemptError, describe, ParleyError } from "./errors.js";
 import { connect } from "./node-socket.js";
 import { getEnv } from "./platform.js";
 import { concat } from "./request.js";
-import { now, onAbort } from "./time.js";
+import { after, now, onAbort } from "./time.js";
 
 /**
  * A value from a Node.js module. Typing it would add a dependency.
@@ -15,6 +15,10 @@ import { now, onAbort } from "./time.js";
 /** A node's default `RATE_LIMIT`, in operations per second and connection. */
 const OPERATIONS_PER_SECOND = 1000;
 const MAX_SPREAD = 32;
+const MIN_CONNECT_TIMEOUT = 0.5;
+const MAX_CONNECT_TIMEOUT = 8;
+/** The connect timeouts of this many addresses are remembered. */
+const MAX_ADDRESSES = 256;
 
 /** @param {string} name Computed, so that bundlers for browsers do not look for the module. */
 async function builtin(name) {
@@ -40,8 +44,8 @@ export async function create(ca) {
   });
   // A node limits the rate of each connection, so use all that are open in turn.
   const pooling = { keepAlive: true, scheduling: "fifo" };
-  const plain = byAddress(new http.Agent(pooling));
-  const secure = byAddress(new https.Agent({ ...pooling, ca: authorities }));
+  const agents = [new http.Agent(pooling), new https.Agent({ ...pooling, ca: authorities })];
+  const [plain, secure] = agents.map((agent) => withConnectTimeout(byAddress(agent), timers));
   /** @type {(target: import("./platform.js").Target, path: string, options: object) => Untyped} */
   const begin = ({ node, addresses }, path, options) => {
     if (addresses) options = { ...options, addresses, lookup: lookupOf(addresses) };
@@ -137,6 +141,36 @@ function byAddress(agent) {
   const getName = agent.getName.bind(agent);
   agent.getName = (/** @type {Untyped} */ options) =>
     `${getName(options)}:${options?.addresses?.[0] ?? ""}:${options?.pool ?? ""}`;
+  return agent;
+}
+
+/**
+ * The address of a removed machine or pod is silent, so a TCP handshake gets little time at first.
+ * That time doubles with each timeout, for slow networks.
+ * @param {Untyped} agent
+ * @param {Untyped} timers
+ */
+function withConnectTimeout(agent, timers) {
+  const createConnection = agent.createConnection.bind(agent);
+  /** @type {Map<string, number>} */
+  const timeouts = new Map();
+  agent.createConnection = (/** @type {Untyped[]} */ ...[options, callback]) => {
+    const address = `${options.addresses?.[0] ?? options.host}:${options.port}`;
+    const seconds = Math.max(MIN_CONNECT_TIMEOUT, timeouts.get(address) ?? 0);
+    const [socket, startedAt] = [createConnection(options, callback), now()];
+    const expire = () => {
+      if (!socket.connecting) return;
+      timeouts.set(address, 2 * seconds);
+      socket.destroy(new Error("timed out while connecting"));
+    };
+    if (timeouts.size > MAX_ADDRESSES) timeouts.clear();
+    // After the event loop was blocked, timers run before it notices that the socket has connected.
+    const cancel = after(Math.min(seconds, MAX_CONNECT_TIMEOUT), () => timers.setImmediate(expire));
+    return socket.once("close", cancel).once("connect", () => {
+      cancel();
+      timeouts.set(address, 4 * (now() - startedAt));
+    });
+  };
   return agent;
 }
 

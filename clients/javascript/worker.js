@@ -131,7 +131,7 @@ export class Worker {
         const received = Array.isArray(json?.messages) ? json.messages : [json];
         const deliveries = received.filter(isDelivery);
         mayHaveMore = deliveries.length === max;
-        for (const delivery of deliveries) this.#start(delivery, sentAt, signal.aborted);
+        await race(this.#startInOrder(deliveries, sentAt, signal), signal);
         if (deliveries.length > 0) undecodable = 0;
         if (deliveries.length > 0 && deliveries.length === received.length) continue;
         // It cannot be requeued without its receipt, and eventually becomes a dead letter.
@@ -218,16 +218,38 @@ export class Worker {
   }
 
   /**
-   * @param {import("./index.js").Json} json
+   * Confirms the jobs together. The next receive must wait for this, or its jobs would overtake.
+   * @param {import("./index.js").Json[]} jobs
    * @param {number} sentAt
+   * @param {AbortSignal} stopping
+   */
+  async #startInOrder(jobs, sentAt, stopping) {
+    const policy = { timeout: this.#timeout, until: this.#requests.signal };
+    const deliveries =
+      jobs.map((json) => new Delivery(this.#client, this.#queue, json, this.#lease, policy));
+    this.#running += deliveries.length;
+    const leases = deliveries.map((delivery) =>
+      stopping.aborted ? undefined : delivery.start(sentAt, this.#handlers.signal).catch((error) =>
+        void this.#log(`Parley could not confirm the ${delivery.what}, and returns it.`, error)
+      )
+    );
+    for (const [index, delivery] of deliveries.entries()) {
+      this.#start(delivery, await leases[index], stopping.aborted);
+    }
+  }
+
+  /**
+   * @param {Delivery} delivery
+   * @param {import("./lease.js").Lease | undefined} lease
    * @param {boolean} isStopping
    */
-  async #start(json, sentAt, isStopping) {
-    const policy = { timeout: this.#timeout, until: this.#requests.signal };
-    const delivery = new Delivery(this.#client, this.#queue, json, this.#lease, policy);
-    this.#running += 1;
+  async #start(delivery, lease, isStopping) {
     try {
-      await (isStopping ? delivery.refund() : this.#process(delivery, sentAt));
+      // An earlier handler may have blocked the event loop for longer than the lease.
+      if (lease && !lease.lost && !isStopping) return await this.#process(delivery, lease);
+      this.#hasMissedConfirmation = true;
+      lease?.end();
+      await delivery.refund();
     } catch (error) {
       this.#log(`Parley could not finish the ${delivery.what}. It may run again.`, error);
     } finally {
@@ -238,19 +260,11 @@ export class Worker {
 
   /**
    * @param {Delivery} delivery
-   * @param {number} sentAt
+   * @param {import("./lease.js").Lease} lease
    */
-  async #process(delivery, sentAt) {
-    const lease = await delivery.start(sentAt, this.#handlers.signal).catch((error) => {
-      this.#log(`Parley could not confirm the ${delivery.what}, and returns it.`, error);
-    });
-    if (!lease) {
-      this.#hasMissedConfirmation = true;
-      return await delivery.refund();
-    }
+  async #process(delivery, lease) {
     let settle;
     try {
-      lease.signal.throwIfAborted();
       const result = await this.#handle(delivery, lease);
       // A handler that was told to stop may return with half of its work done.
       if (!delivery.isCommitted && (lease.lost || lease.signal.aborted)) throw lease.signal.reason;

@@ -8,9 +8,11 @@ first command. drivers/driver.py shows the commands.
 """
 
 import json
+import os
 import queue
 import subprocess
 import threading
+import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Self
@@ -86,6 +88,18 @@ class Driver:
         for line in self.process.stdout:
             self._lines.put(line)
         self._lines.put("")
+
+
+def hosts(directory: Path, *addresses: str) -> dict[str, str]:
+    """The variables with which nodes.test has these addresses. Call it again to change them."""
+    assert [*Path("/usr/lib").glob("*/libnss_wrapper.so")], "apt install libnss-wrapper"
+    file, draft = directory / "hosts", directory / "hosts.new"
+    draft.write_text("".join(f"{address} nodes.test\n" for address in addresses))
+    # The wrapper notices a change by the modification time, in whole seconds.
+    modified = file.stat().st_mtime + 1 if file.exists() else time.time()
+    os.utime(draft, (modified, modified))
+    draft.replace(file)
+    return {"LD_PRELOAD": "libnss_wrapper.so", "NSS_WRAPPER_HOSTS": str(file)}
 
 
 #: The fixture `start`.

@@ -3,7 +3,6 @@
 import contextlib
 import itertools
 import json
-import os
 import re
 import signal
 import subprocess
@@ -18,7 +17,7 @@ import pytest
 from websockets.sync.client import connect
 
 from cluster import ROOT, Cluster, Proxy, until
-from driving import TIMEOUT, Start
+from driving import TIMEOUT, Start, hosts
 from gateway import Gateway, Request, page, problem
 from parley import Parley
 
@@ -44,18 +43,6 @@ def closed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     files = {"TLS_CERT": str(folder / "cert"), "TLS_KEY": str(folder / "key")}
     with Cluster(folder, ACCESS="closed", **files) as nodes:
         yield nodes
-
-
-def hosts(directory: Path, *addresses: str) -> dict[str, str]:
-    """The variables with which nodes.test has these addresses. Call it again to change them."""
-    assert [*Path("/usr/lib").glob("*/libnss_wrapper.so")], "apt install libnss-wrapper"
-    file, draft = directory / "hosts", directory / "hosts.new"
-    draft.write_text("".join(f"{address} nodes.test\n" for address in addresses))
-    # The wrapper notices a change by the modification time, in whole seconds.
-    modified = file.stat().st_mtime + 1 if file.exists() else time.time()
-    os.utime(draft, (modified, modified))
-    draft.replace(file)
-    return {"LD_PRELOAD": "libnss_wrapper.so", "NSS_WRAPPER_HOSTS": str(file)}
 
 
 def stats(cluster: Cluster, queue: str) -> dict[str, int]:

@@ -12,7 +12,7 @@ PYTHON = {
     "wire": "addresses credentials requests responses connection http nodes",
     "transport": "retries transport bulks lanes direct cluster",
     "calls": "calls leases guard websocket",
-    "services": "values locks images queues jobs outcomes deliveries workers"
+    "services": "values locks images queues jobs outcomes deliveries order workers"
     " messages subscriptions rooms chat_calls",
     "interface": "client schedules sources blocking blocking_chat async"
     " async_chat async_handlers init main",

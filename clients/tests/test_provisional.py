@@ -1,18 +1,22 @@
 """Workers confirm the jobs that they have waited for. Each test runs once for each library."""
 
 import itertools
+import json
+import threading
 
 from cluster import Cluster, until
-from driving import Driver, Start
+from driving import TIMEOUT, Driver, Start
 from gateway import Gateway, Request, problem
 
 
-def waiting_worker(start: Start, cluster: Cluster, nodes: str, queue: str) -> Driver:
+def waiting_worker(
+    start: Start, cluster: Cluster, nodes: str, queue: str, concurrency: int = 1
+) -> Driver:
     def waiting() -> int:
         return int(cluster.call("GET", f"/queue/{queue}/stats")["waiting_consumers"])
 
     worker, others = start(nodes), waiting()
-    worker.begin("work", queue=queue, grace=0, lease=3600)
+    worker.begin("work", queue=queue, grace=0, lease=3600, concurrency=concurrency)
     until(lambda: waiting() > others, "the worker to wait")
     return worker
 
@@ -53,6 +57,28 @@ def test_a_late_confirmation_starts_no_handler_and_the_next_wait_needs_none(
     numbers = itertools.count()
     until(has_waited_both_ways, "both kinds")
     assert worker.stderr == ""
+
+
+def test_no_job_overtakes_one_that_is_being_confirmed(
+    start: Start, cluster: Cluster, gateway: Gateway, name: str
+) -> None:
+    def hold_first_confirmation(request: Request) -> None:
+        for each in request.operations:
+            if each.path.endswith("/extend"):
+                receipts.append(json.loads(each.body)["receipt"])
+                if receipts[-1] == receipts[0]:
+                    released.wait(TIMEOUT)
+
+    receipts, released = list[str](), threading.Event()
+    gateway.intercept = hold_first_confirmation
+    worker = waiting_worker(start, cluster, gateway.url, name, concurrency=3)
+    cluster.call("POST", f"/queue/{name}", {"n": 1})
+    until(lambda: receipts, "the confirmation")
+    second = cluster.call("POST", f"/queue/{name}?keep=600", {"n": 2})["id"]
+    state = cluster.call("GET", f"/queue/{name}/messages/{second}?wait=0.5")["state"]
+    released.set()
+    assert state != "done"
+    assert {worker.read()["job"]["n"] for _ in range(2)} == {1, 2}
 
 
 def test_an_older_node_gets_plain_receives(

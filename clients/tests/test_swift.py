@@ -199,7 +199,7 @@ static const char *url;
 
 static void handshake(void) {
     char cause[PARLEY_CAUSE_SIZE];
-    parley_connect(url, NULL, NULL, NULL, 30000, cause);
+    parley_connect(url, NULL, NULL, NULL, 30000, 30000, cause);
     puts(cause);
 }
 

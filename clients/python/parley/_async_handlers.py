@@ -62,6 +62,8 @@ class HandlerLoop:
                 self._finished = await self._handle(delivery)
 
     async def _handle(self, delivery: Delivery) -> Finished:
+        if delivery.lease.lost:
+            return Finished.unstarted(delivery)
         try:
             with LeaseGuard(delivery.lease) as guard:
                 result = self._handler(delivery, guard)

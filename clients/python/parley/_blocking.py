@@ -499,6 +499,8 @@ def _run_handlers(core: Core, worker: Worker, handler: Callable[[Job], object]) 
 
 
 def _handle(core: Core, delivery: Delivery, handler: Callable[[Job], object]) -> Finished:
+    if delivery.lease.lost:
+        return Finished.unstarted(delivery)
     try:
         # Otherwise the job would be acknowledged although nothing has run.
         check_has_run(result := handler(Job(delivery, core)), "handler")

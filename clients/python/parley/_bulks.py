@@ -63,18 +63,19 @@ def _operation(request: Request) -> bytes:
 
 
 async def attempt_together(
-    transport: Transport, requests: Sequence[Request], deadline: float
+    transport: Transport, requests: Sequence[Request], deadline: float, timeout: float = 0
 ) -> list[Outcome]:
     """Makes one attempt at the current node. A lone request is sent as it is."""
+    timeout = timeout or transport.timeout
     unsent: list[Outcome] = [None] * len(requests)
-    if not await transport.acquire_permit(deadline - last_moment(transport.timeout)):
+    if not await transport.acquire_permit(deadline - last_moment(timeout)):
         return unsent
     node, bulk = transport.node, _Bulk(requests) if len(requests) > 1 else None
     try:
         if bulk and not transport.accepts_bulks:
             return unsent
-        seconds = attempt_seconds(transport.timeout, deadline)
-        interval = probe_interval(transport.timeout)
+        seconds = attempt_seconds(timeout, deadline)
+        interval = probe_interval(timeout)
         answer = await transport.send_to(node, bulk or requests[0], seconds, interval)
         if bulk and answer.status == 200:
             return _outcomes(transport, node, bulk, answer)

@@ -71,12 +71,12 @@ class Cluster(Transport):
         return self.ask_async(self._begin, functools.partial(function, *args, **kwargs))
 
     def request(self, request: Request, retry: RetryState | None = None) -> Answer:
-        """Like `run(send, request)`, but cheaper. `retry` must be new, with the usual timeout."""
+        """Like `run(send, request)`, but cheaper. `retry` must be new."""
         self._check_caller()
         if not self._is_lone(request) or not (exchange := _direct.begin(self, request)):
             return cast(Answer, self.ask(functools.partial(self._submit, retry=retry), request))
         # Without a lock: at worst, two calls miss the chance to share a request.
-        self._busy_until = deadline = _direct.deadline(self, exchange)
+        self._busy_until = deadline = _direct.deadline((retry or self).timeout, exchange)
         answer = _direct.final_answer(exchange, deadline)
         self._busy_until = 0.0
         return answer or self.ask(functools.partial(_direct.take_over, self, retry), exchange)

@@ -12,7 +12,6 @@ import time
 from collections.abc import Callable, Generator
 from typing import Self
 
-from ._loop import new_socket
 from ._responses import InvalidResponse, Response, parse_response
 
 #: Below the size for which malloc maps new pages.
@@ -71,12 +70,9 @@ class Connection:
         self._outcome: Response | OSError | None = None
 
     @classmethod
-    async def open(cls, ip: str, port: int, tls: ssl.SSLContext | None, host: str) -> Self:
-        self = cls(new_socket(socket.AF_INET6 if ":" in ip else socket.AF_INET))
+    async def open(cls, connected: socket.socket, tls: ssl.SSLContext | None, host: str) -> Self:
+        self = cls(connected)
         try:
-            self._socket.setblocking(False)
-            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            await asyncio.get_running_loop().sock_connect(self._socket, (ip, port))
             if tls:
                 self._tls = _TLS(tls, host)
                 self._shake_hands()

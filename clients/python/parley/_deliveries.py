@@ -1,8 +1,9 @@
 """A job that a worker holds, and the request that settles it."""
 
+import asyncio
 import math
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from ._arguments import log
@@ -11,7 +12,7 @@ from ._errors import OutcomeUnknown, ParleyError, Unavailable
 from ._jobs import parse_time
 from ._leases import Lease
 from ._outcomes import DROPPED_RESULT
-from ._requests import Operation, Request, ack_request, build_request, operation
+from ._requests import Answer, Operation, Request, ack_request, build_request, operation
 from ._retries import RetryState
 from ._transport import Outcome
 
@@ -38,6 +39,9 @@ class Delivery:
         #: The request that ends this delivery has been created.
         self.is_settling = False
         self.receipt = receipt = {"receipt": taken["receipt"]}
+        number = str(taken["receipt"]).rpartition("-")[2]
+        #: Greater than that of every earlier delivery; 0 if the receipt does not show it.
+        self.number = int(number) if number.isdecimal() else 0
         self._has_backoff = taken.get("backoff") is not None
 
         # Not a method: the lease would then form a cycle with this object.
@@ -48,6 +52,8 @@ class Delivery:
         self.lease = Lease(cluster, self.subject, extension, lease)
         #: The cluster takes the job back, unless a renewal confirms that it has arrived.
         self.is_provisional = bool(taken.get("provisional"))
+        self.is_confirming = False
+        self.is_started = False
         #: When its handler should have ended: at the time limit, or when the lease was lost.
         self.overdue_at = math.inf
         self.is_reported_as_hung = False
@@ -115,6 +121,8 @@ class Settlement:
     ) -> None:
         delivery.is_settling = delivery.lease.is_ending = True
         self.delivery = delivery
+        #: While this returns true, the request is retried even beyond the client's timeout.
+        self.retries_while: Callable[[], bool] | None = None
         if operation_id == "queue.ack" and not outcome:
             self.request = ack_request(delivery.queue, delivery.receipt["receipt"])
         else:
@@ -129,9 +137,8 @@ class Settlement:
         """Ends the lease, whatever happens. A failure is logged."""
         delivery, operation_id = self.delivery, self._operation_id
         cluster, subject = delivery.cluster, delivery.subject
-        retry = RetryState(cluster)
         try:
-            answer = await cluster.resume(self.request, retry, first_attempt)
+            answer, retry = await self._send(first_attempt)
             # Older nodes do not support `refund`, and a result may be nested too deeply.
             if not self._is_plain and answer.is_error(400, 413):
                 body = {**delivery.receipt, **self._plain_fields}
@@ -145,3 +152,15 @@ class Settlement:
             log.warning("%s failed for %s, so it may run again: %s", operation_id, subject, error)
         finally:
             delivery.lease.end()
+
+    async def _send(self, outcome: Outcome) -> tuple[Answer, RetryState]:
+        cluster = self.delivery.cluster
+        while True:
+            retry = RetryState(cluster)
+            try:
+                return await cluster.resume(self.request, retry, outcome), retry
+            except (Unavailable, OutcomeUnknown):
+                if not self.retries_while or not self.retries_while():
+                    raise
+            outcome = None
+            await asyncio.sleep(0.1)

@@ -25,8 +25,8 @@ def begin(transport: Transport, request: Request) -> Exchange | None:
     return None if token is None else transport.nodes.current.begin(request, token)
 
 
-def deadline(transport: Transport, exchange: Exchange) -> float:
-    return exchange.sent_at + min(_WAIT_SECONDS, transport.timeout / 20)
+def deadline(timeout: float, exchange: Exchange) -> float:
+    return exchange.sent_at + min(_WAIT_SECONDS, timeout / 20)
 
 
 def final_answer(exchange: Exchange, deadline: float) -> Answer | None:

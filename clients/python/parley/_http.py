@@ -11,6 +11,7 @@ import weakref
 from ._addresses import Address
 from ._connection import Connection
 from ._errors import AttemptError
+from ._loop import new_socket
 from ._requests import Answer, Request
 from ._routes import VERSION
 
@@ -21,6 +22,9 @@ _IDLE_SECONDS = 20
 #: are spread over connections, as they would be without bulks, so that they stay below it.
 _OPERATIONS_PER_SECOND = 1_000
 _MAX_SPREAD = 32
+#: The address of a removed machine or pod is silent, so a TCP handshake gets little time at first.
+#: That time doubles with each timeout, for slow networks.
+_MIN_CONNECT_SECONDS, _MAX_CONNECT_SECONDS = 0.5, 8.0
 
 
 class IdleConnections:
@@ -149,6 +153,7 @@ class Node:
         #: The /health request in flight, shared by all waiting requests.
         self.probe: asyncio.Task[bool] | None = None
         self.refuses_bulks_until = 0.0
+        self._connect_seconds = _MIN_CONNECT_SECONDS
         self.idle = idle
         self.name = str(address)
         self._fields = f"Host: {address.authority}\r\nUser-Agent: parley-python/{VERSION}\r\n"
@@ -183,9 +188,31 @@ class Node:
             raise
 
     async def _connect(self) -> Connection:
-        connection = await Connection.open(self.ip, self.address.port, self.tls, self.address.host)
+        connection = await Connection.open(await self.open_socket(), self.tls, self.address.host)
         self.idle.register(connection)
         return connection
+
+    async def open_socket(self) -> socket.socket:
+        """Returns a connected, non-blocking socket."""
+        loop, seconds = asyncio.get_running_loop(), self._connect_seconds
+        started_at = loop.time()
+        opened = new_socket(socket.AF_INET6 if ":" in self.ip else socket.AF_INET)
+        try:
+            opened.setblocking(False)
+            opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            try:
+                async with asyncio.timeout(min(seconds, _MAX_CONNECT_SECONDS)):
+                    await loop.sock_connect(opened, (self.ip, self.address.port))
+            except TimeoutError:
+                # This process may have been too busy to notice the success.
+                if not _is_connected(opened):
+                    self._connect_seconds = 2 * seconds
+                    raise
+        except BaseException:
+            opened.close()
+            raise
+        self._connect_seconds = max(_MIN_CONNECT_SECONDS, 4 * (loop.time() - started_at))
+        return opened
 
     def message(self, request: Request, token: str) -> bytes:
         """Nothing here can contain a line break: `build_request` and `clean_token` see to that."""
@@ -200,6 +227,13 @@ class Node:
         for name, value in request.headers.items():
             head += f"{name}: {value}\r\n"
         return f"{head}\r\n".encode() + body
+
+
+def _is_connected(opened: socket.socket) -> bool:
+    try:
+        return bool(opened.getpeername())
+    except OSError:
+        return False
 
 
 def attempt_error(error: Exception, in_doubt: bool = False) -> AttemptError:

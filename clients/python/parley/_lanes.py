@@ -52,6 +52,12 @@ class Lane:
         return self._in_flight > 0 or self._was_shared
 
     def add(self, transport: Transport, call: Call) -> None:
+        # The slow requests may outlast a timeout that is shorter than theirs.
+        if (
+            self._in_flight >= _MAX_IN_FLIGHT
+            and (call.retry or transport).timeout < transport.timeout
+        ):
+            return continue_alone(transport, call, None)
         self._waiting.append(call)
         if not self._is_starting:
             self._advance(transport, _USUAL_IN_FLIGHT)
@@ -109,7 +115,8 @@ async def _send(transport: Transport, calls: list[Call]) -> None:
     for call in calls:
         call.reply.on_cancel = on_cancel
     deadline = min([call.deadline for call in calls])
-    outcomes = await attempt_together(transport, requests, deadline)
+    timeout = min([(call.retry or transport).timeout for call in calls])
+    outcomes = await attempt_together(transport, requests, deadline, timeout)
     for call, outcome in zip(calls, outcomes, strict=True):
         if isinstance(outcome, Answer):
             call.reply.succeed(outcome)

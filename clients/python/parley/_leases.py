@@ -91,12 +91,12 @@ class Lease:
     def error(self) -> LeaseLost:
         return LeaseLost(f"The lease of {self._subject} is lost: {self._cause}.")
 
-    async def start(self, sent_at: float, must_confirm: bool = False) -> bool:
+    async def start(self, sent_at: float) -> bool:
         """Starts renewing. Returns False if the lease has already expired."""
         if self.is_ended:
             return False
-        if must_confirm or not self.begin(sent_at):
-            answer = await self._renew(self._seconds)
+        if not self.begin(sent_at):
+            answer = await self._renew(min(self._seconds, self.cluster.timeout))
             if not answer or answer.status != 200 or self.is_ended:
                 return False
             self.lost.at = answer.sent_at + self._seconds
@@ -184,23 +184,27 @@ class Lease:
         There is no time to find out whether a silent node is dead, so the request is hedged: it
         goes to the other nodes one by one while the first stays open.
         """
-        if seconds <= 0:
-            return None
-        nodes = sorted(self.cluster.nodes.all, key=lambda node: node is not self.cluster.node)
-        step = min(2.0, self._seconds / 3 / len(nodes))
-        tasks = [
-            self.cluster.spawn(self._renew_at(node, index * step))
-            for index, node in enumerate(nodes)
-        ]
+        nodes, deadline = self.cluster.nodes, time.monotonic() + seconds
+        step = min(2.0, min(self._seconds / 3, seconds) / len(nodes.all))
+        tasks: dict[Node, asyncio.Task[Answer]] = {}
         try:
-            done, _ = await asyncio.wait(tasks, timeout=seconds, return_when="FIRST_COMPLETED")
-            return done.pop().result() if done else None
+            while (remaining := deadline - time.monotonic()) > 0:
+                if node := next((n for n in [nodes.current, *nodes.all] if n not in tasks), None):
+                    tasks[node] = self.cluster.spawn(self._renew_at(node))
+                done, _ = await asyncio.wait(
+                    tasks.values(), timeout=min(step, remaining), return_when="FIRST_COMPLETED"
+                )
+                if done:
+                    return done.pop().result()
+                # A silent node, too, may have moved.
+                for node in tasks:
+                    nodes.refresh(node)
+            return None
         finally:
-            for task in tasks:
+            for task in tasks.values():
                 task.cancel()
 
-    async def _renew_at(self, node: Node, delay: float) -> Answer:
-        await asyncio.sleep(delay)
+    async def _renew_at(self, node: Node) -> Answer:
         while True:
             try:
                 answer = await self.cluster.send_to(node, self._renewal(), self._seconds / 3, 5)
@@ -210,4 +214,5 @@ class Lease:
                 self._cause = f"it could not be renewed in time: {answer.error()}"
             except (AttemptError, ParleyError) as failure:
                 self._cause = f"it could not be renewed in time: {node}: {failure}"
+                self.cluster.nodes.refresh(node)
             await asyncio.sleep(min(1.0, self._seconds / 20))

@@ -39,7 +39,10 @@ class Nodes:
         if self.current is node:
             index = self.all.index(node) if node in self.all else -1
             self.current = self.all[(index + 1) % len(self.all)]
-        # The node may have been replaced by one with another address.
+        self.refresh(node)
+
+    def refresh(self, node: Node) -> None:
+        """Resolves a failing node's name again, because the node may have moved."""
         age = time.monotonic() - self._looked_up.get(node.address, -math.inf)
         if node.ip and not node.address.is_numeric and age >= _LOOKUP_INTERVAL:
             self._lookup(node.address)

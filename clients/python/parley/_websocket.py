@@ -298,18 +298,18 @@ async def _open_socket(cluster: Cluster, node: Node, retry: RetryState) -> _Sock
     seconds = min(retry.remaining, max(1.0, retry.probe_interval))
     await cluster.ensure_resolved(node, seconds)
     try:
-        socket = await _Connect(
-            f"{'wss' if node.tls else 'ws'}://{node.address.authority}{node.address.prefix}/",
-            host=node.ip,
-            ssl=node.tls,
-            proxy=None,
-            compression=None,
-            max_size=16 << 20,
-            open_timeout=seconds,
-            ping_interval=None,
-            close_timeout=0,
-            create_connection=_Socket,
-        )
+        async with asyncio.timeout(min(seconds, retry.remaining)):
+            socket = await _Connect(
+                f"{'wss' if node.tls else 'ws'}://{node.address.authority}{node.address.prefix}/",
+                sock=await node.open_socket(),
+                ssl=node.tls,
+                proxy=None,
+                compression=None,
+                max_size=16 << 20,
+                ping_interval=None,
+                close_timeout=0,
+                create_connection=_Socket,
+            )
     except InvalidStatus as error:
         raise AttemptError(str(error), status=error.response.status_code) from error
     except (OSError, WebSocketException) as error:

@@ -7,7 +7,9 @@ accounted for in exactly one way:
     its last job waits to be settled  -->  an exchange: one bulk that settles jobs and receives more
     it is free                        -->  the next exchange, or the one receive that waits
 
-So a job is only received for a handler that has nothing else to do.
+So a job is only received for a handler that has nothing else to do. Handlers get the jobs in the
+order of their delivery. For that, the receive that waits never overlaps with another one: its
+silence would not show whether an earlier job is on its way.
 """
 
 import asyncio
@@ -24,8 +26,9 @@ from ._arguments import Duration, log, seconds
 from ._bulks import attempt_together, take_bulk
 from ._cluster import Cluster
 from ._deliveries import Delivery, Settlement
-from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Unavailable
+from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Postpone, Unavailable
 from ._handoff import Mailbox, Reply
+from ._order import StartOrder
 from ._outcomes import error_fields, postponement
 from ._requests import MAX_WAIT, Answer, Request, build_request
 from ._transport import Outcome
@@ -50,6 +53,11 @@ class Finished:
     delivery: Delivery
     error: BaseException | None
     outcome: Mapping[str, object]
+
+    @classmethod
+    def unstarted(cls, delivery: Delivery) -> "Finished":
+        """For a job that lost its lease on the way to its handler."""
+        return cls(delivery, Postpone(0), {})
 
 
 class Worker:
@@ -87,6 +95,9 @@ class Worker:
         self._free = 0
         self._settlements: deque[Settlement] = deque()
         self._exchanges = 0
+        self._order = StartOrder()
+        #: The latest receive got all the jobs that it asked for.
+        self._may_have_more = False
         self._poll: asyncio.Task[None] | None = None
         #: The tasks that settle jobs.
         self._tasks: set[asyncio.Task[None]] = set()
@@ -147,6 +158,7 @@ class Worker:
         self._stopping.set()
         if self._poll:
             self._poll.cancel()
+        self._start_due()
         self._dispatch()
 
     def _fail(self, error: Exception) -> None:
@@ -208,12 +220,13 @@ class Worker:
         """Runs while jobs are held. Most end early in their lease, and need no renewal task."""
         self._tick = None
         self._collect()
+        self._start_due()
         self._dispatch(is_overdue=True)
         self._keep_ticking()
         for delivery in list(self._held):
             if delivery.lease.remaining < self._lease * 0.9:
                 delivery.lease.keep_renewing()
-            if not delivery.is_settling:
+            if delivery.is_started and not delivery.is_settling:
                 self._check_for_hang(delivery)
 
     def _check_for_hang(self, delivery: Delivery) -> None:
@@ -235,7 +248,7 @@ class Worker:
             self._drop(delivery)
 
     def _keep_ticking(self) -> None:
-        if self._held and not self._tick:
+        if (self._held or self._order.receives) and not self._tick:
             interval = min(_MAX_TICK_SECONDS, self._lease / 20)
             self._tick = self._cluster.loop.call_later(interval, self._on_tick)
 
@@ -259,13 +272,23 @@ class Worker:
             return
         self._cluster.closers.add(self._on_close)
         while self._settlements and (is_overdue or self._exchanges < _USUAL_EXCHANGES):
-            settlements = take_bulk(self._settlements, _MAX_RECEIVED)
-            count = len(settlements) + self._reserve(_MAX_RECEIVED - len(settlements))
-            self._exchanges += 1
-            self._spawn(self._exchange(settlements, count))
+            self._begin_exchange(take_bulk(self._settlements, _MAX_RECEIVED))
         # While a receive waits, the queue is empty. When it returns, all free handlers get a turn.
-        if self._free and not self._poll:
+        if not self._free or self._poll:
+            return
+        if self._may_have_more and self._held:
+            if is_overdue or self._exchanges < _USUAL_EXCHANGES:
+                self._begin_exchange([])
+        elif not self._order.awaits_receive(math.inf):
             self._poll = self._cluster.spawn(self._wait_for_jobs(self._reserve(_MAX_RECEIVED)))
+
+    def _begin_exchange(self, settlements: list[Settlement]) -> None:
+        count, sent_at = len(settlements), None
+        if not self._poll:
+            count += self._reserve(_MAX_RECEIVED - count)
+            self._order.receives.append(sent_at := time.monotonic())
+        self._exchanges += 1
+        self._spawn(self._exchange(settlements, count, sent_at))
 
     def _reserve(self, limit: int) -> int:
         count = min(self._free, limit)
@@ -276,14 +299,22 @@ class Worker:
         self._free += count
         self._dispatch_soon()
 
-    async def _exchange(self, settlements: list[Settlement], count: int) -> None:
-        """Settles jobs, and then receives up to `count`, in one request."""
-        requests = [*(each.request for each in settlements), self._receive_request(count)]
+    async def _exchange(
+        self, settlements: list[Settlement], count: int, sent_at: float | None
+    ) -> None:
+        """Settles jobs. With `sent_at`, the same request then receives up to `count`."""
+        requests = [each.request for each in settlements]
+        if sent_at:
+            requests.append(self._receive_request(count))
         deadline = time.monotonic() + self._cluster.timeout
-        *outcomes, received = await attempt_together(self._cluster, requests, deadline)
-        self._exchanges -= 1
-        if isinstance(received, Answer):
-            count -= self._accept(received)
+        try:
+            outcomes = await attempt_together(self._cluster, requests, deadline)
+        finally:
+            self._exchanges -= 1
+            if sent_at:
+                self._order.receives.remove(sent_at)
+        if sent_at:
+            count -= self._accept(outcomes.pop(), count)
         for settlement, outcome in zip(settlements, outcomes, strict=True):
             if isinstance(outcome, Answer) and outcome.status == 200:
                 settlement.delivery.lease.end()
@@ -302,7 +333,7 @@ class Worker:
     async def _wait_for_jobs(self, count: int) -> None:
         try:
             answer = await self._receive(count)
-            count -= (accepted := self._accept(answer))
+            count -= (accepted := self._accept(answer, count))
             # Avoid a busy loop while jobs cannot be decoded.
             if answer.status == 200 and not accepted:
                 await asyncio.sleep(0.1)
@@ -341,23 +372,22 @@ class Worker:
 
     # Jobs
 
-    def _accept(self, answer: Answer) -> int:
-        """Starts the jobs in the response to a receive, and returns their number."""
-        if answer.is_error(404):
-            return 0
-        if answer.status != 200:
-            self._fail(answer.error())
-            return 0
-        deliveries = self._decode(answer)
+    def _accept(self, outcome: Outcome, requested: int) -> int:
+        """Takes the jobs that a receive has brought, and returns their number."""
+        deliveries = []
+        if isinstance(outcome, Answer) and outcome.status == 200:
+            for delivery in (deliveries := self._decode(outcome)):
+                self._order.add(delivery)
+                if delivery.is_provisional or not delivery.lease.begin(outcome.sent_at):
+                    delivery.is_confirming = True
+                    self._spawn(self._confirm(delivery))
+        elif isinstance(outcome, Answer) and not outcome.is_error(404):
+            self._fail(outcome.error())
         if deliveries:
             self._held.update(deliveries)
             self._may_end.clear()
-        is_running = not self._stopping.is_set()
-        for delivery in deliveries:
-            if is_running and not delivery.is_provisional and delivery.lease.begin(answer.sent_at):
-                self._start(delivery)
-            else:
-                self._spawn(self._start_late(delivery, answer.sent_at))
+        self._may_have_more = len(deliveries) == requested
+        self._start_due()
         self._keep_ticking()
         return len(deliveries)
 
@@ -376,19 +406,26 @@ class Worker:
                 log.error("A job of the queue %r cannot be decoded: %r", self._queue, error)
         return deliveries
 
-    async def _start_late(self, delivery: Delivery, sent_at: float) -> None:
-        """For a job that is provisional, or arrived after a long wait or after a stop."""
-        lease, must_confirm = delivery.lease, delivery.is_provisional
-        is_held = not self._stopping.is_set() and await lease.start(sent_at, must_confirm)
-        if is_held and not self._stopping.is_set():
-            self._start(delivery)
-        elif delivery in self._held:
+    async def _confirm(self, delivery: Delivery) -> None:
+        """For a job that is provisional, or arrived after a long wait."""
+        if not delivery.is_settling and not await delivery.lease.start(-math.inf):
             self._has_missed_confirmation = True
-            await self._settle(delivery.refund(), None, 1)
+            delivery.lease.lose("it could not be confirmed")
+        delivery.is_confirming = False
+        self._start_due()
 
-    def _start(self, delivery: Delivery) -> None:
-        delivery.start_time_limit()
-        self._idle.popleft().succeed(delivery)
+    def _start_due(self) -> None:
+        if self._cluster.is_closed:
+            return
+        is_stopping = self._stopping.is_set()
+        for delivery in self._order.take_all() if is_stopping else self._order.take_due():
+            if is_stopping or delivery.lease.lost:
+                self._drop(delivery)
+                self._spawn(self._settle(delivery.refund(), None, 1))
+            else:
+                delivery.is_started = True
+                delivery.start_time_limit()
+                self._idle.popleft().succeed(delivery)
 
     def _drop(self, delivery: Delivery) -> None:
         self._held.discard(delivery)

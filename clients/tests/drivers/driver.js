@@ -148,7 +148,8 @@ const commands = {
   delete_source: (parley, { queue, id }) => parley.sources.delete(queue, id),
   call: (parley, { route, name }) => parley.call(route, name).then(() => null),
   lock: (parley, { name }) => parley.lock(name, ({ fence }) => fence),
-  work: (parley, { queue, grace, lease }) => parley.work(queue, handle, { grace, lease }),
+  work: (parley, { queue, concurrency, grace, lease }) =>
+    parley.work(queue, handle, { concurrency, grace, lease }),
   join(parley, { do: _, room: name, ...options }) {
     room = parley.room(name, options);
     messages = room[Symbol.asyncIterator]();

@@ -35,7 +35,7 @@ def client() -> Parley:
 
 
 def emit(**fields: object) -> None:
-    print(json.dumps(fields), flush=True)
+    print(f"{json.dumps(fields)}\n", end="", flush=True)
 
 
 def handle(job: Job) -> object:

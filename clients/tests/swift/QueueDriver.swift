@@ -37,7 +37,10 @@ extension Parley {
             return json(try await job(queue, id)?.history.map { [$0.worker, $0.trace] })
         case "work":
             let (lease, grace) = (command["lease"].double ?? 30, command["grace"].double!)
-            try await work(queue, lease: lease, grace: grace) { try await handle($0) }
+            let concurrency = command["concurrency"].int ?? 1
+            try await work(queue, concurrency: concurrency, lease: lease, grace: grace) {
+                try await handle($0)
+            }
         case "job":
             let job = try await job(queue, id, wait: command["wait"].double ?? 0)
             return job.map(describe) ?? .null

@@ -2,11 +2,14 @@
 
 #include <curl/curl.h>
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 _Static_assert(PARLEY_CAUSE_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors there");
 
@@ -24,12 +27,41 @@ static void initialize(void) {
     curl_global_init(CURL_GLOBAL_DEFAULT);
 }
 
-// A child process that inherited the socket would keep our request in a wait queue.
-static int close_on_exec(void *unused, curl_socket_t socket, curlsocktype purpose) {
-    (void)unused;
+struct handshake {
+    int milliseconds;
+    int error;
+};
+
+// Returns 0 or an error number.
+static int connect_within(int descriptor, const struct curl_sockaddr *to, int milliseconds) {
+    // A child process that inherited the socket would keep our request in a wait queue.
+    fcntl(descriptor, F_SETFD, FD_CLOEXEC);
+    fcntl(descriptor, F_SETFL, O_NONBLOCK);
+    if (connect(descriptor, &to->addr, to->addrlen) < 0 && errno != EINPROGRESS) return errno;
+    int count = poll(&(struct pollfd){.fd = descriptor, .events = POLLOUT}, 1, milliseconds);
+    if (count <= 0) return count < 0 ? errno : ETIMEDOUT;
+    int error = 0;
+    getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error});
+    return error;
+}
+
+// libcurl's own timeout includes TLS, which can take long on a busy machine.
+static curl_socket_t open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *to) {
     (void)purpose;
-    fcntl(socket, F_SETFD, FD_CLOEXEC);
-    return CURL_SOCKOPT_OK;
+    struct handshake *handshake = context;
+    int descriptor = socket(to->family, to->socktype, to->protocol);
+    handshake->error =
+        descriptor < 0 ? errno : connect_within(descriptor, to, handshake->milliseconds);
+    if (!handshake->error) return descriptor;
+    if (descriptor >= 0) close(descriptor);
+    return CURL_SOCKET_BAD;
+}
+
+static int already_connected(void *unused, curl_socket_t socket, curlsocktype purpose) {
+    (void)unused;
+    (void)socket;
+    (void)purpose;
+    return CURL_SOCKOPT_ALREADY_CONNECTED;
 }
 
 static void trust(CURL *curl, const char *authority, const char *certificates) {
@@ -45,12 +77,14 @@ static void trust(CURL *curl, const char *authority, const char *certificates) {
 }
 
 void *parley_connect(const char *url, const char *ip, const char *authority,
-                     const char *certificates, long milliseconds, char *cause) {
+                     const char *certificates, int handshake_milliseconds, long milliseconds,
+                     char *cause) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, initialize);
     cause[0] = 0;
     CURL *curl = curl_easy_init();
     CURLcode code = CURLE_FAILED_INIT;
+    struct handshake handshake = {handshake_milliseconds, 0};
     if (curl) {
         curl_easy_setopt(curl, CURLOPT_URL, url);
         curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, 1L);
@@ -58,7 +92,9 @@ void *parley_connect(const char *url, const char *ip, const char *authority,
         curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
         curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
         curl_easy_setopt(curl, CURLOPT_PROXY, "");
-        curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, close_on_exec);
+        curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_socket);
+        curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &handshake);
+        curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, already_connected);
         if (certificates) trust(curl, authority, certificates);
         struct curl_slist *route = NULL;
         if (ip) {
@@ -75,11 +111,9 @@ void *parley_connect(const char *url, const char *ip, const char *authority,
         curl_slist_free_all(route);
     }
     if (code == CURLE_OK) return curl;
-    if (!cause[0] || code == CURLE_COULDNT_CONNECT) {
-        long number = 0;
-        if (curl) curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &number);
+    if (!cause[0] || handshake.error) {
         snprintf(cause, PARLEY_CAUSE_SIZE, "%s",
-                 number ? strerror((int)number) : curl_easy_strerror(code));
+                 handshake.error ? strerror(handshake.error) : curl_easy_strerror(code));
     }
     curl_easy_cleanup(curl);
     return NULL;

@@ -17,6 +17,8 @@ final class Worker<Value: Decodable & Sendable> {
     private let changed = AsyncCondition()
     private var jobs: [Int: Task<Void, any Error>] = [:]
     private var jobCount = 0
+    /// The jobs that have been neither started nor given up, in the order of their delivery.
+    private var unstarted: [(number: Int, turn: AsyncCondition)] = []
     /// How many of `jobs` have no handler any more, and only wait for the node's response.
     private var settlingCount = 0
     /// A second Ctrl-C has ended the grace period.
@@ -89,7 +91,8 @@ final class Worker<Value: Decodable & Sendable> {
         var hasConnected = false
         var wasEmpty = false
         while true {
-            try await changed.wait { freeCount > 0 }
+            // While a job is being confirmed, later ones are better left to other workers.
+            try await changed.wait { freeCount > 0 && unstarted.isEmpty }
             try Task.checkCancellation()
             // A request that does not wait shares a bulk with the acknowledgements.
             let waits = hasConnected && (wasEmpty || settlingCount == 0)
@@ -171,12 +174,14 @@ final class Worker<Value: Decodable & Sendable> {
     private func start(_ delivery: Delivery<Value>, takenAfter start: Double) {
         jobCount += 1
         let number = jobCount
+        unstarted.append((number, AsyncCondition()))
         jobs[number] = spawn { [self] in
             do {
-                try await process(delivery, takenAfter: start)
+                try await process(delivery, number: number, takenAfter: start)
             } catch {
                 cluster.log("Job \(delivery.id) of \(queue) may be delivered again. \(error)")
             }
+            endTurn(of: number)
             jobs[number] = nil
             changed.notify()
         }
@@ -184,7 +189,20 @@ final class Worker<Value: Decodable & Sendable> {
         if Task.isCancelled { jobs[number]?.cancel() }
     }
 
-    private func process(_ delivery: Delivery<Value>, takenAfter start: Double) async throws {
+    private func waitForTurn(of number: Int) async throws {
+        let turn = unstarted.first { $0.number == number }?.turn
+        try await turn?.wait { unstarted.first?.number == number }
+    }
+
+    private func endTurn(of number: Int) {
+        guard let index = unstarted.firstIndex(where: { $0.number == number }) else { return }
+        unstarted.remove(at: index)
+        (unstarted.first?.turn ?? changed).notify()
+    }
+
+    private func process(_ delivery: Delivery<Value>, number: Int, takenAfter start: Double)
+        async throws
+    {
         let receipt = Receipt(
             queue: queue, text: delivery.receipt, leaseDuration: leaseDuration, cluster: cluster)
         let lease = Lease(
@@ -196,7 +214,10 @@ final class Worker<Value: Decodable & Sendable> {
         var isAcknowledgement = false
         do {
             try Task.checkCancellation()
-            guard await confirm(lease, of: delivery) else {
+            let isConfirmed = await confirm(lease, of: delivery)
+            try await waitForTurn(of: number)
+            endTurn(of: number)
+            guard isConfirmed, receiver?.isCancelled == false else {
                 hasMissedConfirmation = true
                 throw Postpone(0)
             }
@@ -261,7 +282,11 @@ final class Worker<Value: Decodable & Sendable> {
         -> Receipt.Output
     {
         let done = AsyncCondition()
-        let task = ExternalTask(notifying: done) { [handler] in try await handler(job) }
+        let task = ExternalTask(notifying: done) { [handler] in
+            // Other handlers may have kept Swift's pool busy for longer than the lease.
+            guard !job.lost else { throw Postpone(0) }
+            return try await handler(job)
+        }
         if deadline < .infinity { job.lease.limit(until: deadline) }
         job.lease.startRenewing {
             task.cancel()

@@ -30,7 +30,7 @@ final class Cluster {
     ) {
         self.nodes = Result {
             guard timeout > 0 else { throw ParleyError("The timeout must be greater than 0.") }
-            return NodeList(try Address.list(nodes), caFile: caFile)
+            return NodeList(try Address.list(nodes), caFile: caFile, timeout: timeout)
         }
         (self.token, self.timeout, self.isBatching, self.log) = (token, timeout, isBatching, log)
     }

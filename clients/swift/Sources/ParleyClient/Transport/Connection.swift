@@ -39,11 +39,13 @@ final class Connection {
     var bulkLoad = Bulk.Load()
 
     func open(
-        _ address: Address, ip: String?, caFile: String?, until deadline: Double
+        _ address: Address, ip: String?, caFile: String?, handshakeTimeout: Double,
+        until deadline: Double
     ) async throws {
         // Resolving a name and loading certificates both block, so they run on a new thread.
         Thread.detachNewThread {
-            let result = Self.connect(address, ip: ip, caFile: caFile)
+            let result = Self.connect(
+                address, ip: ip, caFile: caFile, handshakeTimeout: handshakeTimeout)
             spawn {
                 switch result {
                 case .success(let stream): if self.cause == nil { self.stream = stream }
@@ -57,7 +59,7 @@ final class Connection {
     }
 
     private nonisolated static func connect(
-        _ address: Address, ip: String?, caFile: String?
+        _ address: Address, ip: String?, caFile: String?, handshakeTimeout: Double
     ) -> Result<Stream, ConnectionError> {
         var certificates: String?
         if address.isEncrypted, let caFile {
@@ -66,7 +68,10 @@ final class Connection {
             }
         }
         var cause = [UInt8](repeating: 0, count: PARLEY_CAUSE_SIZE)
-        guard let handle = parley_connect(address.url, ip, caFile, certificates, 5_000, &cause)
+        let handshake = Int32((handshakeTimeout * 1_000).rounded(.up))
+        guard
+            let handle = parley_connect(
+                address.url, ip, caFile, certificates, handshake, 5_000, &cause)
         else {
             return .failure(
                 ConnectionError(String(decoding: cause.prefix { $0 != 0 }, as: UTF8.self)))

@@ -12,11 +12,14 @@ final class Node {
     }
 
     private static let silent = "no response, not even from /health"
+    private nonisolated static let minHandshakeTimeout = 0.5
 
     nonisolated let address: Address
     /// One resolved address of the host name, or nil to connect to the host as written.
     nonisolated let ip: String?
     private let caFile: String?
+    /// The node is probed after this much silence, early enough to try the others.
+    private let probeInterval: Double
     private var idle: [(connection: Connection, since: Double)] = []
     private var busy: [ObjectIdentifier: Connection] = [:]
     private var isClosed = false
@@ -30,8 +33,12 @@ final class Node {
     private(set) lazy var reads = Batcher(self)
     private(set) lazy var changes = Batcher(self)
     private var bulkRefusedAt = -Double.infinity
+    /// The address of a removed machine or pod is silent, so a TCP handshake gets little time at
+    /// first. That time doubles with each timeout, for slow networks.
+    private var handshakeTimeout = Node.minHandshakeTimeout
 
-    nonisolated init(_ address: Address, ip: String?, caFile: String?) {
+    nonisolated init(_ address: Address, ip: String?, caFile: String?, timeout: Double) {
+        probeInterval = min(5, max(0.25, timeout / 4))
         (self.address, self.ip, self.caFile) = (address, ip, caFile)
     }
 
@@ -54,9 +61,13 @@ final class Node {
         guard !isClosed else { throw ConnectionError("the client is closed") }
         let connection = Connection()
         busy[ObjectIdentifier(connection)] = connection
+        let (start, seconds) = (now(), min(5, handshakeTimeout))
         do {
-            try await connection.open(address, ip: ip, caFile: caFile, until: deadline)
+            try await connection.open(
+                address, ip: ip, caFile: caFile, handshakeTimeout: seconds, until: deadline)
+            handshakeTimeout = max(Self.minHandshakeTimeout, 4 * (now() - start))
         } catch {
+            if now() - start >= seconds { handshakeTimeout = 2 * seconds }
             discard(connection)
             throw error
         }
@@ -152,15 +163,16 @@ final class Node {
 
     /// A paused node keeps its sockets open. Only `/health` distinguishes it from a long poll.
     private func watch(_ connection: Connection) async throws {
-        var (due, failures) = (now() + 5, 0)
+        var (due, failures) = (now() + probeInterval, 0)
         while failures < 2 {
             try await AsyncCondition().sleep(until: due)
-            if now() - lastResponseAt >= 5 {
+            let since = now() - probeInterval
+            if lastResponseAt <= since {
                 probe = probe ?? spawn { try await self.probeHealth() }
                 _ = await probe?.result
             }
-            failures = now() - lastResponseAt < 5 ? 0 : failures + 1
-            due = lastResponseAt + 5
+            failures = lastResponseAt > since ? 0 : failures + 1
+            due = lastResponseAt + probeInterval
         }
         try Task.checkCancellation()
         connection.close(Self.silent)
@@ -169,12 +181,13 @@ final class Node {
     private func probeHealth() async throws {
         defer { probe = nil }
         // A proxy may hide the route, so a 4xx response counts as healthy.
-        if try await check("/health").status < 500 { lastResponseAt = now() }
+        let answer = try await check("/health", within: max(0.5, 0.4 * probeInterval))
+        if answer.status < 500 { lastResponseAt = now() }
     }
 
-    /// Gets `/health` or `/ready`, within two seconds.
-    func check(_ path: String) async throws -> Parley.Answer {
+    /// Gets `/health` or `/ready`.
+    func check(_ path: String, within seconds: Double = 2) async throws -> Parley.Answer {
         let request = try Connection.request("GET", path, to: address)
-        return try await send(request, to: ("GET", path), until: now() + 2, isWatched: false)
+        return try await send(request, to: ("GET", path), until: now() + seconds, isWatched: false)
     }
 }

@@ -18,12 +18,13 @@ final class NodeList {
     private var retired: [Node] = []
     private var lookups: [Address: Lookup] = [:]
     private let caFile: String?
+    private let timeout: Double
     private let changed = AsyncCondition()
     private var isClosed = false
 
-    nonisolated init(_ addresses: [Address], caFile: String?) {
-        all = Set(addresses).shuffled().map { Node($0, ip: nil, caFile: caFile) }
-        self.caFile = caFile
+    nonisolated init(_ addresses: [Address], caFile: String?, timeout: Double) {
+        all = Set(addresses).shuffled().map { Node($0, ip: nil, caFile: caFile, timeout: timeout) }
+        (self.caFile, self.timeout) = (caFile, timeout)
     }
 
     /// The node in use. Waits until the deadline for the first lookup of its name. If that fails,
@@ -76,7 +77,7 @@ final class NodeList {
         let known = all.filter { $0.address == address }
         let kept = known.filter { $0.ip.map(ips.contains) == true }
         let added = Self.ordered(ips.filter { ip in !kept.contains { $0.ip == ip } })
-            .map { Node(address, ip: $0, caFile: caFile) }
+            .map { Node(address, ip: $0, caFile: caFile, timeout: timeout) }
         let removed = known.filter { node in !kept.contains { $0 === node } }
         for node in removed { node.retire() }
         retired = (retired + removed).filter(\.isBusy)
