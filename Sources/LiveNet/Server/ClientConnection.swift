@@ -553,8 +553,7 @@ extension ClientConnection: HTTPHost {
     }
     func access(by token: HTTPToken?) throws(HTTPProblem) -> Access? {
         if token != nil, server.settings.requiresTLS, stream.isExposed {
-            throw HTTPProblem(
-                .forbidden, "TLS required",
+            throw .unauthenticated(
                 "This node accepts tokens only over TLS: use https:// or wss://.")
         }
         return try server.access(by: token, from: id)
