@@ -26,7 +26,9 @@ bin=bin
 # Try the new program before it replaces one that works. This directory may be mounted noexec.
 trap 'rm -f /usr/local/bin/.parley-new' EXIT
 install -D "$bin/parley" /usr/local/bin/.parley-new
-/usr/local/bin/.parley-new --version || {
+# In a chroot without /proc, the program sees no arguments and fails, but still prints its usage.
+output=$(/usr/local/bin/.parley-new --help 2>&1) || echo "$output" | grep -q 'usage: parley' || {
+    echo "$output" >&2
     echo "install.sh: the programs do not run here. They need glibc 2.28 or later, any library named above," \
         "and the CPU in the archive's name (this one is $(uname -m))" >&2
     exit 1
