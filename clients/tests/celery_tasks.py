@@ -1,6 +1,7 @@
-"""A Celery application for the tests, and its workers. TEST_URL and TEST_LEASE configure those."""
+"""A Celery application for the tests, and its workers. Variables named TEST_* configure those."""
 
 import contextlib
+import json
 import os
 import signal
 import subprocess
@@ -11,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from celery import Celery
+from celery.exceptions import Reject
 
 import parley.celery
 
@@ -20,11 +22,12 @@ def make_app(url: str, **options: object) -> Any:
     app.conf.update(broker_transport_options=options, accept_content=["json", "pickle"])
     # The default is too short for a loaded machine.
     app.conf.broker_connection_timeout = 60
-    for function in (add, echo, repeat):
+    for function in (add, echo, repeat, note):
         app.task(function, name=function.__name__, shared=False)
     for bound in (second_try, hold, grow):
         app.task(bound, name=bound.__name__, shared=False, bind=True, acks_late=True)
     app.task(record, name="record", shared=False, acks_late=True)
+    app.task(die, name="die", shared=False, acks_late=True, reject_on_worker_lost=True)
     return app
 
 
@@ -59,6 +62,22 @@ def grow(task: Any) -> str:
     return "first"
 
 
+def note(path: str, word: str, gate: str = "/") -> None:
+    """Appends a word to a file, and runs until the file `gate` exists."""
+    with open(path, "a") as file:
+        file.write(f"{word}\n")
+    while not os.path.exists(gate):
+        time.sleep(0.05)
+
+
+def die(path: str, requeues: int) -> None:
+    """Requeues itself a few times, and from then on kills its process."""
+    note(path, "run")
+    if len(Path(path).read_text().split()) <= requeues:
+        raise Reject(requeue=True)
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
 def record(path: str, number: int, seconds: float) -> int:
     """Appends its number, its worker's process group and the time to a file."""
     with open(path, "a") as file:
@@ -68,10 +87,13 @@ def record(path: str, number: int, seconds: float) -> int:
 
 
 @contextlib.contextmanager
-def run_worker(url: str, *options: str, lease: float = 30) -> Iterator[subprocess.Popen[bytes]]:
+def run_worker(
+    url: str, *options: str, lease: float = 30, **settings: object
+) -> Iterator[subprocess.Popen[bytes]]:
     """The worker leads a process group, which is killed at the end."""
     library = str(Path(parley.celery.__file__).parents[2])
     variables = {"PYTHONPATH": library, "TEST_URL": url, "TEST_LEASE": str(lease)}
+    variables["TEST_SETTINGS"] = json.dumps(settings)
     command = [sys.executable, "-m", "celery", "--quiet", "-A", "celery_tasks", "worker", *options]
     # Celery refuses pickle as root.
     environment = {**os.environ, **variables, "C_FORCE_ROOT": "1", "PYTHONWARNINGS": "ignore"}
@@ -90,3 +112,4 @@ def kill(worker: subprocess.Popen[bytes]) -> None:
 
 if "TEST_URL" in os.environ:
     app = make_app(os.environ["TEST_URL"], lease=float(os.environ["TEST_LEASE"]))
+    app.conf.update(json.loads(os.environ.get("TEST_SETTINGS", "{}")))

@@ -29,7 +29,7 @@ from installing import run
 from parley import JobInfo, JobState, OutcomeUnknown, Parley, ParleyError
 from parley._cluster import Cluster as LibraryCluster
 from parley._requests import Answer, Request
-from parley.celery import _broker, _consumers, _results
+from parley.celery import _consumers, _results, _routing
 
 TIMEOUT = 90
 DAY = 86_400
@@ -344,7 +344,7 @@ def test_a_control_queue_goes_away_with_its_consumer(url: str) -> None:
 def test_only_a_subscriber_misses_tasks_when_it_is_behind(
     url: str, app: Any, observer: Observer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(_broker, "_MAX_UNREAD", 1)
+    monkeypatch.setattr(_routing, "_MAX_UNREAD", 1)
     work = Queue("work", Exchange("topics", "topic"), "work", expires=60)
     news = Broadcast("news", "subscriber")
     with connect(url) as connection:
@@ -387,9 +387,9 @@ def test_kombu_does_not_duplicate_a_task_whose_response_was_lost(
 ) -> None:
     send = LibraryCluster.request
 
-    def lose_response(cluster: LibraryCluster, request: Request) -> Answer:
+    def lose_response(cluster: LibraryCluster, request: Request, retry: Any) -> Answer:
         monkeypatch.setattr(LibraryCluster, "request", send)
-        send(cluster, request)
+        send(cluster, request, retry)
         raise OutcomeUnknown("The response was lost.")
 
     monkeypatch.setattr(LibraryCluster, "request", lose_response)
@@ -444,9 +444,9 @@ def test_the_queue_of_a_subscriber_goes_away_with_it(url: str, observer: Observe
 
 
 @pytest.mark.parametrize(
-    "wrong", ["parley://:secret@127.0.0.1:1", "parley://127.0.0.1:1/a;redis://"]
+    "wrong", ["parley://secret@127.0.0.1:1", "parley://127.0.0.1:1/a;redis://"]
 )
-def test_a_url_with_a_password_or_another_scheme_is_refused(wrong: str) -> None:
+def test_a_url_with_only_a_user_or_another_scheme_is_refused(wrong: str) -> None:
     with pytest.raises(ValueError, match="PARLEY_ACCESS") as refusal:
         connect(wrong).connect()
     assert "secret" not in str(refusal.value)
@@ -464,6 +464,24 @@ def test_a_forbidden_queue_stops_its_consumer(url: str, name: str) -> None:
     with connect(url.replace(name, "other")) as connection, pytest.raises(ParleyError) as refusal:
         receive(connection, Queue("q"), 1)
     assert refusal.value.status == 403
+
+
+@pytest.mark.parametrize("is_in_url", [False, True])
+def test_a_token_and_an_authority_need_no_variables(
+    url: str, monkeypatch: pytest.MonkeyPatch, is_in_url: bool
+) -> None:
+    token, authority = os.environ["PARLEY_ACCESS"], os.environ["PARLEY_CA"]
+    monkeypatch.delenv("PARLEY_ACCESS")
+    monkeypatch.delenv("PARLEY_CA")
+    url = url.split(";")[0].replace("://", f"://:{token}@")
+    with make_app(f"{url}?ssl_ca_certs={authority}" if is_in_url else url) as app:
+        app.conf.broker_transport = "parley.celery:Transport"
+        if not is_in_url:
+            app.conf.broker_use_ssl = {"ca_certs": authority}
+            app.conf.redis_backend_use_ssl = {"ssl_ca_certs": authority}
+        assert app.tasks["echo"].delay(1).state == "PENDING"
+        shown = app.connection().as_uri(), app.connection().info() | {"password": ""}
+        assert token not in f"{shown} {app.backend.as_uri()} {app.bugreport()}"
 
 
 # The result backend
@@ -497,6 +515,19 @@ def test_a_success_is_final_and_expires(app: Any, observer: Observer) -> None:
     app.backend.expires = 1
     app.backend.store_result("brief", 1, "SUCCESS")
     until(lambda: observer.stored() == ["celery-task-meta-id"], "the expiry")
+
+
+@pytest.mark.parametrize("serializer", ["json", "pickle"])
+def test_a_task_with_many_subtasks_keeps_them_and_its_result(
+    app: Any, observer: Observer, serializer: str
+) -> None:
+    app.conf.update(result_serializer=serializer)
+    children = [app.AsyncResult(f"{number:0200}") for number in range(6_000)]
+    app.backend.store_result("id", 7, "SUCCESS", request=Context(_children=children))
+    result = app.AsyncResult("id")
+    assert result.get(TIMEOUT) == 7 and result.children == children
+    result.forget()
+    assert observer.stored() == []
 
 
 def test_result_expires_may_exceed_the_longest_ttl(app: Any) -> None:

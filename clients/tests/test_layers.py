@@ -18,9 +18,9 @@ PYTHON = {
     " async_chat async_handlers init main",
 }
 CELERY = {
-    "basics": "namespace messages",
-    "cluster": "bindings revocations consumers results chords",
-    "interface": "broker backend init",
+    "basics": "errors urls tls process namespace settings messages prefetch",
+    "cluster": "bindings revocations replies consumers results chords",
+    "interface": "routing channel worker broker backend init",
 }
 JAVASCRIPT = {
     "basics": "arguments errors routes time platform",

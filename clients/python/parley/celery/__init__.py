@@ -1,13 +1,22 @@
-"""A broker and a result backend for Celery.
+"""A broker and a result backend for Celery, with the URL schemes `parley` and, for TLS, `parleys`.
 
-Importing this module registers the URL schemes `parley` and, with TLS, `parleys`.
+An installed library registers them through its entry points. Importing this module does so too.
 """
+
+import importlib
+from typing import Any
 
 from celery.app.backends import BACKEND_ALIASES
 from kombu.transport import TRANSPORT_ALIASES
 
-from ._namespace import SCHEMES
+from ._urls import SCHEMES
 
-# By name, so that a program loads only the half that it uses.
-TRANSPORT_ALIASES.update(dict.fromkeys(SCHEMES, f"{__name__}._broker:Transport"))
-BACKEND_ALIASES.update(dict.fromkeys(SCHEMES, f"{__name__}._backend:Backend"))
+TRANSPORT_ALIASES.update(dict.fromkeys(SCHEMES, f"{__name__}:Transport"))
+BACKEND_ALIASES.update(dict.fromkeys(SCHEMES, f"{__name__}:Backend"))
+
+
+def __getattr__(name: str) -> Any:
+    """A program loads only the half that it uses."""
+    if module := {"Transport": "._broker", "Backend": "._backend"}.get(name):
+        return getattr(importlib.import_module(module, __name__), name)
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -1,9 +1,12 @@
 """The result backend."""
 # mypy: allow-subclassing-any
 
+import contextlib
+import hashlib
 import math
 import time
 from collections.abc import Callable, Iterable, Iterator
+from contextvars import ContextVar
 from typing import Any
 
 from celery import maybe_signature, states
@@ -12,22 +15,34 @@ from celery.exceptions import ChordError
 from celery.exceptions import TimeoutError as ResultTimeout
 from celery.result import GroupResult, allow_join_result
 from celery.utils.functional import _regen
+from kombu.exceptions import ContentDisallowed, DecodeError, EncodeError
 from kombu.utils.encoding import bytes_to_str
 
 from .._arguments import log
-from .._errors import Conflict, OutcomeUnknown, Unavailable
-from .._requests import build_request, operation
-from .._values import parse_entry
+from .._errors import Conflict, Full
+from .._requests import operation
+from . import _process
 from ._chords import Chord
+from ._errors import OUTAGES
 from ._messages import MAX_DELAY
-from ._namespace import open_namespace
-from ._results import Watch, from_json, store, to_json, write
+from ._namespace import Limits, Namespace, open_namespace
+from ._results import MAX_BYTES, Watch, from_json, store, to_json, write
+from ._settings import backend_limits
+from ._urls import parse_urls, without_secrets
 
 Meta = dict[str, Any]
 #: How often a waiting caller runs `on_interval`, as with Redis.
 _INTERVAL_SECONDS = 1
 #: The cache refuses a longer one.
 _MAX_TTL = 366 * 86_400
+#: However short the timeout of `get`, there is time to read a result that is ready.
+_MIN_READ_SECONDS = 0.5
+#: In a result: the keys of its list of subtasks, if that was too long to be included.
+_CHILDREN_KEYS = "parley_children"
+#: Leaves room for the escapes of JSON.
+_PART_LENGTH = MAX_BYTES // 8
+#: Set while a caller who waits for a result reads others, such as those of its parents.
+_waiting_limits = ContextVar[Limits | None]("waiting_limits", default=None)
 
 
 class Backend(KeyValueStoreBackend):
@@ -38,45 +53,57 @@ class Backend(KeyValueStoreBackend):
 
     def __init__(self, url: str | None = None, **options: Any) -> None:
         super().__init__(url=url, **options)
-        self._namespace = open_namespace((url or "parley://").split(";"))
-        self._values = self._namespace.client.cache
+        location, conf = parse_urls((url or "parley://").split(";")), self.app.conf
+        limits, patient_limits = backend_limits(conf, location.options)
+        setting = "redis_backend_use_ssl"
+        self._prompt = open_namespace(location, limits, conf.get(setting), setting)
+        self._patient = self._prompt.within(patient_limits)
+
+    @property
+    def _namespace(self) -> Namespace:
+        if limits := _waiting_limits.get():
+            return self._prompt.within(limits)
+        return self._patient if _process.is_unattended() or _process.worker_app() else self._prompt
 
     def __reduce__(self, args: tuple[Any, ...] = (), kwargs: Meta | None = None) -> Any:
         return super().__reduce__(args, {**(kwargs or {}), "url": self.url})
 
     def as_uri(self, include_password: bool = False) -> str:
-        return str(self.url or "parley://")
+        url = str(self.url or "parley://")
+        return url if include_password else without_secrets(url)
 
     def prepare_expires(self, value: object, type: object = None) -> Any:
         expires = super().prepare_expires(value, type)
         return expires and min(expires, _MAX_TTL)
 
     def exception_safe_to_retry(self, exc: Exception) -> bool:
-        return isinstance(exc, Unavailable | OutcomeUnknown)
+        return isinstance(exc, OUTAGES)
 
     # Values
 
     def _name(self, key: str | bytes) -> str:
-        return f"{self._namespace.prefix}{bytes_to_str(key)}"
+        return f"{self._prompt.prefix}{bytes_to_str(key)}"
 
     def get(self, key: bytes) -> str | bytes | None:
-        value = self._values.get(self._name(key))
+        value = self._namespace.get(self._name(key))
         return None if value is None else from_json(value)
 
-    def mget(self, keys: Iterable[bytes]) -> list[str | bytes | None]:
+    def mget(self, keys: Iterable[str | bytes]) -> list[str | bytes | None]:
         names = [self._name(key) for key in keys]
-        values = self._values.get_many(names)
-        return [from_json(values[name]) if name in values else None for name in names]
+        values = self._namespace.entries(names)
+        return [from_json(values[name].data) if name in values else None for name in names]
 
     def set(self, key: bytes, value: str | bytes) -> None:
         self._set(key, value, self.expires or None)
 
-    def _set(self, key: bytes, value: str | bytes, ttl: float | None) -> None:
+    def _set(self, key: str | bytes, value: str | bytes, ttl: float | None) -> None:
         body = {"data": to_json(value)}
         write(self._namespace, [operation("cache.set", self._name(key), body, ttl=ttl)])
 
     def delete(self, key: bytes) -> None:
-        self._values.delete(self._name(key))
+        self._namespace.delete([self._name(key)])
+
+    # Results
 
     def _store_result(
         self,
@@ -87,21 +114,62 @@ class Backend(KeyValueStoreBackend):
         request: object = None,
         **_: Any,
     ) -> object:
-        """A success is never overwritten. Most tasks write once, so this reads only if it must."""
         meta = self._get_result_meta(result, state, traceback, request)
-        payload = self.encode(meta | {"task_id": bytes_to_str(task_id)})
-        name, version = self._name(self.get_key_for_task(task_id)), 0
+        meta["task_id"] = bytes_to_str(task_id)
         expires = self.app.conf.get("result_failure_expires") if state == states.FAILURE else None
         ttl = (self.expires if expires is None else self.prepare_expires(expires)) or None
+        try:
+            try:
+                self._store_meta(meta, ttl)
+            except EncodeError:
+                if not meta["children"]:
+                    raise
+                self._store_meta(self._move_children(meta, ttl), ttl)
+        except Full as error:
+            # A worker would exit, for example at the first expired task of a backlog.
+            if not _process.worker_app():
+                raise
+            log.error("The state %s of the task %s is not stored: %s", state, task_id, error)
+        return result
+
+    def _store_meta(self, meta: Meta, ttl: float | None) -> None:
+        """A success is never overwritten. Most tasks write once, so this reads only if it must."""
+        name, version = self._name(self.get_key_for_task(meta["task_id"])), 0
+        payload = self.encode(meta)
         while True:
             try:
-                store(self._namespace, name, payload, ttl, version)
-                return result
+                return store(self._namespace, name, payload, ttl, version)
             except Conflict:
-                current = self._values.entry(name)
+                current = self._namespace.entries([name]).get(name)
             if current and self.decode(from_json(current.data))["status"] == states.SUCCESS:
-                return result
+                return
             version = current.version if current else 0
+
+    def _move_children(self, meta: Meta, ttl: float | None) -> Meta:
+        """Stores them in parts, but not again for each progress report."""
+        payload = self.encode(meta["children"]) if meta["status"] in states.READY_STATES else ""
+        digest = hashlib.blake2b(ascii((meta["task_id"], payload)).encode(), digest_size=16)
+        keys = []
+        for start in range(0, len(payload), _PART_LENGTH):
+            keys.append(f"celery-children-{digest.hexdigest()}.{start}")
+            self._set(keys[-1], payload[start : start + _PART_LENGTH], ttl)
+        return meta | {"children": [], _CHILDREN_KEYS: keys}
+
+    def meta_from_decoded(self, meta: Meta) -> Any:
+        if keys := meta.pop(_CHILDREN_KEYS, None):
+            parts: list[Any] = self.mget(keys)
+            # They expire just before the result.
+            if all(parts):
+                empty = type(parts[0])()
+                meta["children"] = self.decode(empty.join(parts))
+        return super().meta_from_decoded(meta)
+
+    def _forget(self, task_id: str) -> None:
+        keys = [self.get_key_for_task(task_id)]
+        with contextlib.suppress(DecodeError, ContentDisallowed):
+            if payload := self.get(keys[0]):
+                keys += self.decode(payload).get(_CHILDREN_KEYS, [])
+        self._namespace.delete(map(self._name, keys))
 
     # Waiting
 
@@ -145,11 +213,9 @@ class Backend(KeyValueStoreBackend):
                 yield task_id, self._cache[task_id]
             else:
                 ids[self._name(self.get_key_for_task(task_id))] = task_id
-        cluster = self._namespace.cluster
-        answers = self._namespace.send_all([build_request("cache.get", name) for name in ids])
-        entries = zip(ids, map(parse_entry, answers), strict=True)
-        changes = {name: found for name, found in entries if found}
-        watch, rounds = Watch(cluster, dict.fromkeys(ids, 0)), 0
+        changes = self._read_by(end, lambda: self._namespace.entries(ids))
+        namespace = self._patient
+        watch, rounds = Watch(namespace, dict.fromkeys(ids, 0)), 0
         try:
             while True:
                 for name, found in changes.items():
@@ -166,11 +232,24 @@ class Backend(KeyValueStoreBackend):
                 if (remaining := end - time.monotonic()) <= 0:
                     raise ResultTimeout("The operation timed out.")
                 if on_interval and rounds > 1:
-                    on_interval()
-                changes = cluster.run(watch.changes, min(remaining, _INTERVAL_SECONDS))
+                    self._read_by(end, on_interval)
+                    remaining = max(0, end - time.monotonic())
+                changes = namespace.run(watch.changes, min(remaining, _INTERVAL_SECONDS))
         finally:
             if rounds:
-                cluster.call_soon(watch.close)
+                namespace.cluster.call_soon(watch.close)
+
+    def _read_by(self, end: float, read: Callable[[], Any]) -> Any:
+        seconds = max(end - time.monotonic(), _MIN_READ_SECONDS)
+        token = _waiting_limits.set(self._patient.limits.at_most(seconds))
+        try:
+            return read()
+        except OUTAGES as error:
+            if time.monotonic() < end - _MIN_READ_SECONDS:
+                raise
+            raise ResultTimeout(f"The operation timed out. {error}") from error
+        finally:
+            _waiting_limits.reset(token)
 
     # Chords
 

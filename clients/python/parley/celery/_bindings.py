@@ -12,8 +12,10 @@ from .._arguments import log
 from .._calls import batch
 from .._errors import Conflict, ParleyError
 from .._requests import Operation, operation
-from .._values import entry, get_many, read_requests, set_request
-from ._namespace import Namespace
+from .._values import entry, set_request
+from ._namespace import Namespace, Sender
+
+_RETRY_SECONDS = 1
 
 
 class Binding(NamedTuple):
@@ -29,17 +31,17 @@ class Bindings:
 
     def __init__(self, namespace: Namespace, exchange: str) -> None:
         self._namespace = namespace
-        self._cluster = namespace.cluster
+        self._sender = Sender(namespace)
         self._key = f"{namespace.prefix}celery-bindings-{exchange}"
         #: Exists once a permanent binding has been removed. An emptied cluster has lost it, too.
         self._unbound_key = f"{namespace.prefix}celery-unbound-{exchange}"
 
     def read(self) -> list[Binding]:
-        return [Binding(*each) for each in self._namespace.client.cache.get(self._key) or []]
+        return [Binding(*each) for each in self._namespace.get(self._key) or []]
 
     def has_removals(self) -> bool:
         """True if a missing permanent binding may have been removed on purpose."""
-        return bool(self._namespace.client.cache.get(self._unbound_key))
+        return bool(self._namespace.get(self._unbound_key))
 
     async def add(self, binding: Binding, lifetime: float | None) -> None:
         """A temporary queue is removed after `lifetime` seconds, unless `keep_alive` runs."""
@@ -55,20 +57,26 @@ class Bindings:
             if await self._write([*others, binding], version, [mark] if lifetime else []):
                 return
 
-    async def keep_alive(self, binding: Binding, lifetime: float) -> asyncio.Task[None]:
-        """Returns the task that renews the binding until it is canceled."""
-        return self._cluster.spawn(self._renew(binding, lifetime))
+    async def keep_alive(
+        self, binding: Binding, lifetime: float | None, is_added: bool
+    ) -> asyncio.Task[None]:
+        """Returns a task that adds the binding if necessary, and renews a temporary one."""
+        return self._namespace.cluster.spawn(self._renew(binding, lifetime, is_added))
 
-    async def _renew(self, binding: Binding, lifetime: float) -> None:
-        while True:
-            await asyncio.sleep(lifetime / 3)
+    async def _renew(self, binding: Binding, lifetime: float | None, is_added: bool) -> None:
+        while lifetime or not is_added:
+            await asyncio.sleep(lifetime / 3 if lifetime and is_added else _RETRY_SECONDS)
             try:
-                renewal = set_request(self._mark(binding), True, lifetime, None)
-                (await self._cluster.send(renewal)).check()
+                if lifetime:
+                    renewal = set_request(self._mark(binding), True, lifetime, None)
+                    (await self._sender.send(renewal)).check()
                 if binding not in (await self._read())[0]:
                     await self.add(binding, lifetime)
+                is_added = True
             except ParleyError as error:
-                log.warning("The queue %r may miss messages: %s", binding.queue, error)
+                if is_added:
+                    log.warning("The queue %r may miss messages: %s", binding.queue, error)
+                is_added = False
 
     async def remove(self, queue: str, routing_key: str | None = None) -> None:
         """Without a routing key, it removes all bindings of the queue, and its messages."""
@@ -91,7 +99,7 @@ class Bindings:
         while True:
             bindings, version = await self._read()
             checked = [each for each in recipients or bindings if each.is_temporary]
-            alive = await get_many(self._cluster, read_requests(map(self._mark, checked)))
+            alive = await self._sender.entries([self._mark(each) for each in checked])
             listed = {each.queue for each in bindings}
             gone = [q for q in checked if self._mark(q) not in alive or q.queue not in listed]
             # A batch has at most 64 operations.
@@ -112,14 +120,14 @@ class Bindings:
         return operation("queue.purge", self._namespace.prefix + queue)
 
     async def _read(self) -> tuple[list[Binding], int]:
-        found = await entry(self._cluster, self._key)
+        found = await entry(self._sender, self._key)
         return ([Binding(*each) for each in found.data], found.version) if found else ([], 0)
 
     async def _write(self, bindings: list[Binding], version: int, also: list[Operation]) -> bool:
         """Returns False, after a random pause, if somebody else has changed the list."""
         write = operation("cache.set", self._key, {"data": bindings}, version=version)
         try:
-            await batch(self._cluster, [write, *also])
+            await batch(self._sender, [write, *also])
         except Conflict:
             await asyncio.sleep(random.uniform(0, 0.05))
             return False

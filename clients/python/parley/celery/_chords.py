@@ -11,7 +11,7 @@ import hashlib
 from typing import Any
 
 from .._errors import Conflict
-from .._requests import Operation, build_request, operation
+from .._requests import Operation, operation
 from ._namespace import Namespace
 from ._results import from_json, to_json, write
 
@@ -19,19 +19,18 @@ from ._results import from_json, to_json, write
 class Chord:
     def __init__(self, namespace: Namespace, key: str, ttl: float | None) -> None:
         self._namespace = namespace
-        self._cache = namespace.client.cache
         self._key = key
         self._ttl = ttl
 
     def set_size(self, size: int) -> None:
-        self._cache.set(f"{self._key}.size", size, ttl=self._ttl)
+        self._namespace.batch([self._set("size", size)])
 
     def add_member(self) -> None:
-        self._cache.increment(f"{self._key}.count", -1, ttl=self._ttl)
+        self._namespace.batch([self._add("count", -1)])
 
     def finish_member(self, task_id: str, index: int | None, payload: str | bytes) -> bool:
         """True if all members have finished, and the body has not been sent."""
-        slot = self._cache.increment(f"{self._key}.slots", ttl=self._ttl)
+        slot = self._namespace.batch([self._add("slots", 1)])[0]["data"]
         # One task may be in a header twice. The digest keeps a long ID within a key's limit.
         digest = hashlib.blake2b(ascii((task_id, index)).encode(), digest_size=16)
         marker = f"done.{digest.hexdigest()}"
@@ -43,22 +42,22 @@ class Chord:
             answers = write(self._namespace, [*writes, self._add("count", 1), size])
         except Conflict:
             # Its first worker may have died between counting it and sending the body.
-            answers = self._namespace.client.batch([self._add("count", 0), size])
+            answers = self._namespace.batch([self._add("count", 0), size])
         return bool(0 < answers[-1]["data"] == answers[-2]["data"])
 
     def results(self) -> list[str | bytes]:
         """In the order of the header. An added member has the index of the one that added it."""
-        slots = self._cache.get(f"{self._key}.slots") or 0
-        self._parts = self._cache.get_many(f"{self._key}.slot.{n + 1}" for n in range(slots))
-        parts = sorted(self._parts.values(), key=lambda part: _position(part["index"]))
-        return [from_json(part["result"]) for part in parts]
+        slots = self._namespace.get(f"{self._key}.slots") or 0
+        self._parts = self._namespace.entries(f"{self._key}.slot.{n + 1}" for n in range(slots))
+        parts = sorted(self._parts.values(), key=lambda part: _position(part.data["index"]))
+        return [from_json(part.data["result"]) for part in parts]
 
     def delete(self) -> None:
         """Follows `results`."""
-        self._cache.delete(f"{self._key}.size")
-        names = ["count", "slots", *(part["marker"] for part in self._parts.values())]
+        self._namespace.delete([f"{self._key}.size"])
+        names = ["count", "slots", *(part.data["marker"] for part in self._parts.values())]
         keys = [*self._parts, *(f"{self._key}.{name}" for name in names)]
-        self._namespace.send_all([build_request("cache.delete", key) for key in keys])
+        self._namespace.delete(keys)
 
     def _set(self, name: str, value: object, version: int | None = None) -> Operation:
         key = f"{self._key}.{name}"

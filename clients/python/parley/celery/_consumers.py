@@ -7,21 +7,23 @@ import select
 import sys
 import time
 import weakref
-from collections import deque
+from collections import OrderedDict, deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, cast
 
 from .._arguments import log
 from .._deliveries import Delivery, Settlement
-from .._errors import OutcomeUnknown, Postpone, Unavailable
+from .._errors import Postpone
 from .._handoff import Mailbox, Reply
 from .._requests import Answer
 from .._values import get_many, read_requests
 from .._workers import Finished, Worker
 from . import _revocations
+from ._errors import OUTAGES
 from ._messages import Message, parse_job, seconds_until_due
 from ._namespace import Namespace
+from ._prefetch import Prefetch
 
 #: A task that is due this soon waits in the worker. Its clock may differ from the sender's.
 _DUE_SOON_SECONDS = 10
@@ -31,20 +33,40 @@ _BUSY_SECONDS = 1
 _GATHER_SECONDS = 0.01
 #: How long a closing channel tries to send its last acknowledgments.
 _CLOSE_SECONDS = 10
+_CLOSE_SECONDS_IF_DOWN = 3
+_MAX_REMEMBERED = 10_000
+
+#: The latest jobs that this process has acknowledged. They return if an outage loses that request.
+_acknowledged = OrderedDict[tuple[str, str, float], None]()
 
 
 class Rejection(Postpone):
     """The application has seen the message, so its next delivery is marked as `redelivered`."""
 
 
+class Crash(Postpone):
+    """The task may have ended the process that ran it, so it uses up an attempt."""
+
+    def __init__(self, cause: str) -> None:
+        super().__init__(0)
+        self.cause = cause
+
+
 def settlement_of(delivery: Delivery, requeue: Postpone | None) -> Settlement:
     """Without `requeue`, it acknowledges the job."""
     if not requeue:
         return delivery.acknowledgement({})
+    if isinstance(requeue, Crash):
+        return Settlement(delivery, "queue.nack", {"error": requeue.cause}, delay=0)
     # One used attempt is enough for that mark, however often the message is rejected.
-    if isinstance(requeue, Rejection) and delivery.count == 1:
+    if isinstance(requeue, Rejection) and delivery.count == 1 and delivery.attempts != 1:
         return Settlement(delivery, "queue.nack", {}, delay=requeue.delay)
     return delivery.refund(requeue.delay)
+
+
+def _identity(delivery: Delivery, message: Message) -> tuple[str, str, float]:
+    """With the time, because an emptied cluster uses IDs again."""
+    return delivery.queue, delivery.id, message["sent_at"]
 
 
 def _waiting_tasks() -> int:
@@ -62,7 +84,7 @@ class Received:
 
     def settle(self, requeue: Postpone | None) -> None:
         """Acknowledges or requeues the job. Thread-safe."""
-        self.consumer.mailbox.post(self.consumer.finish, Finished(self.delivery, requeue, {}))
+        self.consumer.mailbox.post(self.consumer.on_settled, self, requeue)
 
 
 class Inbox:
@@ -101,7 +123,7 @@ class Inbox:
 class Consumer(Worker):
     """A worker for one queue, whose handlers are the slots of kombu's prefetch count.
 
-    A slot passes its job to the inbox, and takes the next when kombu has settled that one.
+    A slot passes its job to the inbox, and returns to `prefetch` when kombu has settled that job.
     """
 
     def __init__(
@@ -109,6 +131,7 @@ class Consumer(Worker):
         namespace: Namespace,
         queue: str,
         lease: float,
+        prefetch: Prefetch,
         inbox: Inbox,
         deliver: Callable[[Received], None],
     ) -> None:
@@ -118,20 +141,22 @@ class Consumer(Worker):
         #: Called on kombu's thread.
         self.deliver = deliver
         self.is_canceled = False
-        self._prefix = namespace.prefix
+        self.name = queue
+        self.is_empty = self.is_returning = False
+        self.open_slots = 0
+        self._namespace = namespace
+        self._prefetch = prefetch
         self._inbox = inbox
         self._started_at = time.time()
-        self._slots = 0
-        self._wanted_slots = 0
+        self._returns_in_flight = 0
         self._busy_until = 0.0
         self._finished: list[Finished] = []
+        #: During a flush: the jobs that new slots settle in the request that gets their next job.
+        self._flushed: list[Finished] = []
         self._flush_timer: asyncio.TimerHandle | None = None
         self._unchecked: list[tuple[Received, list[str]]] = []
 
     # Called on kombu's thread
-
-    def resize(self, slots: int) -> None:
-        self.mailbox.post(self._resize, slots)
 
     def cancel(self) -> None:
         """Stops receiving. The jobs that kombu has are renewed until it settles them."""
@@ -146,15 +171,25 @@ class Consumer(Worker):
 
     async def close(self) -> None:
         """Requeues the jobs that kombu has not settled."""
-        self._abort_deadline = time.monotonic() + _CLOSE_SECONDS
+        seconds = _CLOSE_SECONDS_IF_DOWN if self._namespace.is_down else _CLOSE_SECONDS
+        self._abort_deadline = time.monotonic() + seconds
         await self.abort()
 
-    def finish(self, finished: Finished) -> None:
+    def on_settled(self, received: Received, requeue: Postpone | None) -> None:
+        if not requeue:
+            _acknowledged[_identity(received.delivery, received.message)] = None
+            if len(_acknowledged) > _MAX_REMEMBERED:
+                _acknowledged.popitem(last=False)
+        self._gather(Finished(received.delivery, requeue, {}))
+
+    def _gather(self, finished: Finished) -> None:
         """Settlements gather while other slots wait for jobs, or the pool has work in reserve."""
         self._finished.append(finished)
+        self._prefetch.unsettled -= 1
+        self._prefetch.gathering += 1
         count = len(self._finished)
         may_wait = self._poll or self._free or _waiting_tasks() > count
-        if not may_wait or self._stopping.is_set() or 2 * count >= self._slots:
+        if not may_wait or self._stopping.is_set() or 2 * count >= self._prefetch.limit:
             self._flush()
         elif not self._flush_timer:
             self._flush_timer = self._cluster.loop.call_later(_GATHER_SECONDS, self._flush)
@@ -162,51 +197,79 @@ class Consumer(Worker):
     def _flush(self) -> None:
         if self._flush_timer:
             self._flush_timer.cancel()
-        jobs, self._finished, self._flush_timer = self._finished, [], None
-        for finished in jobs:
-            if self._slots <= self._wanted_slots:
-                self.take(self._slot(), finished)
-                continue
-            self._slots -= 1
-            if settlement := self._settlement(finished):
+        self._flushed, self._finished, self._flush_timer = self._finished, [], None
+        self._prefetch.gathering -= len(self._flushed)
+        self._prefetch.distribute(self)
+        while self._flushed:
+            if settlement := self._settlement(self._flushed.pop()):
                 self._spawn(self._settle(settlement, None, 0))
 
-    def _resize(self, slots: int) -> None:
-        self._wanted_slots = slots
-        while self._slots < slots:
-            self._slots += 1
-            self.take(self._slot(), None)
-
-    def _slot(self) -> Reply:
-        return Reply(cast(Any, self))
+    def add_slots(self, count: int) -> None:
+        self.open_slots += count
+        for _ in range(count):
+            self.take(Reply(cast(Any, self)), self._flushed.pop() if self._flushed else None)
 
     def set_result(self, delivery: Delivery | None) -> None:
         """A slot has got a job. To its `Reply`, this object is the future."""
+        self.open_slots -= 1
         if not delivery:
             return
         self._busy_until = time.monotonic() + _BUSY_SECONDS
+        if self.is_returning or self._prefetch.unsettled >= self._prefetch.limit:
+            self.is_returning, self.is_empty = True, False
+            self._returns_in_flight += 1
+            return self._spawn(self._return(delivery.refund()))
+        self._prefetch.unsettled += 1
+        if self.is_empty and not self.open_slots:
+            self.is_empty = False
+            self._cluster.loop.call_soon(self._prefetch.distribute)
+        self._pass_on(delivery)
+
+    async def _return(self, refund: Settlement) -> None:
+        await self._settle(refund, None, 0)
+        self._returns_in_flight -= 1
+        self._dispatch_soon()
+
+    def _dispatch(self, is_overdue: bool = False) -> None:
+        if self.is_returning and not self._stopping.is_set():
+            while self._free:
+                self._free -= 1
+                self._idle.pop().succeed(None)
+            if not self.open_slots and not self._returns_in_flight:
+                self.is_returning = self.is_empty = False
+                self._prefetch.distribute()
+        super()._dispatch(is_overdue)
+
+    def _pass_on(self, delivery: Delivery) -> None:
         try:
             message = parse_job(delivery.data, delivery.receipt["receipt"], delivery.count > 1)
         except (KeyError, TypeError, ValueError) as error:
             log.error("The %s is not a Celery message: %r", delivery.subject, error)
             outcome = {"error": "This is not a Celery message.", "final": True}
-            return self.mailbox.post(self.finish, Finished(delivery, error, outcome))
+            return self.mailbox.post(self._gather, Finished(delivery, error, outcome))
         received = Received(self, delivery, message)
-        if not (keys := _revocations.keys_to_check(self._prefix, message, self._started_at)):
-            return self._inbox.put(received)
+        if _identity(delivery, message) in _acknowledged:
+            return received.settle(None)
+        keys = _revocations.keys_to_check(self._namespace.prefix, message, self._started_at)
         if not self._unchecked:
+            if not keys:
+                return self._inbox.put(received)
             self._spawn(self._check_revocations())
+        # Even a job without keys, which must not overtake those that are being checked.
         self._unchecked.append((received, keys))
 
     async def _check_revocations(self) -> None:
-        jobs, self._unchecked = self._unchecked, []
-        requests = read_requests(key for _, keys in jobs for key in keys)
-        try:
-            stored = await get_many(self._cluster, requests)
-        except (Unavailable, OutcomeUnknown):
-            for received, _ in jobs:
-                received.settle(Postpone(0))
-            return
+        while jobs := self._unchecked.copy():
+            requests = read_requests(key for _, keys in jobs for key in keys)
+            try:
+                self._on_checked(jobs, await get_many(self._cluster, requests))
+            except OUTAGES:
+                jobs = self._unchecked
+                for received, _ in jobs:
+                    received.settle(Postpone(0))
+            del self._unchecked[: len(jobs)]
+
+    def _on_checked(self, jobs: list[tuple[Received, list[str]]], stored: dict[str, Any]) -> None:
         for received, keys in jobs:
             received.is_revoked = _revocations.is_revoked(received.message, keys, stored)
             delay = 0 if received.is_revoked else seconds_until_due(received.message)
@@ -225,6 +288,15 @@ class Consumer(Worker):
         return delivery.failure(finished.outcome)
 
     async def _receive(self, count: int) -> Answer:
+        if not self.is_empty:
+            # Its turn lasts until the queue is found empty. At first, other queues may yet join.
+            if len(self._prefetch.members) > 1 or not self._busy_until:
+                answer = await self._cluster.send(self._receive_request(count))
+                if answer.is_error(404):
+                    self.is_empty = True
+                    self._prefetch.distribute()
+                return answer
+            self.is_empty = True
         # Confirming a provisional delivery costs a request, and guards against a node that has
         # died during a long wait. That is unlikely so soon after a job.
         if time.monotonic() < self._busy_until:
@@ -234,6 +306,7 @@ class Consumer(Worker):
         return await super()._receive(count)
 
     def _stop(self) -> None:
+        self._prefetch.leave(self)
         self._flush()
         super()._stop()
         # The client is shared, and outlives any number of consumers.

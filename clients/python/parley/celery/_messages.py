@@ -12,8 +12,6 @@ from .._requests import Parameter, Request
 
 #: The longest delay of a job. A task that is due later is postponed when it is delivered.
 MAX_DELAY = 7 * 86_400
-#: Celery does its own retries, so only a worker that dies uses up an attempt.
-_ATTEMPTS = 1_000
 #: These headers come first in a job, because the console's lists show only its beginning.
 _SUMMARY = {"task": "task", "args": "argsrepr", "kwargs": "kwargsrepr"}
 
@@ -40,7 +38,7 @@ def job_request(queue: str, message: Message, key: str, **options: Parameter) ->
     rest = {**message, "headers": headers, "sent_at": round(time.time(), 3)}
     if not isinstance(message["body"], str):
         rest["base64"] = base64.b64encode(rest.pop("body")).decode()
-    options |= {"attempts": _ATTEMPTS, "delay": seconds_until_due(message) or None}
+    options["delay"] = seconds_until_due(message) or None
     try:
         return send_request(queue, summary | rest, key, options)
     except (TypeError, ValueError):

@@ -13,12 +13,12 @@ from typing import Any
 from kombu.exceptions import EncodeError
 
 from .._calls import call
-from .._cluster import Cluster
 from .._errors import ParleyError
 from .._requests import Operation, operation
 from .._values import Entry, entry
-from ._namespace import Namespace
+from ._namespace import Namespace, Sender
 
+MAX_BYTES = 1 << 20
 #: A reader that stalls for longer than this misses the lock, and looks again after `_MAX_WAIT`.
 _LOCK_SECONDS = 5
 _MAX_WAIT = 30
@@ -37,7 +37,7 @@ def from_json(value: Any) -> str | bytes:
 def write(namespace: Namespace, operations: list[Operation]) -> list[Any]:
     """A batch with a result. After `EncodeError`, Celery marks the task as failed."""
     try:
-        return namespace.client.batch(operations)
+        return namespace.batch(operations)
     except ParleyError as error:
         if error.status == 413:
             raise EncodeError("The result is larger than Parley's limit of 1 MiB.") from error
@@ -55,8 +55,9 @@ def store(
 class Watch:
     """Follows some keys, until each is discarded. Its coroutines run on the background loop."""
 
-    def __init__(self, cluster: Cluster, versions: dict[str, int]) -> None:
-        self._cluster = cluster
+    def __init__(self, namespace: Namespace, versions: dict[str, int]) -> None:
+        self._cluster = namespace.cluster
+        self._sender = Sender(namespace)
         #: The last version that the caller has seen of each key, or 0.
         self.versions = versions
         self._tasks: dict[str, asyncio.Task[Entry]] = {}
@@ -78,7 +79,7 @@ class Watch:
         wait: dict[str, Any] = {}
         while True:
             # The lock is read first, so that it differs if the value changes after its read.
-            lock = await call(self._cluster, "lock.get", key, None, wait)
-            if (found := await entry(self._cluster, key)) and found.version != version:
+            lock = await call(self._sender, "lock.get", key, None, wait)
+            if (found := await entry(self._sender, key)) and found.version != version:
                 return found
             wait = {"index": lock["index"], "wait": _MAX_WAIT}

@@ -1,0 +1,58 @@
+"""Shares a channel's prefetch count among its queues. Used on the background loop.
+
+A receive names one queue, so free slots go to one queue at a time, until it is found empty. The
+slots that then wait at that queue stop counting toward the limit. If one of them gets a job while
+the limit is reached, the job is returned for other workers, and the queue awaits its turn.
+"""
+
+from typing import Protocol
+
+
+class Member(Protocol):
+    name: str
+    is_empty: bool
+    #: It takes no slots until the jobs that it has returned are back at the head of the queue.
+    is_returning: bool
+    #: The slots that wait for a job.
+    open_slots: int
+
+    def add_slots(self, count: int) -> None: ...
+
+
+class Prefetch:
+    def __init__(self, limit: int, order: str = "round_robin") -> None:
+        self.limit = limit
+        #: The jobs that kombu has, or is about to get.
+        self.unsettled = 0
+        #: The jobs that it has settled, whose slots are free once the settlements have gathered.
+        self.gathering = 0
+        #: In the order of their turns.
+        self.members: list[Member] = []
+        self._order = order
+
+    def join(self, member: Member) -> None:
+        self.members.append(member)
+        if self._order == "sorted":
+            self.members.sort(key=lambda each: each.name)
+        self.distribute()
+
+    def leave(self, member: Member) -> None:
+        if member in self.members:
+            self.members.remove(member)
+
+    def resize(self, limit: int) -> None:
+        self.limit = limit
+        self.distribute()
+
+    def distribute(self, settling: Member | None = None) -> None:
+        """If all queues are empty, `settling` keeps its slots, which costs it no request."""
+        free = self.limit - self.unsettled - self.gathering
+        ready = [each for each in self.members if not each.is_empty and not each.is_returning]
+        if ready:
+            if (free := free - sum(each.open_slots for each in ready)) > 0:
+                if self._order == "round_robin":
+                    self.members.remove(ready[0])
+                    self.members.append(ready[0])
+                ready[0].add_slots(free)
+        elif settling and settling in self.members and not settling.is_returning:
+            settling.add_slots(max(0, free - settling.open_slots))

@@ -1,0 +1,160 @@
+"""Reads the settings of Celery and kombu, and warns of each one that has no effect."""
+
+import math
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from celery.app.defaults import DEFAULTS
+from celery.backends.base import Backend
+
+from .._arguments import seconds, warn_once
+from ._namespace import Limits
+
+#: Celery's default for `broker_connection_timeout`. It is enough to replace a hung leader.
+_TIMEOUT = 4.0
+#: A task waits this long for the cluster, because giving up would lose its result or its workflow.
+_TASK_SECONDS = 30.0
+_FOREVER = 1e9
+_MAX_ATTEMPTS = 1_000
+_STRATEGIES = ("round_robin", "priority", "sorted")
+
+#: kombu applies these itself, or they ask for what Parley always does.
+_APPLIED_ANYWAY = {
+    *("max_retries", "interval_start", "interval_step", "interval_max", "connect_retries_timeout"),
+    *("errback", "callback", "on_revive", "retry_errors", "confirm_publish"),
+}
+_UNUSED_BY_BROKER = (
+    *("broker_heartbeat", "broker_heartbeat_checkrate", "broker_failover_strategy"),
+    *("broker_login_method", "broker_user", "broker_native_delayed_delivery_queue_type"),
+    *("control_queue_ttl", "event_queue_ttl", "task_default_delivery_mode"),
+)
+_UNUSED_BY_BACKEND = (
+    *("redis_host", "redis_port", "redis_db", "redis_username", "redis_password"),
+    *("redis_max_connections", "redis_socket_connect_timeout", "redis_socket_keepalive"),
+    *("redis_retry_on_timeout", "redis_backend_health_check_interval", "redis_client_name"),
+    *("redis_backend_credential_provider", "result_chord_retry_interval"),
+)
+_WATCH_DEPTH = "No task is dropped. Alert on the queue's depth, or give the tasks `expires`."
+_REMEDIES = {
+    "global_keyprefix": (
+        "Applications with different prefixes run each other's tasks. Drain the queues, and then"
+        " give each application a path, as in parley://host:8000/staging."
+    ),
+    "visibility_timeout": "Leases are renewed while a task runs. See the option `lease`.",
+    "priority_steps": "Priorities are 0 to 9. Set `redis_priorities` to make 0 the highest.",
+    "redis_password": "Put a token in PARLEY_ACCESS.",
+    "redis_socket_connect_timeout": "redis_socket_timeout includes the time to connect.",
+    "message_ttl": "Give the tasks `expires` instead.",
+    "max_length": _WATCH_DEPTH,
+    "max_length_bytes": _WATCH_DEPTH,
+    "max_priority": "Priorities are 0 to 9, and higher ones count as 9.",
+}
+
+
+class BrokerOptions:
+    def __init__(self, given: Mapping[str, Any], connect_timeout: float | None) -> None:
+        options = {name: each for name, each in given.items() if each is not None}
+        #: Seconds after which the tasks of a dead worker are delivered again.
+        self.lease = duration("lease", options.pop("lease", 30))
+        if self.lease < 1:
+            raise ValueError(f"lease must be at least 1 second, not {self.lease}.")
+        #: Celery does its own retries, so only a process that dies uses up an attempt.
+        self.attempts = str(options.pop("attempts", _MAX_ATTEMPTS))
+        if not self.attempts.isdecimal() or not 1 <= int(self.attempts) <= _MAX_ATTEMPTS:
+            raise ValueError(f"attempts must be from 1 to {_MAX_ATTEMPTS}, not {self.attempts}.")
+        #: 0 is the highest priority, not 9.
+        switch = str(options.pop("redis_priorities", "")).lower()
+        self.redis_priorities = switch not in ("", "0", "false", "no", "off")
+        self.queue_order = _STRATEGIES[0]
+        if options.get("queue_order_strategy") in _STRATEGIES:
+            self.queue_order = options.pop("queue_order_strategy")
+
+        usual = duration("broker_connection_timeout", connect_timeout or _TIMEOUT)
+        own = _take_timeout(options, "timeout")
+        socket = _take_timeout(options, "socket_timeout", "read_timeout", "write_timeout")
+        timeout = own or socket
+        self.limits = Limits(timeout or usual, own)
+        in_task = timeout or max(usual, _TASK_SECONDS)
+        self.task_limits = Limits(in_task, in_task)
+        connect = _take_timeout(options, "socket_connect_timeout") or min(usual, timeout or usual)
+        self.connect_limits = Limits(connect, min(own, connect))
+        self.task_connect_limits = self.task_limits.at_most(
+            in_task if connect == _TIMEOUT else connect
+        )
+        warn_of(options.keys() - _APPLIED_ANYWAY, "in broker_transport_options")
+
+
+def backend_limits(conf: Any, url_options: Mapping[str, Any]) -> tuple[Limits, Limits]:
+    """Those of a lookup, and those of a worker or of a caller who waits for a result."""
+    _warn_of_changed(conf, _UNUSED_BY_BACKEND)
+    options = dict(conf.result_backend_transport_options or {})
+    # Celery applies the first, and the results of a chord are always ordered.
+    for name in ("global_keyprefix", "result_chord_ordered"):
+        options.pop(name, None)
+    # The broker often has the same URL, and warns of its other options.
+    options |= {n: url_options[n] for n in ("timeout", "socket_timeout") if n in url_options}
+    if conf.redis_socket_timeout != DEFAULTS["redis_socket_timeout"]:
+        options["redis_socket_timeout"] = conf.redis_socket_timeout
+    own = _take_timeout(options, "timeout")
+    socket = _take_timeout(options, "socket_timeout", "redis_socket_timeout")
+    timeout = own or socket or max(_TIMEOUT, float(conf.broker_connection_timeout or 0))
+    policy = options.pop("retry_policy", None)
+    warn_of(options, "in result_backend_transport_options")
+    if policy:
+        limits = _policy_limits(timeout, {**Backend.retry_policy, **policy})
+        return limits, limits
+    patient = Limits(own or socket or max(timeout, _TASK_SECONDS), own or _TASK_SECONDS)
+    # Nothing retries a lookup, so it gives a load balancer a moment to drop a dead node.
+    return Limits(timeout, own or min(timeout, 0.5)), patient
+
+
+def _policy_limits(timeout: float, policy: dict[str, Any]) -> Limits:
+    """The library retries by itself, for as long as the pauses of the policy would take."""
+    count, period = policy.pop("max_retries"), _FOREVER
+    start, step, longest = (policy.pop(f"interval_{each}") for each in ("start", "step", "max"))
+    if count is not None and count < 100_000:
+        period = sum(min(start + step * index, longest) for index in range(int(count)))
+    limits = Limits(timeout, period).at_most(_take_timeout(policy, "timeout") or _FOREVER)
+    warn_of(policy, "in the retry_policy of the result backend")
+    return limits
+
+
+def duration(name: str, value: Any) -> float:
+    """A value from a URL or a variable is a string."""
+    try:
+        if 0 < (number := float(seconds(value))) < math.inf:
+            return number
+    except (TypeError, ValueError):
+        pass
+    raise ValueError(f"{name} must be a positive number of seconds, not {value!r}.")
+
+
+def _take_timeout(options: dict[str, Any], *names: str) -> float:
+    """Removes these options, and returns the shortest one, or 0."""
+    given = {name: options.pop(name, None) for name in names}
+    return min((duration(name, each) for name, each in given.items() if each), default=0)
+
+
+def check_worker(conf: Any) -> None:
+    _warn_of_changed(conf, _UNUSED_BY_BROKER)
+
+
+def check_queue(queue: str, declaration: Mapping[str, Any]) -> None:
+    ignored = set(declaration.get("arguments") or ())
+    # Celery's own queues have a TTL, for which `check_worker` names the setting.
+    if queue.endswith(".pidbox") or (declaration.get("auto_delete") and "x-expires" in ignored):
+        ignored.discard("x-message-ttl")
+    warn_of(ignored - {"x-expires"}, f"of the queue {queue!r}")
+
+
+def _warn_of_changed(conf: Any, names: Iterable[str]) -> None:
+    warn_of([n for n in names if conf.get(n) and conf.get(n) != DEFAULTS.get(n)], "in the settings")
+
+
+def warn_of(names: Iterable[str] | None, place: str) -> None:
+    for name in sorted(names or ()):
+        # `Queue(message_ttl=)` arrives as `x-message-ttl`.
+        keyword = name.removeprefix("x-").replace("-", "_")
+        remedy = _REMEDIES.get(keyword, "")
+        shown = f"{keyword} ({name})" if remedy and keyword != name else name
+        warn_once(f"{shown} {place} has no effect with Parley. {remedy}".strip())
