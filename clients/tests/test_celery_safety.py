@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import functools
 import itertools
 import time
 from collections.abc import Iterator
@@ -131,6 +132,30 @@ def test_a_message_whose_acknowledgment_was_lost_is_not_repeated(
         drain(link, messages, 1)
         messages[0].ack()
         until(lambda: client.call("queue.stats", f"{name}.q")["completed_total"], "the second ack")
+
+
+@pytest.mark.parametrize("has_expired", [False, True])
+def test_a_running_task_regains_its_lease(
+    app: Any, client: Parley, name: str, has_expired: bool
+) -> None:
+    messages: list[Any] = []
+    with app.connection() as link, Consumer(link, [Queue("q")], on_message=messages.append):
+        Producer(link).publish("long", "q")
+        drain(link, messages, 1)
+        messages[0].held.has_started, delivery = True, messages[0].held.delivery
+        if has_expired:
+            client.call("queue.nack", delivery.queue, delivery.receipt, delay=0)
+        else:
+            # Only a renewal shortens it again.
+            client.call("queue.extend", delivery.queue, delivery.receipt, visibility=DAY)
+        delivery.cluster.call_soon(delivery.lease.lose)
+        jobs = functools.partial(client.jobs, delivery.queue, "active")
+        until(lambda: any((job.due_in or 0) < 60 for job in jobs()), "the lease")
+        Producer(link).publish("next", "q")
+        drain(link, messages, 2)
+        assert messages[1].payload == "next"
+        messages[0].ack()
+        until(lambda: client.call("queue.stats", f"{name}.q")["completed_total"], "the ack")
 
 
 def test_two_workers_with_one_name_both_get_a_command(app: Any) -> None:

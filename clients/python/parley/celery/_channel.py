@@ -2,34 +2,22 @@
 
 import contextlib
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Any
 
 from .._arguments import log
 from .._deliveries import Delivery
 from .._errors import Full, ParleyError, Postpone
 from .._requests import build_request
-from ._consumers import Consumer, Crash, Received, Rejection, settlement_of
+from ._consumers import Consumer, Received
 from ._errors import OUTAGES, translated
-from ._messages import Message, parse_job
+from ._held import Crash, Held, Rejection
+from ._messages import parse_job
 from ._prefetch import Prefetch
 from ._routing import RoutingChannel
 from ._settings import warn_of
 
 #: The prefetch count of a consumer that has none, or that does not acknowledge.
 _DEFAULT_PREFETCH = 100
-
-
-@dataclass(slots=True)
-class Held:
-    """The job behind a message. A worker's hooks find it in `message.held`."""
-
-    delivery: Delivery
-    #: Acknowledges the job if it gets None, and otherwise requeues it.
-    settle: Callable[[Postpone | None], None]
-    has_started: bool = False
-    #: Why the process that ran the task has ended.
-    crash: str = ""
 
 
 class Channel(RoutingChannel):
@@ -63,8 +51,7 @@ class Channel(RoutingChannel):
                 from celery.worker.state import revoked
 
                 revoked.add(received.message["headers"]["id"])
-            held = Held(received.delivery, received.settle)
-            callback(self._accept(received.message, held, no_ack))
+            callback(self._accept(received, no_ack))
 
         warn_of(options.get("arguments"), f"in the consumer_arguments of the queue {queue!r}")
         queue, inbox = self._aliases.get(queue, queue), self.connection.inbox
@@ -100,11 +87,7 @@ class Channel(RoutingChannel):
         delivery = Delivery(cluster, name, answer.json(), self._options.lease)
         message = parse_job(delivery.data, delivery.receipt["receipt"], delivery.count > 1)
         cluster.run(delivery.lease.start, answer.sent_at)
-
-        def settle(requeue: Postpone | None) -> None:
-            cluster.run(settlement_of(delivery, requeue).complete)
-
-        return self._accept(message, Held(delivery, settle), no_ack)
+        return self._accept(Held(delivery, message), no_ack)
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         tags = list(self._unsettled) if multiple else [delivery_tag]
@@ -124,8 +107,8 @@ class Channel(RoutingChannel):
         for tag in list(self._unsettled):
             self.basic_reject(tag, requeue=True)
 
-    def _accept(self, message: Message, held: Held, no_ack: bool) -> Any:
-        accepted = self.Message(message, channel=self)
+    def _accept(self, held: Held, no_ack: bool) -> Any:
+        accepted = self.Message(held.message, channel=self)
         if no_ack:
             held.settle(None)
         else:

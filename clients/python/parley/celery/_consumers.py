@@ -16,11 +16,12 @@ from .._arguments import log
 from .._deliveries import Delivery, Settlement
 from .._errors import Postpone
 from .._handoff import Mailbox, Reply
-from .._requests import Answer
+from .._requests import Answer, build_request
 from .._values import get_many, read_requests
 from .._workers import Finished, Worker
 from . import _revocations
 from ._errors import OUTAGES
+from ._held import Held, settlement_of
 from ._messages import Message, parse_job, seconds_until_due
 from ._namespace import Namespace
 from ._prefetch import Prefetch
@@ -40,30 +41,6 @@ _MAX_REMEMBERED = 10_000
 _acknowledged = OrderedDict[tuple[str, str, float], None]()
 
 
-class Rejection(Postpone):
-    """The application has seen the message, so its next delivery is marked as `redelivered`."""
-
-
-class Crash(Postpone):
-    """The task may have ended the process that ran it, so it uses up an attempt."""
-
-    def __init__(self, cause: str) -> None:
-        super().__init__(0)
-        self.cause = cause
-
-
-def settlement_of(delivery: Delivery, requeue: Postpone | None) -> Settlement:
-    """Without `requeue`, it acknowledges the job."""
-    if not requeue:
-        return delivery.acknowledgement({})
-    if isinstance(requeue, Crash):
-        return Settlement(delivery, "queue.nack", {"error": requeue.cause}, delay=0)
-    # One used attempt is enough for that mark, however often the message is rejected.
-    if isinstance(requeue, Rejection) and delivery.count == 1 and delivery.attempts != 1:
-        return Settlement(delivery, "queue.nack", {}, delay=requeue.delay)
-    return delivery.refund(requeue.delay)
-
-
 def _identity(delivery: Delivery, message: Message) -> tuple[str, str, float]:
     """With the time, because an emptied cluster uses IDs again."""
     return delivery.queue, delivery.id, message["sent_at"]
@@ -75,15 +52,12 @@ def _waiting_tasks() -> int:
     return len(getattr(state, "reserved_requests", ())) - len(getattr(state, "active_requests", ()))
 
 
-@dataclass(slots=True)
-class Received:
+@dataclass(slots=True, kw_only=True)
+class Received(Held):
     consumer: "Consumer"
-    delivery: Delivery
-    message: Message
     is_revoked: bool = False
 
     def settle(self, requeue: Postpone | None) -> None:
-        """Acknowledges or requeues the job. Thread-safe."""
         self.consumer.mailbox.post(self.consumer.on_settled, self, requeue)
 
 
@@ -149,6 +123,9 @@ class Consumer(Worker):
         self._inbox = inbox
         self._started_at = time.time()
         self._returns_in_flight = 0
+        self._is_taking_turn = False
+        #: The latest delivery of each job that kombu has not settled, by ID.
+        self._received: dict[str, Received] = {}
         self._busy_until = 0.0
         self._finished: list[Finished] = []
         #: During a flush: the jobs that new slots settle in the request that gets their next job.
@@ -176,6 +153,8 @@ class Consumer(Worker):
         await self.abort()
 
     def on_settled(self, received: Received, requeue: Postpone | None) -> None:
+        if self._received.get(received.delivery.id) is received:
+            del self._received[received.delivery.id]
         if not requeue:
             _acknowledged[_identity(received.delivery, received.message)] = None
             if len(_acknowledged) > _MAX_REMEMBERED:
@@ -247,9 +226,15 @@ class Consumer(Worker):
             log.error("The %s is not a Celery message: %r", delivery.subject, error)
             outcome = {"error": "This is not a Celery message.", "final": True}
             return self.mailbox.post(self._gather, Finished(delivery, error, outcome))
-        received = Received(self, delivery, message)
+        received = Received(delivery, message, consumer=self)
         if _identity(delivery, message) in _acknowledged:
             return received.settle(None)
+        running = self._received.get(delivery.id)
+        if running and running.has_started and running.message["sent_at"] == message["sent_at"]:
+            # The task goes on under the new lease, and the slot of the old one is freed.
+            running.delivery, received.delivery = delivery, running.delivery
+            return received.settle(Postpone(0))
+        self._received[delivery.id] = received
         keys = _revocations.keys_to_check(self._namespace.prefix, message, self._started_at)
         if not self._unchecked:
             if not keys:
@@ -284,14 +269,42 @@ class Consumer(Worker):
         if delivery not in self._held or delivery.is_settling:
             return None
         if error is None or isinstance(error, Postpone):
-            return settlement_of(delivery, error)
+            settlement = settlement_of(delivery, error)
+            settlement.retries_while = self._is_open
+            return settlement
         return delivery.failure(finished.outcome)
+
+    def _is_open(self) -> bool:
+        return self._abort_deadline is None
+
+    def _check_for_hang(self, delivery: Delivery) -> None:
+        """A task outlives its lease by design. A stopped cluster may not even have ended that."""
+        received = self._received.get(delivery.id) if delivery.lease.lost else None
+        if received and received.has_started and not delivery.is_reported_as_hung:
+            delivery.is_reported_as_hung = True
+            log.warning("The lease of %s is lost, so its task may run twice.", delivery.subject)
+            self._cluster.spawn(self._regain(delivery))
+
+    async def _regain(self, delivery: Delivery) -> None:
+        while not delivery.is_settling:
+            with contextlib.suppress(*OUTAGES):
+                renewal = build_request(
+                    "queue.extend", delivery.queue, delivery.receipt, visibility=self._lease
+                )
+                if (await self._cluster.send(renewal)).status != 200:
+                    return
+                await asyncio.sleep(self._lease / 4)
+            await asyncio.sleep(0.1)
 
     async def _receive(self, count: int) -> Answer:
         if not self.is_empty:
             # Its turn lasts until the queue is found empty. At first, other queues may yet join.
             if len(self._prefetch.members) > 1 or not self._busy_until:
-                answer = await self._cluster.send(self._receive_request(count))
+                self._is_taking_turn = True
+                try:
+                    answer = await self._cluster.send(self._receive_request(count))
+                finally:
+                    self._is_taking_turn = False
                 if answer.is_error(404):
                     self.is_empty = True
                     self._prefetch.distribute()
@@ -308,6 +321,11 @@ class Consumer(Worker):
     def _stop(self) -> None:
         self._prefetch.leave(self)
         self._flush()
+        # If this receive were canceled, its jobs would wait for their leases to expire.
+        if self._poll and self._is_taking_turn:
+            self._tasks.add(self._poll)
+            self._poll.add_done_callback(self._forget)
+            self._poll = None
         super()._stop()
         # The client is shared, and outlives any number of consumers.
         self._cluster.closers.discard(self._on_close)
