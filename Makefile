@@ -7,7 +7,7 @@ MAKEFLAGS += --no-print-directory
 .PHONY: help help-all up down status logs build test try lint format clean docs recording \
 	sim replay demo-bug soak coverage kill-matrix mutants bench load-test bench-peers bench-node \
 	bench-services bench-images live-check rolling-restart partition trial isolation-trial celery-trial \
-	dist deb wheel libraries test-portable test-deb test-docker test-examples test-pythons
+	dist deb wheel libraries test-portable test-deb test-servers test-docker test-examples test-pythons
 
 list = awk -F ':.* \#+ ' '$(1) { printf "  make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
@@ -137,6 +137,9 @@ test-portable: ### run the shipped programs on Debian 11 to 13, on a bare glibc,
 
 test-deb: ### install, upgrade and purge the Debian package on Debian 11 to 13; needs root
 	@scripts/test-deb
+
+test-servers: ### run the commands of docs/Cluster.md on three clean Debians with systemd; needs root
+	@scripts/test-servers
 
 test-pythons: ### test the Python library on the oldest and the newest Python; needs micromamba
 	@scripts/test-pythons

@@ -161,8 +161,6 @@ node_dir() { printf '%s/node%s' "$state" "$1"; }
 port_offset=${PORT_OFFSET:-0}
 http_port() { printf '%s' $((8000 + port_offset + $1)); }
 websocket_port() { printf '%s' $((8080 + port_offset + $1)); }
-xmlrpc_port() { printf '%s' $((9090 + port_offset + $1)); }
-peer_port() { printf '%s' $((7000 + port_offset + $1)); }
 
 # Prints the process ID of a node if it is running. A stale ID may belong to another program by now,
 # so the program and its data directory must be this node's.
@@ -182,12 +180,6 @@ node_pid() {
 # True if a process runs a program from build_quickly.
 is_unoptimized_process() { [[ $(readlink "/proc/$1/exe" 2>/dev/null) == "$root"/.build-quick/* ]]; }
 
-# Concurrent runs of make up and make down could start a node twice.
-lock_state() {
-    exec 9>"$state/lock"
-    flock -n 9 || die "another make up or make down is running"
-}
-
 # The ACCESS setting of a running node.
 access_of() {
     local mode
@@ -204,15 +196,12 @@ local_token() {
     CLUSTER_KEY=$(<"$state/key") "${program%/*}/parley" access token --user make --for 5m "${@:2}"
 }
 
-# node_curl NODE PATH TOKEN [OPTION...]: curl for a node. The token may be empty. It goes through the
-# standard input, because all users can read the arguments of a process.
-node_curl() {
-    curl --silent --header @- "${@:4}" "http://127.0.0.1:$(http_port "$1")$2" \
+# http_get NODE PATH [TOKEN]: prints the response body; fails on an error status. The token goes through
+# the standard input, because all users can read the arguments of a process.
+http_get() {
+    curl --silent --fail --max-time 2 --header @- "http://127.0.0.1:$(http_port "$1")$2" \
         <<<"${3:+Authorization: Bearer $3}"
 }
-
-# http_get NODE PATH [TOKEN]: prints the response body; fails on an error status.
-http_get() { node_curl "$1" "$2" "${3:-}" --fail --max-time 2; }
 
 # One field of a flat JSON object on the standard input.
 json_field() {

@@ -1,4 +1,4 @@
-"""`make up`, and the dependencies of the Debian package."""
+"""`make up`, and the dependencies of the systemd unit."""
 
 import contextlib
 import os
@@ -101,18 +101,13 @@ def test_make_up_lifts_the_limits_of_a_new_cluster_only(checkout: Checkout) -> N
     assert limits() == []
 
 
-def test_the_debian_package_depends_on_the_programs_of_its_unit() -> None:
-    def query(*arguments: str) -> str:
-        return subprocess.run(["dpkg-query", *arguments], capture_output=True, text=True).stdout
+def test_make_down_needs_no_build(checkout: Checkout) -> None:
+    down = "env -u PROGRAMS make down DOWN_SECONDS=120"
+    assert "No nodes" in checkout.shell(down)
+    assert checkout.shell(f"make up; {down}").count("has stopped") == 3
 
-    control = (ROOT / "deployment/debian/control").read_text()
-    [depends] = re.findall(r"^Depends: (.*)", control, re.M)
+
+def test_the_unit_needs_no_program_that_a_minimal_system_lacks() -> None:
     unit = (ROOT / "deployment/systemd/parley@.service").read_text()
     programs = set(re.findall(r"^Exec\w+=[-+!@:]*(\S+)", unit, re.M))
-    programs.remove("/usr/local/bin/parley-node")
-    assert programs
-    for program in programs:
-        # With a merged /usr, dpkg may know either path.
-        package = query("--search", program, "/usr" + program).partition(":")[0]
-        is_essential = query("--show", "--showformat=${Essential}", package) == "yes"
-        assert is_essential or package in depends.split(", "), program
+    assert programs == {"/usr/local/bin/parley-node", "/bin/sh"}

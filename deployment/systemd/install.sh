@@ -35,23 +35,17 @@ output=$(/usr/local/bin/.parley-new --help 2>&1) || echo "$output" | grep -q 'us
 }
 
 PATH=$PATH:/usr/sbin:/sbin
-# The unit reloads with /bin/kill, and setup.sh runs useradd. Only some features need the optional packages.
-required="" optional=""
-[ -x /bin/kill ] || required="$required /bin/kill"
-command -v useradd >/dev/null || required="$required useradd"
-[ -e /usr/share/zoneinfo/UTC ] || optional="$optional tzdata"
+# Only some features need these packages.
+missing=""
+[ -e /usr/share/zoneinfo/UTC ] || missing=" tzdata"
 command -v update-ca-certificates >/dev/null || command -v update-ca-trust >/dev/null ||
-    optional="$optional ca-certificates"
-if [ -n "$required$optional" ] && command -v apt-get >/dev/null; then
-    echo "Installing what is missing:$required$optional"
+    missing="$missing ca-certificates"
+if [ -n "$missing" ] && command -v apt-get >/dev/null; then
+    echo "Installing what is missing:$missing"
     apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
-        ca-certificates passwd procps tzdata && required="" optional=""
+        ca-certificates tzdata && missing=""
 fi
-[ -z "$required" ] || {
-    echo "install.sh: first install the packages that provide:$required" >&2
-    exit 1
-}
-[ -z "$optional" ] || echo "For time zones in schedules and for verifying HTTPS servers, also install:$optional"
+[ -z "$missing" ] || echo "For time zones in schedules and for verifying HTTPS servers, also install:$missing" >&2
 
 [ "$(realpath "$bin")" = "$(realpath /usr/local/bin)" ] || install -t /usr/local/bin "$bin/parley-node" "$bin/parley"
 install -D -m 644 -t /etc/systemd/system 'parley@.service'

@@ -12,9 +12,16 @@ case ${1:-} in
 esac
 cd "$(dirname "$0")"
 
-getent passwd parley >/dev/null ||
-    useradd --system --user-group --no-create-home --home-dir /var/lib/parley \
-        --shell /usr/sbin/nologin parley
+# After `su` without a dash, the PATH lacks these.
+PATH=$PATH:/usr/sbin:/sbin
+if ! id parley >/dev/null 2>&1; then
+    if command -v useradd >/dev/null; then
+        useradd --system --user-group --no-create-home --home-dir /var/lib/parley \
+            --shell /usr/sbin/nologin parley
+    else
+        systemd-sysusers --inline 'u parley - - /var/lib/parley'
+    fi
+fi
 # Keep it traversable, even if something else, such as a restore, writes there first.
 install -d -m 755 /var/lib/parley
 if [ -e /etc/parley/parley.env ]; then
@@ -28,9 +35,9 @@ key=$(od -An -v -N 32 -t x1 /dev/urandom | tr -d ' \n')
 { cat parley.env && echo "CLUSTER_KEY=$key"; } >/etc/parley/parley.env.new
 mv /etc/parley/parley.env.new /etc/parley/parley.env
 cat <<'END'
-Made a key for the cluster: /etc/parley/parley.env. What next:
-  nano /etc/parley/parley.env              # on the first machine: who the members are
-  scp -p /etc/parley/parley.env root@MACHINE:/etc/parley/    # to each other one: all need the same key
-  systemctl enable --now parley@node1      # node2 on the second machine, and so on
-  parley status --node 127.0.0.1:8000
+Made a key for this machine: /etc/parley/parley.env. Next, for a cluster:
+  parley cluster init HOST HOST HOST     # once, on your own computer
+  parley cluster install node1.bundle    # on each server, with its own bundle
+Or for a single node:
+  systemctl enable --now parley@node1
 END

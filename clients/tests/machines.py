@@ -1,0 +1,165 @@
+"""Servers and an operator's computer on a private network. Needs root.
+
+Each server has its own network, mount and PID namespaces, and an overlay as its root, so that
+nothing is installed on the host. By default the overlay is on the host's root, and a script stands
+in for systemctl. With SYSTEMD_ROOT=dir, the servers boot that system with systemd-nspawn instead.
+"""
+
+import contextlib
+import os
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+from cluster import PROGRAMS, ROOT, until
+
+SYSTEMD_ROOT = os.environ.get("SYSTEMD_ROOT")
+SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+#: The changes are in memory, because an overlay's upper layer cannot be inside its lower one.
+_OVERLAY = """
+mount -t tmpfs none "$2"
+cd "$2"
+mkdir changes work root
+mount -t overlay none -o "lowerdir=$1,upperdir=changes,workdir=work" root
+chroot root rm -rf /etc/parley /var/lib/parley /usr/share/parley-server
+chroot root mkdir -p /opt/parley
+mount --bind -o ro "$3" root/opt/parley
+"""
+_BOOT = """
+for group in "${@:4}"; do echo $$ >"$group/cgroup.procs"; done
+mount -t tmpfs none /run
+exec systemd-nspawn --quiet -D root --boot --register=no --keep-unit --console=pipe
+"""
+_CHROOT = """
+mount -t tmpfs none root/run
+mkdir -p root/run/systemd/system
+mount --rbind /dev root/dev
+chroot root cp /opt/parley/systemctl /usr/local/sbin
+exec unshare --pid --kill-child --root root --mount-proc sleep 3600
+"""
+#: Starts the unit's program, with the unit's user and settings.
+_SYSTEMCTL = r"""#!/bin/bash -e
+[[ $1 == start && ! -e /run/$2 ]] || exit 0
+field() { sed -n "s/%i/${2#*@}/g; s/^$1=//p" /etc/systemd/system/parley@.service; }
+install -d -o "$(field User)" "/var/lib/$(field StateDirectory "$2")"
+settings=$(grep -v '^#' "$(field EnvironmentFile | head -n 1)")
+setpriv --reuid "$(field User)" --regid "$(field User)" --clear-groups \
+    env -i $(field Environment "$2") $settings "$(field ExecStart)" &>"/run/$2" &
+until [[ -s /run/$2 ]]; do sleep 0.1; done
+"""
+_SSH = f"""#!/bin/bash -e
+pid=$(<"$HOME/${{1#root@}}.pid")
+exec nsenter --target "$pid" --all --root --wd env -i PATH={SYSTEM_PATH} sh -ec "${{*:2}}"
+"""
+
+
+class Network:
+    """The operator's computer is also the switch. Server N is at 10.0.0.N."""
+
+    def __init__(self, directory: Path, cleanup: contextlib.ExitStack) -> None:
+        self.directory = directory
+        self._cleanup = cleanup
+        self._media = directory / "media"
+        self._make_media()
+        self._switch = self._start("exec sleep 3600").pid
+        until(lambda: _name(self._switch) == "sleep", "the switch")
+        self.run("""ip link add bridge type bridge
+            ip address add 10.0.0.9/24 dev bridge
+            ip link set bridge up""")
+
+    @staticmethod
+    def is_supported(directory: Path) -> bool:
+        script = _OVERLAY + "ip link add type veth; ip link add type bridge"
+        command = ["unshare", "--net", "--mount", "bash", "-ec", script, "-", "/"]
+        return subprocess.run([*command, directory, directory]).returncode == 0
+
+    def run(self, script: str, code: int = 0) -> str:
+        """Runs commands on the operator's computer, where `ssh` leads to the servers."""
+        done = subprocess.run(
+            ["nsenter", "--target", str(self._switch), "--net", "bash", "-ec", script],
+            cwd=self.directory,
+            env={"HOME": str(self.directory), "PATH": f"{self.directory}:{PROGRAMS}:{SYSTEM_PATH}"},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=300,
+        )
+        assert done.returncode == code, f"{script}\n{done.stdout}"
+        return done.stdout
+
+    def add_server(self, number: int) -> None:
+        """Starts a server that has the programs in /opt/parley, and has not installed them."""
+        home = self.directory / f"server{number}"
+        home.mkdir()
+        script = _OVERLAY + (_BOOT if SYSTEMD_ROOT else _CHROOT)
+        groups = self._make_control_groups(number) if SYSTEMD_ROOT else []
+        parent = self._start(script, SYSTEMD_ROOT or "/", home, self._media, *groups)
+
+        def find_init() -> list[int]:
+            assert parent.poll() is None
+            return [pid for pid in _children(parent.pid) if _name(pid) in ("systemd", "sleep")]
+
+        until(find_init, "the server to start")
+        [init] = find_init()
+        (self.directory / f"10.0.0.{number}.pid").write_text(str(init))
+        self.run(f"""ip link add port{number} type veth peer name eth0 netns {init}
+            ip link set port{number} master bridge up
+            nsenter --target {init} --net sh -ec 'ip address add 10.0.0.{number}/24 dev eth0
+                ip link set eth0 up; ip link set lo up'
+            until ssh root@10.0.0.{number} systemctl is-active basic.target; do sleep 0.5; done""")
+
+    def _start(self, script: str, *arguments: str | Path) -> subprocess.Popen[bytes]:
+        command = ["unshare", "--net", "--mount", "bash", "-ec", script, "-"]
+        process = subprocess.Popen([*command, *arguments], stdin=subprocess.DEVNULL)
+        self._cleanup.callback(_stop, process)
+        return process
+
+    def _make_control_groups(self, number: int) -> list[Path]:
+        """Otherwise the servers' systemds would manage the same groups."""
+        own = dict(line.split(":", 2)[1:] for line in Path("/proc/self/cgroup").read_text().split())
+        groups = []
+        for mount, controller in [("", ""), ("unified", ""), ("systemd", "name=systemd")]:
+            parent = Path(f"/sys/fs/cgroup/{mount}/{own.get(controller)}")
+            if (parent / "cgroup.procs").exists():
+                group = parent / f"parley-{os.getpid()}-{number}"
+                group.mkdir()
+                self._cleanup.callback(
+                    subprocess.call, ["find", str(group), "-type", "d", "-delete"]
+                )
+                groups.append(group)
+        return groups
+
+    def _make_media(self) -> None:
+        """The files of an unpacked archive, and of an environment with the wheel."""
+        for folder in ["archive", "env/share/parley-server"]:
+            shutil.copytree(ROOT / "deployment/systemd", self._media / folder)
+            (self._media / folder / "parley.bash").touch()
+        programs = self._media / "archive/bin"
+        programs.mkdir()
+        for name in ["parley", "parley-node"]:
+            subprocess.run(["strip", "-o", programs / name, PROGRAMS / name], check=True)
+        shutil.copytree(programs, self._media / "env/bin", copy_function=os.link)
+        self._cleanup.callback(shutil.rmtree, self._media)
+        for path, text in [(self._media / "systemctl", _SYSTEMCTL), (self.directory / "ssh", _SSH)]:
+            path.write_text(text)
+            path.chmod(0o755)
+
+
+def _name(pid: int) -> str:
+    with contextlib.suppress(OSError):
+        return Path(f"/proc/{pid}/comm").read_text().strip()
+    return ""
+
+
+def _children(pid: int) -> list[int]:
+    found = subprocess.run(["pgrep", "--parent", str(pid)], capture_output=True)
+    return [int(child) for child in found.stdout.split()]
+
+
+def _stop(process: subprocess.Popen[bytes]) -> None:
+    """The namespaces and their mounts end with their processes."""
+    process.send_signal(signal.SIGTERM if SYSTEMD_ROOT else signal.SIGKILL)
+    process.wait()

@@ -1,0 +1,134 @@
+"""`parley cluster init` and `renew`. The openssl command checks their certificates."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+from documents import blocks
+
+from cluster import PROGRAMS
+
+INIT = "parley cluster init 10.0.0.1 10.0.0.2 10.0.0.3"
+DIRECTORY = Path("parley-cluster")
+CURVE = "ec -pkeyopt ec_paramgen_curve:P-384"
+
+
+@pytest.fixture(autouse=True)
+def in_empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "ann's $files").mkdir()
+    monkeypatch.chdir(tmp_path / "ann's $files")
+
+
+def run(script: str, code: int = 0) -> str:
+    done = subprocess.run(
+        ["bash", "-ec", script],
+        env={"PATH": f"{PROGRAMS}:{os.environ['PATH']}"},
+        input="",
+        capture_output=True,
+        text=True,
+        start_new_session=True,
+    )
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def files() -> dict[str, str]:
+    return {path.name: path.read_text() for path in DIRECTORY.rglob("*") if path.is_file()}
+
+
+def verify(node: int, option: str, authority: str = "parley-cluster/ca.crt") -> None:
+    chain = f"parley-cluster/tls/node{node}.crt"
+    strict = "-x509_strict -auth_level 2 -purpose sslserver"
+    run(f"openssl verify {strict} -CAfile {authority} -untrusted {chain} {option} {chain}")
+    assert files()[f"node{node}.crt"] in files()[f"node{node}.bundle"]
+
+
+def make_authority(name: str, kind: str = CURVE, options: str = "") -> None:
+    run(
+        f"openssl req -x509 -nodes -newkey {kind} -subj /CN={name} -days 100 {options}"
+        f" -addext keyUsage=critical,keyCertSign -keyout {name}.key -out {name}.crt"
+    )
+
+
+def test_the_certificates_name_their_hosts_and_the_keys_are_private() -> None:
+    run("parley cluster init A.example.org., 10.0.0.2 '[fd00::3]' --name all.example.org")
+    verify(1, "-verify_hostname a.example.org")
+    verify(2, "-verify_ip 10.0.0.2 -verify_hostname all.example.org")
+    verify(3, "-verify_ip fd00::3")
+    bundle = files()["node1.bundle"]
+    assert "PEERS=1=a.example.org:7000,2=10.0.0.2:7000,3=[fd00::3]:7000\n" in bundle
+    assert [name for name in ["ca.key", "node2.key"] if files()[name] in bundle] == []
+    assert run("find parley-cluster -perm /077 ! -name '*.crt'") == ""
+    assert run('. parley-cluster/operator.env; cd /; cat "$PARLEY_CA"') == files()["ca.crt"]
+
+
+def test_keys_are_never_replaced() -> None:
+    run(f"{INIT} --days 1 --name all.example.org")
+    before = files()
+    run(INIT)
+    assert "belongs to the cluster of 10.0.0.1" in run("parley cluster init a b c", code=1)
+    assert "keep the order" in run("parley cluster init 10.0.0.2 10.0.0.3", code=1)
+    make_authority("other")
+    assert "another CA" in run(f"{INIT} --ca-cert other.crt --ca-key other.key", code=1)
+    assert files() == before
+
+    run("parley cluster renew")
+    changed = {name for name, text in files().items() if before[name] != text}
+    assert changed == {f"node{node}.{kind}" for node in "123" for kind in ["crt", "bundle"]}
+    verify(1, "-verify_hostname all.example.org -attime $(date -d '800 days' +%s)")
+
+    run(f"{INIT} 10.0.0.4")
+    assert before["cluster.key"] in files()["node4.bundle"]
+    (DIRECTORY / "cluster.key").unlink()
+    assert "cluster.key is missing" in run(INIT, code=1)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "cause"),
+    [
+        ("init", "expects the servers"),
+        ("init a b A", "listed twice"),
+        ("init a b ''", "requires a value"),
+        ("init a b localhost", "parley up"),
+        *[(f"init a b {c}", "is not a host") for c in ["c:7000", "root@c", "10.0.0.256", "c..d"]],
+        ("init a b c --days 0", "--days must be"),
+        ("renew", "--dir names another"),
+        ("install", "expects a bundle"),
+    ],
+)
+def test_a_mistake_is_named_and_nothing_is_written(arguments: str, cause: str) -> None:
+    assert cause in run(f"parley cluster {arguments}", code=2)
+    assert not DIRECTORY.exists()
+
+
+@pytest.mark.parametrize("kind", ["rsa:2048", CURVE, "ed25519"])
+def test_an_intermediate_ca_of_the_user_issues_the_certificates(kind: str) -> None:
+    [command] = [text for marker, _, text in blocks("docs/Cluster.md") if marker == "own-ca"]
+    make_authority("root")
+    make_authority("company", kind, "-CA root.crt -CAkey root.key")
+    assert "has no root certificate" in run(command, code=1)
+    Path("company.crt").write_text(run("cat root.crt company.crt"), "utf-8-sig", newline="\r\n")
+    run(command)
+    verify(1, "-verify_ip 10.0.0.1", "root.crt")
+    assert Path("company.key").read_text() not in "".join(files().values())
+    # It expires with its CA, so that the nodes warn in time.
+    run(f"openssl x509 -checkend {101 * 86_400} -in parley-cluster/tls/node1.crt", code=1)
+
+    assert "Pass --ca-key" in run("parley cluster renew", code=1)
+    run("openssl pkey -in company.key -aes128 -passout pass:secret -out locked.key")
+    assert "passphrase" in run("parley cluster renew --ca-key locked.key", code=1)
+    run("echo secret | parley cluster renew --ca-key locked.key")
+    verify(1, "-verify_ip 10.0.0.1", "root.crt")
+
+
+def test_certificates_that_were_issued_elsewhere_are_checked_and_used() -> None:
+    run(f"{INIT} --dir issuer; mkdir -p parley-cluster/tls; cp issuer/tls/node* parley-cluster/tls")
+    before = files()
+    assert "--ca-cert" in run(INIT, code=2)
+    make_authority("other")
+    assert "issuer certificate" in run(f"{INIT} --ca-cert other.crt", code=1)
+    assert "does not name 10.0.0.30" in run(f"{INIT}0 --ca-cert issuer/ca.crt", code=1)
+    run(f"{INIT} --ca-cert issuer/ca.crt")
+    verify(3, "-verify_ip 10.0.0.3")
+    assert before.items() <= files().items()
