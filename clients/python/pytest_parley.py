@@ -8,8 +8,10 @@ import os
 import shutil
 import socket
 import subprocess
+import sys
 import sysconfig
 import tempfile
+import threading
 import time
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -92,6 +94,7 @@ def parley_node(
     monkeypatch.setenv("PARLEY_NODES", address)
     for name in ["BROKER_URL", "BROKER_READ_URL", "BROKER_WRITE_URL", "RESULT_BACKEND"]:
         monkeypatch.setenv(f"CELERY_{name}", node.celery_url)
+    _reconnect_celery(monkeypatch)
     with tempfile.TemporaryDirectory(prefix="parley-") as directory:
         settings = {"BIND": _HOST, "PORT": str(_parley_port), "DATA_DIR": directory}
         settings |= {"CLUSTER_KEY": _CLUSTER_KEY, "ACCESS": "closed" if token else "open"}
@@ -110,6 +113,18 @@ def parley_node(
                     yield node
             finally:
                 process.kill()
+
+
+def _reconnect_celery(monkeypatch: pytest.MonkeyPatch) -> None:
+    """An application that was used earlier has cached its backend and its connections."""
+    for app in list(getattr(sys.modules.get("celery._state"), "_apps", ())):
+        cached = vars(app)
+        for name in ["_pool", "_backend_cache"]:
+            monkeypatch.setitem(cached, name, None)
+        monkeypatch.setitem(cached, "_local", threading.local())
+        if "amqp" in cached:
+            monkeypatch.setitem(vars(app.amqp), "_producer_pool", None)
+        monkeypatch.delitem(cached, "control", raising=False)
 
 
 def _node_program() -> str:

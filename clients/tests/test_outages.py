@@ -13,7 +13,8 @@ from cluster import ROOT, Cluster, until
 from driving import TIMEOUT, Start, hosts
 from gateway import Gateway, Request, page
 from installing import run
-from parley import AsyncJob, AsyncParley, Full, Parley
+from parley import AsyncJob, AsyncParley, Full, Job, Parley
+from parley._deliveries import Delivery
 
 
 @contextlib.contextmanager
@@ -147,6 +148,25 @@ def test_javascript_starts_no_job_whose_lease_is_lost(cluster: Cluster, name: st
     library = f'const {{Parley}} = await import("{ROOT}/clients/javascript/index.js");'
     command = ["node", "--input-type=module", "-e", library + BLOCKING_WORKER, name]
     assert "without a lease: false" in run(*command, PARLEY_HTTP_NODES=cluster.nodes)
+
+
+def test_python_refunds_a_job_that_is_lost_on_the_way_to_its_thread(
+    cluster: Cluster, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def lose_once(delivery: Delivery) -> None:
+        monkeypatch.undo()
+        delivery.lease.lose()
+
+    def handle(job: Job) -> None:
+        runs.append((job.lost.is_set(), job.deliveries))
+        stop.set()
+
+    runs, stop = list[tuple[bool, int]](), threading.Event()
+    monkeypatch.setattr(Delivery, "start_time_limit", lose_once)
+    with Parley(cluster.nodes) as parley:
+        parley.send(name, {})
+        parley.work(name, handle, stop=stop)
+    assert runs == [(False, 1)]
 
 
 @pytest.mark.parametrize("delayed", ["request", "response"])

@@ -66,6 +66,35 @@ def test_clients_without_an_address_get_an_empty_node(gateway: Gateway, tmp_path
     assert keys == {"before", "explicit", "after"}
 
 
+CELERY_TESTS = """
+import parley.celery, celery, pytest
+
+app = celery.Celery(broker=OTHER, backend=OTHER)
+app.backend.mark_as_done(app.send_task("earlier").id, 1)
+
+def check():
+    app.backend.mark_as_done(app.send_task("during", task_id="during").id, 1)
+    assert len(list(parley.Parley().jobs("celery"))) == 1
+
+def test_open(parley_node):
+    check()
+
+def test_closed(parley_closed_node):
+    check()
+"""
+
+
+def test_celery_leaves_the_cluster_that_it_has_used(
+    gateway: Gateway, name: str, tmp_path: Path
+) -> None:
+    other = f"parley://127.0.0.1:{gateway.port}/{name}"
+    (tmp_path / "test_app.py").write_text(f"OTHER = {other!r}{CELERY_TESTS}")
+    variables = {"PYTHONPATH": LIBRARY, "PARLEY_NODE_PROGRAM": str(PROGRAMS / "parley-node")}
+    command = [sys.executable, "-m", "pytest", "-p", "pytest_parley"]
+    run(*command, directory=tmp_path, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", **variables)
+    assert [word in str(gateway.requests) for word in ("earlier", "during")] == [True, False]
+
+
 def test_the_library_imports_no_optional_package() -> None:
     source = "import sys, parley; print({'celery', 'kombu', 'pytest'} & sys.modules.keys())"
     assert run(sys.executable, "-c", source, PYTHONPATH=LIBRARY) == "set()\n"
