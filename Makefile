@@ -7,7 +7,7 @@ MAKEFLAGS += --no-print-directory
 .PHONY: help help-all up down status logs build test try lint format clean docs recording \
 	sim replay demo-bug soak coverage kill-matrix mutants bench load-test bench-peers bench-node \
 	bench-services bench-images live-check rolling-restart partition trial isolation-trial celery-trial \
-	dist deb wheel libraries test-portable test-deb test-servers test-docker test-examples test-pythons
+	dist deb wheel libraries test-portable test-deb test-servers test-docker test-kubernetes test-examples test-pythons
 
 list = awk -F ':.* \#+ ' '$(1) { printf "  make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
@@ -146,6 +146,9 @@ test-pythons: ### test the Python library on the oldest and the newest Python; n
 
 test-docker: ### run the commands of docs/Deployment.md on three Docker engines; needs root
 	@scripts/test-docker || [ $$? = 77 ]
+
+test-kubernetes: ### run the commands of docs/Kubernetes.md on a real Kubernetes; needs root and micromamba; STEPS=scale
+	@scripts/test-kubernetes
 
 ##@ Help
 

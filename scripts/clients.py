@@ -182,6 +182,7 @@ def embedded() -> str:
 def main() -> int:
     table = routes()
     package = (ROOT / "package.json").read_text()
+    chart = (ROOT / "deployment/helm/Chart.yaml").read_text()
     files = {
         "clients/python/parley/_routes.py": python(table),
         "clients/javascript/routes.js": javascript(table),
@@ -189,6 +190,7 @@ def main() -> int:
         "docs/Clients.md": guide(),
         "Sources/LiveNet/CPage/files.h": embedded(),
         "package.json": re.sub(r'(?<="version": ")[^"]*', VERSION, package, count=1),
+        "deployment/helm/Chart.yaml": re.sub(r"(?<=ersion: )\d.*", VERSION, chart),
     }
     code = 0
     for name, text in files.items():
