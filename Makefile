@@ -112,7 +112,7 @@ partition: ### partition nodes with iptables during image uploads; needs root
 trial: ### kill and pause nodes and programs that use the client libraries: MINUTES=10, PART=libraries or index
 	@scripts/trial faults
 
-celery-trial: ### run Celery tasks while leaders are killed, and count lost and repeated ones: TASKS=10000
+celery-trial: ### run Celery tasks while leaders are killed, and compare faults with Redis: TASKS=10000, PART=failovers or redis
 	@scripts/trial celery
 
 isolation-trial: ### let one caller exhaust a closed cluster, and print the effect on other callers
