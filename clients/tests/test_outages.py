@@ -15,6 +15,7 @@ from gateway import Gateway, Request, page
 from installing import run
 from parley import AsyncJob, AsyncParley, Full, Job, Parley
 from parley._deliveries import Delivery
+from parley._order import StartOrder
 
 
 @contextlib.contextmanager
@@ -204,6 +205,9 @@ def test_python_keeps_the_order_of_concurrent_receives(
             await parley.work(name, handle, concurrency=2, lease=3600, stop=stop)
 
     monkeypatch.setattr("parley._order._SLOW_SECONDS", TIMEOUT)
+    if delayed == "request":
+        # As for Celery, which prefetches tasks for a pool that may run one at a time.
+        monkeypatch.setattr("parley._workers.StartOrder", lambda is_serial: StartOrder(True))
     words, started, stop = ["first", "second", "third", "fourth"], list[str](), asyncio.Event()
     is_sent, is_applied, is_overtaken = (threading.Event() for _ in range(3))
     for word in words:

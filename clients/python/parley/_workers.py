@@ -95,7 +95,7 @@ class Worker:
         self._free = 0
         self._settlements: deque[Settlement] = deque()
         self._exchanges = 0
-        self._order = StartOrder()
+        self._order = StartOrder(is_serial=concurrency == 1)
         #: The latest receive got all the jobs that it asked for.
         self._may_have_more = False
         self._poll: asyncio.Task[None] | None = None
@@ -377,7 +377,7 @@ class Worker:
         deliveries = []
         if isinstance(outcome, Answer) and outcome.status == 200:
             for delivery in (deliveries := self._decode(outcome)):
-                self._order.add(delivery)
+                self._order.add(delivery, outcome.sent_at)
                 if delivery.is_provisional or not delivery.lease.begin(outcome.sent_at):
                     delivery.is_confirming = True
                     self._spawn(self._confirm(delivery))
