@@ -44,7 +44,7 @@ struct SettingsTests {
         }
         let settings = try read([
             "BIND": "fd00::7", "WEBSOCKET_HOST": "[::]", "WEBSOCKET_PORT": "tcp://127.0.0.1:80",
-            "NODE_ID": "parley-2.members",
+            "NODE_ID": "shop3-parley-2",
         ])
         #expect(
             settings.http == Endpoint(host: "fd00::7", port: 8000) && settings.node == NodeID(2))
@@ -62,6 +62,10 @@ struct SettingsTests {
         }
         #expect(settings.keySource == .cluster)
         #expect(withFile("\n") { refusal(["CLUSTER_KEY_FILE": $0]) }.hasSuffix("is empty"))
+        #expect(
+            withFile("xyz") { refusal(["CLUSTER_KEY_FILE": $0]) }.hasPrefix("CLUSTER_KEY_FILE="))
+        #expect(!refusal(["CLUSTER_KEY_FILE": Self.key]).contains(Self.key))
+        #expect(refusal(["REDIS_PASSWORD_FILE": "/missing"]) == "")
         #expect(
             refusal(["CLUSTER_KEY_FILE": "/missing"]).hasPrefix("CLUSTER_KEY_FILE=/missing: cannot")
         )

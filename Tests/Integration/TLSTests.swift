@@ -177,10 +177,12 @@ extension Live {
             let trusting = "--cacert \(files.authority) https://\(address)"
             #expect(try curl(trusting).contains("ready"))
             #expect(try curl("https://" + address).contains("certificate"))
-            try files.renew()
             node.process?.signal(SIGHUP)
             try node.waitForLog("certificate read again")
-            #expect(try curl(trusting).contains("ready"))
+            try files.renew()
+            try eventually("the new certificate is served") {
+                (try? curl(trusting).contains("ready")) == true
+            }
             // The node must refuse a key with a passphrase, because prompting for it would hang.
             let locked = files.key + ".locked"
             _ = try shell(

@@ -6,6 +6,8 @@ import ssl
 import subprocess
 from pathlib import Path
 
+import pytest
+
 from cluster import NODES, PROGRAMS, Cluster, until
 
 
@@ -19,7 +21,8 @@ def parley(nodes: Cluster, *arguments: str) -> subprocess.CompletedProcess[str]:
 def restart(nodes: Cluster, node: int, knowing: int = 0) -> None:
     """The node finds only one peer by itself. The resolver refuses an empty label without a query."""
     nodes.settings["PEERS"] = ",".join(
-        f"{n}={'127.0.0.1' if n == knowing else 'stale..name'}:{nodes.peer_port(n)}" for n in NODES
+        f"{n}={'127.0.0.1' if n == knowing else f'pod-{n}..stale'}:{nodes.peer_port(n)}"
+        for n in NODES
     )
     nodes.start(node, wait=False)
 
@@ -37,6 +40,9 @@ def test_members_find_each_other_without_dns(tmp_path: Path) -> None:
         restart(nodes, 2, knowing=1)
         restart(nodes, 3, knowing=1)
         until(lambda: all(map(is_linked, NODES)), "node1 to introduce the others")
+        add = ["cluster", "add", "--if-needed"]
+        until(lambda: parley(nodes, *add, "pod-2").returncode == 0, "the name of a pod")
+        assert parley(nodes, *add, "other-2").returncode == 2
         nodes.stop(1)
         for node in 2, 3:
             nodes.kill(node)
@@ -64,9 +70,10 @@ def test_a_script_can_repeat_membership_commands(tmp_path: Path) -> None:
     with Cluster(tmp_path) as nodes:
         assert nodes.call("GET", "/metrics")["failures_tolerated"] == 1
         wipe()
-        change("replace", "parley-3", ["node1", "node2", "node3.2"])
+        change("replace", "node3", ["node1", "node2", "node3.2"])
         assert parley(nodes, "cluster", "remove", "node3").returncode == 1
         assert parley(nodes, "cluster", "remove", "nod3", "--if-needed").returncode == 2
+        assert parley(nodes, "cluster", "remove", "ip-10-0-0-2").returncode == 1
         change("remove", "node3", ["node1", "node2"])
         wipe()
         change("add", "node3", ["node1", "node2", "node3.3"])
@@ -99,7 +106,9 @@ def issue(directory: Path, days: int) -> str:
     return (directory / "certificate").read_text()
 
 
-def test_an_expired_certificate_is_reported_until_its_files_change(tmp_path: Path) -> None:
+def test_an_expired_certificate_is_reported_until_its_files_change(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def served() -> set[str]:
         return {ssl.get_server_certificate(("127.0.0.1", nodes.port(n))) for n in NODES}
 
@@ -109,6 +118,9 @@ def test_an_expired_certificate_is_reported_until_its_files_change(tmp_path: Pat
         assert served() == {old}
         assert "the certificate of node2 expired on" in parley(nodes, "doctor").stdout
         assert "the certificate expired on" in (tmp_path / "node1.log").read_text()
+        nodes.nodes = f"https://localhost:{nodes.port(1)}"
+        monkeypatch.setenv("PARLEY_CA", f"{link}/certificate")
+        assert "parley cluster renew" in parley(nodes, "doctor").stdout
         link.unlink()
         link.symlink_to("new")
         until(lambda: served() == {new}, "the new certificate")

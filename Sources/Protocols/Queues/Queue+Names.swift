@@ -15,6 +15,7 @@ extension Queue {
                 || replacesProvisional && messages.read($0) { $0.isProvisional } == true
         }
         guard messages.count - waiting.count < new.limit else { return .full(messages.count) }
+        let awaited = waiting.last.flatMap { messages.read($0) { $0.details.predecessor } } ?? nil
         for number in waiting { _ = cancelJob(number, &entry, &work) }
         entry.work += (1 + waiting.count) * Work.item
         var new = new
@@ -25,6 +26,8 @@ extension Queue {
             new.options.group = messages.read(running) { $0.details.options.group } ?? ""
             predecessor = nil
         }
+        // The replaced job was waiting for a canceled one, which may still be running.
+        if let awaited, holds.contains(awaited) { predecessor = awaited }
         let number = append(new, origin: nil, after: predecessor, &entry, &work)
         return waiting.last.map { .replaced(number, previous: $0) }
             ?? .sent(number, isRepeated: false)

@@ -74,12 +74,14 @@ struct NamedJobsTests {
             log.apply(job(replaces: true) { $0.options.group = "b" }) == .sent(5, isRepeated: false)
         )
         if isCanceled { _ = log.apply(.cancelJob(1)) }
+        #expect(
+            log.apply(job(replaces: true) { $0.options.group = "b" }) == .replaced(6, previous: 5))
         log.service = try log.service.restored()
         for receipt in groupEndsFirst ? receipts.reversed() : receipts {
             #expect(log.takeOne() == nil)
             _ = log.apply(.acknowledge([try #require(receipt)]))
         }
-        #expect(log.takeOne()?.message == 5 && log.named()?.group == "b")
+        #expect(log.takeOne()?.message == 6 && log.named()?.group == "b")
     }
 
     @Test(

@@ -105,7 +105,7 @@ public struct NodeSettings: Sendable {
             "NODE_ID", "a number from 1, or a name that ends in one"
         ) {
             $0.utf8.allSatisfy { $0 < 128 }
-                ? PeerList.number(atEndOf: $0) ?? PeerList.number(atEndOf: $0.prefix { $0 != "." })
+                ? PeerList.number(atEndOf: $0)
                 : nil
         }
         return NodeID(number ?? 1)

@@ -43,14 +43,23 @@ struct SettingSource {
             let read = try SettingsFile(path: path)
             (file, filePeers, ignored) = (read.values, read.peers, read.ignored)
         }
-        for variable in ["CLUSTER_KEY", "ENCRYPTION_KEY", "REDIS_PASSWORD"]
+        // Other programs use REDIS_PASSWORD_FILE too.
+        let redis = self["REDIS_HOST"] == nil ? [] : ["REDIS_PASSWORD"]
+        for variable in ["CLUSTER_KEY", "ENCRYPTION_KEY"] + redis
         where self[variable] == nil {
             let setting = variable + "_FILE"
             guard let path = path(setting) else { continue }
+            guard (try? EncryptionKey(hex: path)) == nil else {
+                throw SettingError("\(setting) holds a key, not a path: set \(variable) instead")
+            }
             do { file[variable] = try readText(path) } catch {
                 throw SettingError(setting, path, "\(error)")
             }
-            if self[variable] == nil { throw SettingError(setting, path, "is empty") }
+            guard let text = self[variable] else { throw SettingError(setting, path, "is empty") }
+            guard !redis.contains(variable) else { continue }
+            do { _ = try EncryptionKey(hex: text) } catch {
+                throw SettingError(setting, path, "has \(error)")
+            }
         }
     }
 

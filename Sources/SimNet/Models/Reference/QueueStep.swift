@@ -111,7 +111,12 @@ struct QueueStep {
         if new.delay > .zero { (view.dueAt, view.at) = (stamp + new.delay, new.at) }
         var job = QueueModel.Job(view: view, options: options, readySince: stamp, order: id)
         job.predecessor = keepsGroup ? running?.view.id : nil
-        job.turn = hasMembers(job.group) || running != nil ? nil : id
+        if let awaited = replaced.last?.predecessor,
+            queue.holds.contains(where: { $0.receipt.message == awaited })
+        {
+            job.predecessor = awaited
+        }
+        job.turn = hasMembers(job.group) || job.predecessor != nil ? nil : id
         queue.jobs.append(job)
         if !new.deduplicationID.isEmpty {
             let end = stamp + entry.limits.deduplicationWindow

@@ -59,10 +59,10 @@ enum ClusterCommand {
             )
         }
         guard var membership = try MembershipView(nodes) else { return reportUnreachable() }
-        let ordinal = name.split(separator: "-").dropFirst().last.flatMap { UInt16($0) }
-        let node = ordinal.map { "node\($0)" } ?? name
+        let pod = try node(ofPod: name, nodes)
+        let node = pod ?? name
         guard !ifNeeded || NodeID(name: node) != nil else {
-            throw UsageError("\(name) is not a name such as node3 or parley-3")
+            throw UsageError("\(name) is neither a name such as node3, nor a pod of this cluster")
         }
         switch action {
         case "add":
@@ -74,7 +74,7 @@ enum ClusterCommand {
         case "remove":
             // Otherwise a repeated `remove node3` must not remove the node's replacement.
             let leavers =
-                ifNeeded || ordinal != nil
+                ifNeeded || pod != nil
                 ? membership.incarnations(of: node) : membership.all.filter { $0 == node }
             for leaver in leavers {
                 let others = try addingOtherMembers(nodes, besides: leaver, membership)
@@ -91,6 +91,36 @@ enum ClusterCommand {
             let leader = membership.resolve(node)
             return try requestChange(nodes, "POST", leader, path: "/lead") { $0.leader == leader }
         }
+    }
+
+    /// node3 for parley-3, if the members' host names follow that pattern. The pod may be a new one.
+    private static func node(ofPod name: String, _ nodes: NodeClient) throws -> String? {
+        guard let dash = name.lastIndex(of: "-"), let number = UInt32(name[dash...].dropFirst())
+        else { return nil }
+        let hosts = try addresses(nodes).map {
+            (
+                number: NodeID(name: $0.name)?.number ?? 0,
+                label: $0.address.prefix { $0 != "." && $0 != ":" }
+            )
+        }
+        let fits = hosts.contains { $0.label == "\(name[...dash])\($0.number)" }
+        return fits && hosts.allSatisfy { ($0.number == number) == ($0.label == name) }
+            ? "node\(number)" : nil
+    }
+
+    private static func addresses(_ nodes: NodeClient) throws -> [(name: String, address: String)] {
+        let reader = JSONReader()
+        try reader.parse(try nodes.request("GET", "/members").body)
+        var found: [(name: String, address: String)] = []
+        reader.forEach("members") {
+            if let name = reader.string("name"), let address = reader.string("address"),
+                !address.isEmpty
+            {
+                found.append((name, address))
+            }
+            return true
+        }
+        return found
     }
 
     private static func replace(
@@ -146,15 +176,7 @@ enum ClusterCommand {
         _ nodes: NodeClient, besides name: String, _ members: MembershipView
     ) throws -> NodeClient {
         guard members.responders == [name] else { return nodes }
-        let reader = JSONReader()
-        try reader.parse(try nodes.request("GET", "/members").body)
-        var others: [String] = []
-        reader.forEach("members") {
-            if reader.string("name") != name {
-                others += reader.string("address").map { [$0] } ?? []
-            }
-            return true
-        }
+        let others = try addresses(nodes).filter { $0.name != name }.map(\.address)
         var all = nodes
         all.nodes = try nodes.addresses()
         all.nodes += try NodeClient.endpoints(others.joined(separator: ","), of: "PEERS")
@@ -242,7 +264,7 @@ enum ClusterCommand {
     }
 
     private static func reportUnreachable() -> Int32 {
-        Output.error("parley: no node answers; specify one with --node")
+        Output.error("parley: no node answers; specify one with --node, or ask parley doctor why")
         return 3
     }
 

@@ -66,6 +66,14 @@ struct ClusterDiagnostics {
                 address: address, report: report, clockOffset: clockOffset,
                 isOpenToOthers: isOpen && isReachable(server.endpoint))
             timeZones.add(node.name, response)
+        } catch let failure as HTTPClient.Failure where failure.reason.hasPrefix("TLS failed (") {
+            return report.bad(
+                "the certificate of \(address) is not accepted: \(failure.reason)",
+                failure.reason.contains("expired")
+                    ? DoctorCommand.Report.renewal
+                    : "PARLEY_CA must name its authority, and the certificate this host.")
+        } catch let refusal as AccessRefusal where refusal.response.detail.contains("TLS") {
+            return report.bad("\(address): \(refusal)", "")
         } catch let refusal as AccessRefusal {
             report.bad(
                 "\(address): \(refusal)",

@@ -53,6 +53,9 @@ enum DoctorCommand {
         var isJSON = false
         private var findings: [(level: Level, message: String, remedy: String)] = []
 
+        static let renewal =
+            "Replace the files TLS_CERT and TLS_KEY, which the node then reloads. If you installed it from a bundle, run: parley cluster renew"
+
         enum Level: String {
             case ok
             /// A problem that does not affect users yet.
@@ -75,7 +78,7 @@ enum DoctorCommand {
         func warnAboutCertificate(of node: String, _ expiry: CertificateExpiry) {
             add(
                 expiry.isPast ? .bad : .warning, "the certificate of \(node) \(expiry)",
-                "Replace the files TLS_CERT and TLS_KEY. The node reloads them by itself.")
+                Self.renewal)
         }
 
         private func add(_ level: Level, _ message: String, _ remedy: String) {
