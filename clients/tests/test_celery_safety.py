@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from celery import chord
 from celery.exceptions import BackendError
 from celery.exceptions import TimeoutError as ResultTimeout
 from kombu import Consumer, Producer, Queue
@@ -20,7 +21,7 @@ from celery_tasks import make_app, run_worker
 from cluster import NODES, Cluster, until
 from parley import Full, Parley, Unavailable
 from parley._deliveries import Delivery
-from parley.celery import _consumers, _revocations
+from parley.celery import _consumers, _prefetch, _revocations
 
 TIMEOUT = 90
 #: A call that waited for this timeout, instead of the one under test, would not return.
@@ -185,7 +186,10 @@ def test_only_a_task_that_kills_its_process_uses_up_its_attempts(
 @pytest.mark.parametrize(
     ("strategy", "order"), [("round_robin", "baba"), ("priority", "bbaa"), ("sorted", "aabb")]
 )
-def test_queues_take_turns_within_one_prefetch_count(url: str, strategy: str, order: str) -> None:
+def test_queues_take_turns_within_one_prefetch_count(
+    url: str, strategy: str, order: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_prefetch, "_TURN_SECONDS", 0)
     messages: list[Any] = []
     with make_app(url, queue_order_strategy=strategy).connection() as link:
         for queue in "0aabb":
@@ -287,3 +291,25 @@ def test_a_worker_starts_on_a_full_cluster_and_drains_it(tmp_path: Path, runs: P
         with run_worker(url, "--concurrency", "1", "-Q", ",".join(queues), "-l", "CRITICAL"):
             until(lambda: len(runs.read_text().split()) == sent, "all tasks", TIMEOUT)
             until(lambda: app.control.ping(timeout=2, limit=1), "the control queue", TIMEOUT)
+
+
+def test_a_full_cluster_drops_no_task_and_breaks_no_workflow(tmp_path: Path, runs: Path) -> None:
+    (log := tmp_path / "log").touch()
+    with (
+        Cluster(tmp_path, STATE_LIMIT="1M") as nodes,
+        make_app(url := url_of(nodes, "a")) as app,
+        Parley(nodes.nodes, timeout=TIMEOUT) as client,
+    ):
+        note = functools.partial(app.tasks["note"].si, str(runs))
+        note("a").delay()
+        results = [(note("b") | note("c")).delay(), chord([note("d"), note("e")])(note("f"))]
+        # Large values overshoot the limit, so that running these tasks makes no room.
+        with pytest.raises(Full):
+            for count in itertools.count():
+                client.cache.set(f"ballast{count}", "x" * 300_000)
+        with run_worker(url, "-P", "threads", "-c", "3", "-f", str(log), task_track_started=True):
+            until(lambda: "waits for room" in log.read_text(), "a waiting workflow", TIMEOUT)
+            for number in range(count):
+                client.cache.delete(f"ballast{number}")
+            assert [each.get(TIMEOUT) for each in results] == [None, None]
+    assert sorted(runs.read_text().split()) == [*"abcdef"]

@@ -18,7 +18,7 @@ PYTHON = {
     " async_chat async_handlers init main",
 }
 CELERY = {
-    "basics": "errors urls tls process namespace settings messages prefetch",
+    "basics": "errors urls tls process workflows namespace settings messages prefetch",
     "cluster": "bindings revocations replies held consumers results chords",
     "interface": "routing channel worker broker backend init",
 }

@@ -29,6 +29,7 @@ from ._namespace import Limits, Namespace, open_namespace
 from ._results import MAX_BYTES, Watch, from_json, store, to_json, write
 from ._settings import backend_limits
 from ._urls import parse_urls, without_secrets
+from ._workflows import wait_for_room
 
 Meta = dict[str, Any]
 #: How often a waiting caller runs `on_interval`, as with Redis.
@@ -98,7 +99,8 @@ class Backend(KeyValueStoreBackend):
 
     def _set(self, key: str | bytes, value: str | bytes, ttl: float | None) -> None:
         body = {"data": to_json(value)}
-        write(self._namespace, [operation("cache.set", self._name(key), body, ttl=ttl)])
+        step = operation("cache.set", self._name(key), body, ttl=ttl)
+        wait_for_room(lambda: write(self._namespace, [step]))
 
     def delete(self, key: bytes) -> None:
         self._namespace.delete([self._name(key)])
@@ -118,16 +120,22 @@ class Backend(KeyValueStoreBackend):
         meta["task_id"] = bytes_to_str(task_id)
         expires = self.app.conf.get("result_failure_expires") if state == states.FAILURE else None
         ttl = (self.expires if expires is None else self.prepare_expires(expires)) or None
-        try:
+        is_final = state in states.READY_STATES
+
+        def save() -> None:
             try:
                 self._store_meta(meta, ttl)
             except EncodeError:
                 if not meta["children"]:
                     raise
                 self._store_meta(self._move_children(meta, ttl), ttl)
+
+        try:
+            wait_for_room(save) if is_final else save()
         except Full as error:
-            # A worker would exit, for example at the first expired task of a backlog.
-            if not _process.worker_app():
+            # A task would be dropped before it has run, at STARTED. A worker would exit, at the
+            # first expired task of a backlog.
+            if not _process.worker_app() and (is_final or not _process.task_app()):
                 raise
             log.error("The state %s of the task %s is not stored: %s", state, task_id, error)
         return result
@@ -263,10 +271,10 @@ class Backend(KeyValueStoreBackend):
         return Chord(self._namespace, self._name(self.get_key_for_group(group_id)), self._chord_ttl)
 
     def set_chord_size(self, group_id: str, chord_size: int) -> None:
-        self._chord(group_id).set_size(chord_size)
+        wait_for_room(lambda: self._chord(group_id).set_size(chord_size))
 
     def add_to_chord(self, group_id: str, result: object) -> None:
-        self._chord(group_id).add_member()
+        wait_for_room(self._chord(group_id).add_member)
 
     def apply_chord(self, header_result_args: tuple[str, Any], body: object, **_: Any) -> None:
         """Saves a header with nested groups, whose results keep that shape."""
@@ -281,7 +289,7 @@ class Backend(KeyValueStoreBackend):
             return
         chord = self._chord(request.group)
         part = self.encode([request.id, state, self.encode_result(result, state)])
-        if not chord.finish_member(request.id, request.group_index, part):
+        if not wait_for_room(lambda: chord.finish_member(request.id, request.group_index, part)):
             return
         parts, body = chord.results(), maybe_signature(request.chord, app=self.app)
         try:

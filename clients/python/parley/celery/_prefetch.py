@@ -5,7 +5,11 @@ slots that then wait at that queue stop counting toward the limit. If one of the
 the limit is reached, the job is returned for other workers, and the queue awaits its turn.
 """
 
+import time
 from typing import Protocol
+
+#: While a queue keeps its turn, one request both settles its jobs and receives the next ones.
+_TURN_SECONDS = 0.05
 
 
 class Member(Protocol):
@@ -29,6 +33,8 @@ class Prefetch:
         #: In the order of their turns.
         self.members: list[Member] = []
         self._order = order
+        self._turn: Member | None = None
+        self._turn_end = 0.0
 
     def join(self, member: Member) -> None:
         self.members.append(member)
@@ -50,9 +56,15 @@ class Prefetch:
         ready = [each for each in self.members if not each.is_empty and not each.is_returning]
         if ready:
             if (free := free - sum(each.open_slots for each in ready)) > 0:
-                if self._order == "round_robin":
-                    self.members.remove(ready[0])
-                    self.members.append(ready[0])
-                ready[0].add_slots(free)
+                self._choose(ready).add_slots(free)
         elif settling and settling in self.members and not settling.is_returning:
             settling.add_slots(max(0, free - settling.open_slots))
+
+    def _choose(self, ready: list[Member]) -> Member:
+        if self._order != "round_robin":
+            return ready[0]
+        if not self._turn or self._turn not in ready or time.monotonic() >= self._turn_end:
+            self._turn, self._turn_end = ready[0], time.monotonic() + _TURN_SECONDS
+            self.members.remove(self._turn)
+            self.members.append(self._turn)
+        return self._turn

@@ -3,6 +3,7 @@
 
 import asyncio
 import contextlib
+import functools
 from typing import Any
 
 from amqp.exceptions import RecoverableConnectionError
@@ -19,6 +20,7 @@ from ._errors import OUTAGES, ParleyError, translated
 from ._messages import Message, job_request
 from ._namespace import Limits, Namespace
 from ._settings import BrokerOptions, check_queue, duration, warn_of
+from ._workflows import wait_for_room
 
 #: A temporary queue outlives its owner by at least this many leases.
 _LEASES_PER_LIFETIME = 2
@@ -89,7 +91,7 @@ class RoutingChannel(virtual.Channel):
             # It must not get the messages that were meant for an earlier owner.
             if lifetime and declaration.get("exclusive") and not self._is_bound(queue):
                 self._purge(queue)
-            namespace.run(bindings.add, binding, lifetime)
+            wait_for_room(lambda: namespace.run(bindings.add, binding, lifetime))
         except Full:
             # Only a worker can make room. A sender would lose the tasks that need this binding.
             if not (self.is_consuming or (lifetime and _process.worker_app())):
@@ -174,13 +176,16 @@ class RoutingChannel(virtual.Channel):
     @translated
     def basic_publish(self, message: Message, exchange: str, routing_key: str, **call: Any) -> None:
         namespace = self._namespace
-        if timeouts := [
-            duration(n, call[n]) for n in ("timeout", "confirm_timeout") if call.get(n)
-        ]:
-            timeout = min(timeouts)
-            namespace = namespace.within(
-                Limits(timeout, min(timeout, namespace.limits.retry_period))
-            )
+        publish = functools.partial(self._publish, message, exchange, routing_key)
+        names = [name for name in ("timeout", "confirm_timeout") if call.get(name)]
+        if not names:
+            return wait_for_room(lambda: publish(namespace), message["headers"].get("id"))
+        timeout = min(duration(name, call[name]) for name in names)
+        publish(namespace.within(Limits(timeout, min(timeout, namespace.limits.retry_period))))
+
+    def _publish(
+        self, message: Message, exchange: str, routing_key: str, namespace: Namespace
+    ) -> None:
         key = message["properties"].setdefault(_KEY, new_key())
         properties = {name: each for name, each in message["properties"].items() if name != _KEY}
         properties["delivery_info"] = {"exchange": exchange, "routing_key": routing_key}
