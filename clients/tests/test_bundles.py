@@ -78,10 +78,21 @@ def test_keys_are_never_replaced() -> None:
     assert changed == {f"node{node}.{kind}" for node in "123" for kind in ["crt", "bundle"]}
     verify(1, "-verify_hostname all.example.org -attime $(date -d '800 days' +%s)")
 
-    run(f"{INIT} 10.0.0.4")
+    assert "node4: new -> 10.0.0.4" in run(f"{INIT} 10.0.0.4")
+    assert "node4: 10.0.0.4 -> 10.0.0.5" in run(f"{INIT} 10.0.0.5")
+    assert "node4: 10.0.0.5 -> dropped" in run(INIT)
     assert before["cluster.key"] in files()["node4.bundle"]
     (DIRECTORY / "cluster.key").unlink()
     assert "cluster.key is missing" in run(INIT, code=1)
+
+
+def test_the_ca_key_of_an_interrupted_run_is_used_and_a_damaged_one_is_named() -> None:
+    make_authority("first")
+    run(f"mkdir -p parley-cluster/tls; cp first.key parley-cluster/tls/ca.key; {INIT}")
+    verify(1, "-verify_ip 10.0.0.1")
+    assert files()["ca.key"] == Path("first.key").read_text()
+    (DIRECTORY / "tls/ca.key").write_text(files()["ca.key"][:100])
+    assert "ca.key holds no private key" in run("parley cluster renew", code=1)
 
 
 @pytest.mark.parametrize(

@@ -56,8 +56,11 @@ def test_nodes_start_restart_and_keep_their_data(project: Project) -> None:
 
     os.kill(pids[1], signal.SIGKILL)
     until(lambda: not Path(f"/proc/{pids[1]}/exe").exists(), "node 2 to end")
-    assert "other ports" in project.parley(f"up --port-offset {project.offset + 1}", code=1)
+    moved = f"up --port-offset {project.offset + 1}"
+    assert f"--port-offset {project.offset} " in project.parley(moved, code=1)
     assert "Started: node2\n" in project.parley(project.up)
+    project.directory = project.directory.rename(project.directory.with_name("renamed"))
+    assert "has moved" in project.parley(project.up, code=1)
     assert project.parley("down --timeout 2m").count("has stopped") == 3
 
     trust = ssl.create_default_context(cafile=project.directory / ".parley/tls/ca.crt")

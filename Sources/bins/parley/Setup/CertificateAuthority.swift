@@ -12,8 +12,8 @@ struct CertificateAuthority {
     private let certificate: Certificate
 
     /// Creates a private authority that is valid for 30 years.
-    init() throws {
-        key = try PrivateKey()
+    init(key: PrivateKey) throws {
+        self.key = key
         // Clients look up an authority by its name, and may trust several clusters.
         certificate = try Self.makeCertificate(
             name: "Parley CA \(hexString(randomBytes(4)))", key: key, days: 30 * 365, issuer: nil,
@@ -24,11 +24,9 @@ struct CertificateAuthority {
         chain = [certificate]
     }
 
-    init(chain: [Certificate], keyFile: String) throws {
-        let key = try PrivateKey(file: keyFile)
-        guard let own = chain.first(where: { $0.matches(key) }) else {
-            throw SetupError("\(keyFile) is not the key of the CA's certificate")
-        }
+    /// Nil if no certificate of the chain belongs to the key.
+    init?(chain: [Certificate], key: PrivateKey) {
+        guard let own = chain.first(where: { $0.matches(key) }) else { return nil }
         (self.chain, self.key, certificate) = (chain, key, own)
     }
 

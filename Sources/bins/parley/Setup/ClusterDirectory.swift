@@ -48,6 +48,7 @@ struct ClusterDirectory {
         }
         for bundle in bundles { try SetupFiles.write(bundle.text, to: file(of: bundle)) }
         try SetupFiles.write(operatorSettings(key: key), to: "\(path)/operator.env")
+        reportChanges(since: previous)
         return bundles
     }
 
@@ -84,6 +85,21 @@ struct ClusterDirectory {
         }
     }
 
+    private func reportChanges(since previous: [HostName]) {
+        guard !previous.isEmpty, previous != hosts else { return }
+        Output.line(
+            "This changes the cluster in \(path), and keeps its keys. A separate cluster needs another --dir."
+        )
+        for index in 0..<max(previous.count, hosts.count) {
+            let (old, new) = (previous.dropFirst(index).first, hosts.dropFirst(index).first)
+            guard old != new else { continue }
+            let action = old == nil ? "add" : new == nil ? "remove" : "replace"
+            Output.line(
+                "  node\(index + 1): \(old?.text ?? "new") -> \(new?.text ?? "dropped"); "
+                    + "a running cluster needs parley cluster \(action) node\(index + 1)")
+        }
+    }
+
     // MARK: Certificates
 
     /// The certificates that clients trust, and the authority if its key is available.
@@ -91,12 +107,15 @@ struct ClusterDirectory {
         let (stored, storedKey) = ("\(path)/ca.crt", "\(path)/tls/ca.key")
         if authorityFile == nil, !SetupFiles.exists(stored) {
             guard authorityKeyFile == nil else { throw UsageError("--ca-key requires --ca-cert") }
-            if let name = Files.names(in: "\(path)/tls").first {
+            if let name = Files.names(in: "\(path)/tls").first(where: { $0.hasPrefix("node") }) {
                 throw UsageError(
                     "\(path)/tls/\(name) exists: name the certificate of its CA with --ca-cert")
             }
-            let new = try CertificateAuthority()
-            try SetupFiles.write(new.key.pem, to: storedKey)
+            // An interrupted run may have left the key.
+            if !SetupFiles.exists(storedKey) {
+                try SetupFiles.write(PrivateKey().pem, to: storedKey)
+            }
+            let new = try CertificateAuthority(key: PrivateKey(file: storedKey))
             try SetupFiles.write(new.chain[0].pem, to: stored, mode: 0o644)
         }
         let file = authorityFile ?? stored
@@ -112,11 +131,13 @@ struct ClusterDirectory {
                 "\(path) uses another CA; to change it, first replace \(stored), here and at all clients"
             )
         }
-        if let authorityKeyFile {
-            return (chain, try CertificateAuthority(chain: chain, keyFile: authorityKeyFile))
+        guard authorityKeyFile != nil || SetupFiles.exists(storedKey) else { return (chain, nil) }
+        let keyFile = authorityKeyFile ?? storedKey
+        guard let authority = CertificateAuthority(chain: chain, key: try PrivateKey(file: keyFile))
+        else {
+            throw SetupError("\(keyFile) is not the key of \(file)")
         }
-        // After a change of the authority, the stored key belongs to the former one.
-        return (chain, try? CertificateAuthority(chain: chain, keyFile: storedKey))
+        return (chain, authority)
     }
 
     private func identity(

@@ -34,7 +34,12 @@ struct LocalNode {
         let process = NodeProcess(id: id)
         let isNode = ["/parley-node", "/parley-node (deleted)"].contains(
             where: process.program.hasSuffix)
-        return isNode && process.variable("DATA_DIR") == dataDirectory ? process : nil
+        guard isNode, let data = process.variable("DATA_DIR") else { return nil }
+        // If the directory has been renamed, only the process's working directory has followed it.
+        let suffix = "/\(Self.stateDirectory)/\(name)/data"
+        let current = (try? SetupFiles.resolved("/proc/\(id)/cwd")).map { $0 + suffix }
+        return data == dataDirectory || data.hasSuffix(suffix) && current == dataDirectory
+            ? process : nil
     }
 
     func start(_ program: String, environment: [String: String]) throws -> NodeProcess {

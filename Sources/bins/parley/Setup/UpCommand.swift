@@ -108,9 +108,16 @@ struct UpCommand {
 
     private func checkCanRun(_ node: LocalNode) throws {
         if let process = node.process {
-            guard process.variable("PORT") == "\(endpoint(.http, node.number).port)" else {
+            guard process.variable("DATA_DIR") == node.dataDirectory else {
                 throw SetupError(
-                    "\(node.name) runs on other ports: stop the nodes first, with parley down")
+                    "this directory has moved since \(node.name) started: run parley down first")
+            }
+            let offset =
+                (Int(process.variable("PORT") ?? "") ?? 0) - Port.http.rawValue - node.number
+            guard offset == portOffset else {
+                throw SetupError(
+                    "\(node.name) runs on other ports: use --port-offset \(offset) or PORT_OFFSET=\(offset), or run parley down first"
+                )
             }
             let mode = process.variable("ACCESS") ?? "open"
             guard mode != access else { return }
@@ -146,7 +153,7 @@ struct UpCommand {
             return
         }
         // The authority signs one certificate, and its key is never stored.
-        let authority = try CertificateAuthority()
+        let authority = try CertificateAuthority(key: PrivateKey())
         let identity = try authority.issue(
             to: "local nodes", hosts: [HostName("localhost"), HostName("127.0.0.1")],
             key: PrivateKey())
