@@ -7,8 +7,8 @@ import re
 import subprocess
 import threading
 import time
-import urllib.request
 from collections.abc import Callable, Iterator
+from http.client import HTTPConnection
 from pathlib import Path
 
 from kube_shell import until
@@ -16,6 +16,18 @@ from kube_shell import until
 from parley import Parley
 
 MAX_SECONDS = 2
+
+# If a killed pod leaves a connection unanswered, the kernel routes that source port to it for two
+# more minutes. A port chosen at random could thus fail a later step.
+_source_ports = itertools.cycle(range(11_000, 26_000))
+
+
+def request_once(address: str) -> None:
+    """The library's retries would hide a refused connection."""
+    connection = HTTPConnection(address, timeout=5, source_address=("", next(_source_ports)))
+    with contextlib.closing(connection):
+        connection.request("GET", "/health")
+        assert connection.getresponse().status == 200
 
 
 class Caller(threading.Thread):
@@ -67,9 +79,7 @@ class Load:
         until(lambda: "joined" in self.transcript.read_text(), "the listener to join")
         self.jobs = Caller("jobs", lambda number: self.client.send(service, {"number": number}))
         self.chat = Caller("chat", lambda number: self.room.send(str(number)))
-        # The library's retries would hide a refused connection.
-        url = f"http://{address}/health"
-        plain = Caller("plain HTTP", lambda _: urllib.request.urlopen(url, timeout=5).close())
+        plain = Caller("plain HTTP", lambda _: request_once(address))
         self.callers = [self.jobs, self.chat, plain]
 
     @contextlib.contextmanager

@@ -97,7 +97,7 @@ def roll(load: Load, what: str, script: str) -> None:
 def rollouts(load: Load) -> None:
     key = secret("parley-key", "CLUSTER_KEY")
     roll(load, "a new setting", block("update"))
-    assert run("kubectl exec parley-1 -- printenv STATE_LIMIT") == "256M"
+    assert run("kubectl exec parley-1 -- sh -c 'echo $STATE_LIMIT'") == "256M"
     roll(load, "a new image", f"{UPGRADE} --set image.tag=next; {ROLLOUT}")
     assert secret("parley-key", "CLUSTER_KEY") == key
 
