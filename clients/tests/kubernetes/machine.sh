@@ -139,7 +139,7 @@ start_kubernetes() {
     start kubelet --kubeconfig kubeconfig --config kubelet.yaml --node-ip $address
     start kube-proxy --kubeconfig kubeconfig --proxy-mode nftables --cluster-cidr $pods --oom-score-adj 0 \
         --conntrack-{max-per-core,tcp-timeout-established,tcp-timeout-close-wait}=0
-    start coredns -conf Corefile
+    start coredns -conf Corefile -pidfile coredns.pid
     retry kubectl wait --for condition=Ready node/machine
     retry kubectl get serviceaccount default
     retry kubectl label namespace default pod-security.kubernetes.io/enforce=restricted

@@ -102,10 +102,22 @@ def rollouts(load: Load) -> None:
     assert secret("parley-key", "CLUSTER_KEY") == key
 
 
+def set_dns_cache(seconds: int) -> None:
+    """Also empties the cache."""
+    reloads = "grep -c 'Reloading complete' /var/log/coredns.log || true"
+    before = run(reloads)
+    run(rf"sed -Ei 's/(ttl|cache) [0-9]+/\1 {seconds}/' ~/Corefile; kill -USR1 $(<~/coredns.pid)")
+    until(lambda: run(reloads) != before, "CoreDNS to reload")
+
+
 def quick(load: Load) -> None:
     """Without the pause, the nodes must find each other while DNS has their old addresses."""
     run(f"{UPGRADE} --set minReadySeconds=0")
+    # On a busy machine, a cache of 30 seconds would expire before the last restart.
+    set_dns_cache(120)
+    run("getent ahostsv4 parley-{1,2,3}.parley-members.default.svc.cluster.local")
     roll(load, "no pause", f"kubectl rollout restart statefulset/parley; {ROLLOUT}")
+    set_dns_cache(30)
     run(f"{UPGRADE} --set minReadySeconds=10")
 
 
