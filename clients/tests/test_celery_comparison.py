@@ -130,7 +130,7 @@ def start_when_full(shop: Shop) -> str:
     shop.broker.fill()
     shop.worker()
     shop.wait_for("starts", "\n", 2)
-    return " ".join(shop.read("starts").split())
+    return " ".join(shop.read("starts").split()) + ": " + shop.call("app.AsyncResult('a').state")
 
 
 def stop_worker(shop: Shop, *steps: int | str) -> str:
@@ -284,7 +284,8 @@ SLOW = [
     Row("hung: TERM", (stop_idle_worker, "hang", SIGTERM), {}, BLOCKED, "exits", BETTER),
     Row("hung: QUIT", (stop_idle_worker, "hang", SIGQUIT), {}, BLOCKED, "exits", BETTER),
 
-    Row("full: a worker starts", (start_when_full,), STARTED, BLOCKED, "a b", BETTER),
+    Row("full: a worker starts", (start_when_full,), STARTED, BLOCKED,
+        "a b: PENDING", "make room before you start workers"),
     Row("full: state", (fault, "fill", "sent.state"), {}, "PENDING"),
 
     Row("worker: TERM, acks_late", (stop_worker, SIGTERM), LATE, EACH),
