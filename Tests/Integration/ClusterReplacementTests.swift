@@ -89,14 +89,15 @@ extension Live {
             let cluster = try Cluster()
             let leader = try cluster.leader()
             let (leaver, lost) = (cluster.others(than: leader)[0], cluster.others(than: leader)[1])
+            // This node cannot copy the upload, which blocks the removal. After it, the loss of a disk
+            // would leave one of two members.
+            try FileManager.default.removeItem(atPath: lost.dataDirectory + "/images")
+            try write([], to: lost.dataDirectory + "/images")
             let upload = try startUpload(at: leader)
-            // While this node is stopped it cannot copy the leaving node's images, which blocks the
-            // removal.
-            lost.process?.signal(SIGSTOP)
-            _ = try HTTPAnswer.exchange(
-                leader.ports.http,
-                "DELETE /members/\(leaver.name) HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
-            lost.process?.signal(SIGCONT)
+            try eventually("the removal waits\n\(cluster.logTails)") {
+                _ = try send("DELETE", "/members/\(leaver.name)", "", to: leader)
+                return cluster.nodes.contains { $0.status?["change_waits"] is String }
+            }
             try replaceDisk(of: lost)
             _ = try parley("cluster replace \(lost.name)", at: [leader, leaver])
             try eventually("\(leaver.name) has left\n\(cluster.logTails)") {

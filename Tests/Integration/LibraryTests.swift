@@ -7,7 +7,8 @@ extension Live {
     struct PublishedLibraries {
         /// Runs a script in the directory of the build's products.
         private func run(_ script: String) throws -> (end: ProcessEnd, text: String) {
-            let products = try program("parley").split(separator: "/").dropLast().map { "/\($0)" }
+            let tests = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+            let products = tests.split(separator: "/").dropLast().map { "/\($0)" }
             var environment = ProcessInfo.processInfo.environment
             environment["MODULES"] = products.joined() + "/Modules"
             return try runToEnd(
