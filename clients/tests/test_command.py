@@ -13,9 +13,10 @@ from pathlib import Path
 
 import pytest
 from test_attachments import begin, create_room
-from test_behaviors import FOREIGN, first, hosts, stats
+from test_behaviors import FOREIGN, first, stats
 
 from cluster import PROGRAMS, Cluster, until
+from driving import hosts
 from gateway import Gateway, Request, page
 
 

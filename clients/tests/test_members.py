@@ -19,7 +19,7 @@ def parley(nodes: Cluster, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 
 def restart(nodes: Cluster, node: int, knowing: int = 0) -> None:
-    """The node finds only one peer by itself. The resolver refuses an empty label without a query."""
+    """The node finds at most one peer. The resolver refuses an empty label without a query."""
     nodes.settings["PEERS"] = ",".join(
         f"{n}={'127.0.0.1' if n == knowing else f'pod-{n}..stale'}:{nodes.peer_port(n)}"
         for n in NODES

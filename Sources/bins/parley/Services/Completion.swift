@@ -18,7 +18,8 @@ enum Completion {
         "queue": "send receive ack nack extend stats purge "
             + JobCommand.actions.joined(separator: " "),
         "images": "status discover send-image list get-image delete-image",
-        "cluster": "init install renew status create add replace remove transfer", "blocks": "list verify give-up",
+        "cluster": "init install renew status create add replace remove transfer",
+        "blocks": "list verify give-up",
         "access": "key token show revoke allow", "completion": "bash",
         "room": "list delete close reopen users add remove inbox", "source": "set list get delete",
     ]
