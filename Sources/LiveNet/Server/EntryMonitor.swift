@@ -17,7 +17,7 @@ enum EntryMonitor {
     static var current: UInt64 { index.load(ordering: .relaxed) }
 
     static func remedy(for index: String) -> String {
-        "if that repeats on every node, use parley restore DATA_DIR --before-entry \(index) --data-dir NEW_DIR"
+        "if that repeats on every node, use parley restore DATA_DIR --data-dir NEW_DIR --before-entry \(index)"
     }
 
     static func start(log: Log) {

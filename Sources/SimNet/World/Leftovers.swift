@@ -41,6 +41,11 @@ extension World {
             let ticks = Int(
                 environment.hosts[host].tickEpoch &- hosts[host].tickEpochAtLeftoverCheck)
             guard ticks > World.maxTicks else { continue }
+            // A periodic snapshot takes a tick for each part. Unlike a busy timer, it ends.
+            guard exchange(&hasRecountedTicks, with: true) else {
+                leftoverCheckStart = 0
+                return push(.checkConverged, after: World.leftoverCheckSpan)
+            }
             return endLeaving("\(hosts[host].id) still ticks \(ticks) times in two seconds")
         }
         leftoverChecks += 1

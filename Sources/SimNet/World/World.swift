@@ -94,6 +94,7 @@ public struct World: Sendable {
     var hasUntimelyRemoval = false
     /// When the leftover check began, after all clients had left; 0 before that.
     var leftoverCheckStart: Int64 = 0
+    var hasRecountedTicks = false
     /// The number of leftover checks that passed.
     var leftoverChecks = 0
 
