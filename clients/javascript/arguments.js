@@ -46,7 +46,7 @@ const OPTIONS = {
   "sources.delete": CALL,
   "room": [
     ...CALL, "user", "watch", "since", "epoch", "history", "create", "description", "onChange",
-    "position", "revision",
+    "position", "revision", "roomChanges",
   ],
   "room.joined": CALL,
   "room.send": [...CALL, "data", "markRead"],
@@ -57,10 +57,13 @@ const OPTIONS = {
   "room.signal": CALL,
   "room.delete": CALL,
   "rooms": [...CALL, "user", "stale"],
-  "chat.createRoom": [...CALL, "creator", "description", "private", "users", "roles"],
+  "chat.createRoom": [...CALL, "creator", "description", "data", "private", "users", "roles"],
+  "chat.updateRoom": [...AS_USER, "description", "data"],
   "chat.findRoom": AS_USER,
   "chat.rooms": AS_USER,
-  "chat.inbox": [...CALL, "prefix", "limit", "after"],
+  "chat.inbox": [...CALL, "prefix", "listed", "limit", "after"],
+  "chat.liveInbox": [...CALL, "prefix", "onChange"],
+  "inbox.ready": CALL,
   "chat.getRoom": AS_USER,
   "chat.deleteRoom": AS_USER,
   "chat.closeRoom": CALL,
@@ -70,7 +73,7 @@ const OPTIONS = {
   "chat.roles": AS_USER,
   "chat.addUser": [...CALL, "role"],
   "chat.removeUser": CALL,
-  "chat.publish": [...CALL, "data", "markRead"],
+  "chat.publish": [...CALL, "data", "markRead", "clientMessageId"],
   "chat.message": AS_USER,
   "chat.history": [...AS_USER, "before", "after", "limit", "epoch"],
   "chat.edit": [...AS_USER, "data", "epoch"],
@@ -78,11 +81,11 @@ const OPTIONS = {
   "chat.markRead": [...CALL, "epoch"],
   "chat.signal": CALL,
   "chat.signalUser": CALL,
-  "chat.signals": [...CALL, "readPositions"],
+  "chat.signals": [...CALL, "readPositions", "onChange"],
   "signals.listening": CALL,
   "upload": [...CALL, "name", "room", "size", "progress", "pieceSize"],
   "download": CALL,
-  "images": [...CALL, "owner"],
+  "images": [...CALL, "owner", "room"],
   "deleteImage": CALL,
 };
 
@@ -139,7 +142,7 @@ const CALLER_PREFIXES = [
 ];
 const FLAGS = [
   "shuffle", "batching", "shared", "create", "watch", "private", "stale", "paused", "markRead",
-  "readPositions",
+  "readPositions", "roomChanges", "listed",
 ];
 /** These may be functions. `data` and `result` are checked when they are encoded. */
 const ANY_VALUE = ["token", "log", "onChange", "progress", "data", "result"];

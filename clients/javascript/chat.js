@@ -3,6 +3,7 @@
 import { kindOf, readOptions } from "./arguments.js";
 import { call } from "./call.js";
 import { ParleyError } from "./errors.js";
+import { LiveInbox } from "./inbox.js";
 import { unlessUnknown } from "./jobs.js";
 import {
   toChange, toHistoryPage, toMessage, toReadPosition, toRoomInfo, unsupported,
@@ -44,6 +45,12 @@ function roomMethods(client) {
       return await createRoom(client, name, client.check("chat.createRoom", given));
     },
 
+    async updateRoom(room, given) {
+      const { description, data, user, ...options } = client.check("chat.updateRoom", given);
+      const body = { description, data, username: user };
+      await request(client, "room.update", room, { body }, options);
+    },
+
     async findRoom(name, given) {
       const options = client.check("chat.findRoom", given);
       if (typeof name !== "string") throw new TypeError("chat.findRoom needs the name of a room.");
@@ -57,10 +64,14 @@ function roomMethods(client) {
     },
 
     async inbox(user, given) {
-      const { prefix, limit, after, ...options } = client.check("chat.inbox", given);
-      const page = await request(client, "user.inbox", user, { prefix, limit, after }, options);
+      const { prefix, listed, limit, after, ...options } = client.check("chat.inbox", given);
+      const parameters = { prefix, listed: listed || undefined, limit, after };
+      const page = await request(client, "user.inbox", user, parameters, options);
+      if (page.ignored?.includes("listed")) throw unsupported("listed", client.nodes.current);
       return { rooms: page.rooms.map(toRoomInfo), next: page.next ?? undefined };
     },
+
+    liveInbox: (user, options) => new LiveInbox(client, user, options),
 
     async getRoom(room, given) {
       const options = client.check("chat.getRoom", given);
@@ -185,7 +196,7 @@ function signalMethods(client) {
 
     /**
      * @param {string} user
-     * @param {CallOptions} [options]
+     * @param {import("./index.js").SignalsOptions<Json>} [options]
      */
     signals: (user, options) => new Signals(client, user, options),
   };
@@ -209,15 +220,17 @@ async function createRoom(client, name, options) {
     room_name: name,
     creator_id: creator,
     description,
+    data: options.data,
     private: options.private,
     // An older node ignores `roles`, and would make these users editors.
     users: Array.isArray(users) ? users.filter((user) => !roles.has(user)) : users,
     roles: roles.size > 0 ? Object.fromEntries(roles) : undefined,
   };
   const json = await request(client, "room.create", undefined, { body }, options);
-  if (!json.ignored?.includes("roles")) return toRoomInfo(json);
+  const ignored = ["roles", "data"].find((field) => json.ignored?.includes(field));
+  if (!ignored) return toRoomInfo(json);
   await request(client, "room.delete", json.room_id, {}, options).catch(() => {});
-  throw unsupported("roles in a new room", client.nodes.current);
+  throw unsupported(`${ignored} in a new room`, client.nodes.current);
 }
 
 /**
@@ -225,11 +238,12 @@ async function createRoom(client, name, options) {
  * @param {string} room
  * @param {string | undefined} username
  * @param {string} content
- * @param {CallOptions & {data?: unknown, markRead?: boolean}} options
+ * @param {CallOptions & {data?: unknown, markRead?: boolean, clientMessageId?: string}} options
  * @returns {Promise<number>}
  */
 export async function publish(client, room, username, content, options) {
-  const body = { username, content, data: options.data, mark_read: options.markRead || undefined };
+  const { data, markRead, clientMessageId: client_message_id } = options;
+  const body = { username, content, data, mark_read: markRead || undefined, client_message_id };
   return (await request(client, "room.publish", room, { body }, options)).sequence_number;
 }
 

@@ -12,8 +12,9 @@ import { backoff, Condition, now, onAbort, race, Scope, sleep } from "./time.js"
  *
  * @typedef {object} Source
  * @property {import("./subscription.js").Kind} kind
- * @property {string} what Identifies it, also in messages: 'the room "tea"'.
- * @property {(subscription: Subscription, signal: AbortSignal) => Promise<void>} subscribe
+ * @property {string} what Its name in messages: 'the room "tea"'.
+ * @property {string} [key] The same for sources that cannot share a channel. Default: `what`.
+ * @property {(subscription: Subscription, signal: AbortSignal) => Promise<unknown>} subscribe
  * @property {(type: string, data: Json, subscription: Subscription) => void} onMessage
  * @property {(state: import("./index.js").RoomState) => void} [onStateChange]
  */
@@ -67,13 +68,14 @@ export class Feed {
   }
 
   /**
-   * Buffers a transient event, or drops it if the buffer is full.
+   * Buffers a transient event, or drops it and returns false if the buffer is full.
    * @param {Event} event
    */
   offer(event) {
-    if (this.#isSkipping || this.#unread.length >= MAX_UNREAD) return;
+    if (this.#isSkipping || this.#unread.length >= MAX_UNREAD) return false;
     this.#unread.push(event);
     this.#changed.notify();
+    return true;
   }
 
   /** Call this when the node starts to send the events that `push` has refused. */
@@ -175,9 +177,9 @@ export class Feed {
   /** @param {Attempt} attempt */
   async #connect(attempt) {
     const { signal } = attempt;
-    const { kind, what, onMessage, subscribe } = this.#source;
+    const { kind, what, key = what, onMessage, subscribe } = this.#source;
     /** @type {Subscription} */
-    const subscription = new Subscription(this.#client, attempt, kind, what, (type, data) => {
+    const subscription = new Subscription(this.#client, attempt, kind, key, (type, data) => {
       onMessage(type, data, subscription);
     });
     const { channel } = subscription;
@@ -234,6 +236,18 @@ export class Feed {
     this.#changed.notify();
     this.#source.onStateChange?.(state);
   }
+}
+
+/**
+ * Calls the program's `onChange` asynchronously, so that it sees a consistent state.
+ * @param {import("./client.js").Client} client
+ * @param {string} what
+ * @param {() => unknown} onChange
+ */
+export function emitChange(client, what, onChange) {
+  Promise.resolve().then(onChange).catch((error) => {
+    client.log(`onChange of ${what} failed.`, error);
+  });
 }
 
 /**

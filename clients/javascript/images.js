@@ -4,6 +4,7 @@ import { checkUnicode, kindOf, spelling, warnOnce } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { camelCase, pages } from "./jobs.js";
+import { unsupported } from "./messages.js";
 import { build } from "./request.js";
 import { blobSource, isStream, openStream } from "./streams.js";
 
@@ -160,16 +161,22 @@ function fileName(disposition) {
 
 /**
  * @param {Client} client
- * @param {import("./index.js").CallOptions & {owner: string}} given
+ * @param {import("./index.js").CallOptions & {owner?: string, room?: string}} given
  * @returns {AsyncGenerator<import("./index.js").ImageInfo>}
  */
 export async function* listImages(client, given) {
-  const { owner, signal, timeout } = client.check("images", given);
+  const { owner, room, signal, timeout } = client.check("images", given);
   // A loop that erases one user's images must not get those of everybody.
-  if (typeof owner !== "string") {
-    throw new TypeError(`owner must be a string such as "web/ann", not ${kindOf(owner)}.`);
+  if (room === undefined && typeof owner !== "string") {
+    const hint = "Or give the ID of a room.";
+    throw new TypeError(`owner must be a string such as "web/ann", not ${kindOf(owner)}. ${hint}`);
   }
-  for await (const page of pages(client, "image.list", undefined, { owner, signal, timeout })) {
+  if (room !== undefined && (typeof room !== "string" || !room)) {
+    throw new TypeError(`room must be the ID of a room, not ${room === "" ? '""' : kindOf(room)}.`);
+  }
+  const parameters = { owner, room, signal, timeout };
+  for await (const page of pages(client, "image.list", undefined, parameters)) {
+    if (page.ignored?.includes("room")) throw unsupported("images by room", client.nodes.current);
     yield* page.images.map(camelCase);
   }
 }

@@ -155,6 +155,8 @@ export class Parley {
   downloadBlob(id: string, options?: CallOptions): Promise<Blob>;
   /** The images and unfinished uploads of an `owner`, such as "web/ann". */
   images(options: CallOptions & { owner: string }): AsyncIterable<ImageInfo>;
+  /** The attachments and unfinished uploads of a room, by its ID. Needs `read moderate:NAME`. */
+  images(options: CallOptions & { room: string }): AsyncIterable<ImageInfo>;
   /** Succeeds even if the image does not exist. */
   deleteImage(id: string, options?: CallOptions): Promise<void>;
 
@@ -417,10 +419,11 @@ export interface Sources {
 }
 
 export type ChangeKind =
-  | "message" | "edited" | "deleted" | "users" | "room_created" | "room_deleted";
+  | "message" | "edited" | "deleted" | "users" | "room_created" | "room_deleted"
+  | "room_updated" | "room_closed" | "room_reopened";
 
 export interface SourceOptions extends CallOptions, Omit<JobOptions, "group"> {
-  /** Default: all. */
+  /** Default: all except "room_updated", "room_closed" and "room_reopened". */
   events?: readonly ChangeKind[];
   /** While the queue holds this many jobs, events are skipped, and their rooms get a gap later. */
   limit?: number;
@@ -457,10 +460,12 @@ export interface RoomChange {
   roomId: string;
   roomName: string;
   /**
-   * The author of the message, the user whose entry has changed, or who has created or deleted the
-   * room. Null for a gap.
+   * The author of the message, the user whose entry has changed, or who has created, changed or
+   * deleted the room. Null for a gap.
    */
   username: string | null;
+  /** Who has made an edit, a deletion or a change of users, unless it was `username`. */
+  changedBy?: string;
   /** The message; for a gap, the first one to read again; otherwise the room's last. */
   sequence: number;
   revision: number;
@@ -506,6 +511,8 @@ export interface RoomSettings extends UserOptions {
   create?: boolean;
   /** Used if the room is created. */
   description?: string;
+  /** `events()` also yields "room_changed" and "users_changed". */
+  roomChanges?: boolean;
   /** Called after `state` or `members` has changed. */
   onChange?: (room: Room) => void;
 }
@@ -586,7 +593,31 @@ export type RoomEvent =
   | { kind: "message"; message: Message }
   | { kind: "edited" | "deleted"; message: Message }
   | { kind: "joined" | "left"; username: string }
-  | Signal;
+  | Signal
+  | RoomChanged
+  | UsersChanged;
+
+/**
+ * With `roomChanges`: the current values after an update, a close or a reopen. After a
+ * reconnection, it comes without `changedBy` if they differ.
+ */
+export interface RoomChanged {
+  kind: "room_changed";
+  description: string | undefined;
+  data: Json;
+  closed: boolean;
+  changedBy: string | undefined;
+}
+
+/** With `roomChanges`: a user of a private room was added or removed, or has another role. */
+export interface UsersChanged {
+  kind: "users_changed";
+  /** Undefined if changes may have been missed, as after a reconnection. Read the list again. */
+  username: string | undefined;
+  /** Null if the user was removed. */
+  role: Role | null | undefined;
+  changedBy: string | undefined;
+}
 
 /** It is delivered at most once, and not to a client that is reconnecting or reads too slowly. */
 export interface Signal {
@@ -604,8 +635,19 @@ export interface ReadEvent extends ReadPosition {
   roomId: string;
 }
 
+export interface SignalsOptions<Event = Signal> extends CallOptions {
+  /** Also yield the moves of the user's read positions. */
+  readPositions?: boolean;
+  /** Called after `state` has changed. When it is "joined" again, reload what the events update. */
+  onChange?: (signals: Signals<Event>) => void;
+}
+
 /** Iterate to receive the signals to a user. Leaving the loop closes it. */
 export interface Signals<Event = Signal> extends AsyncIterable<Event> {
+  /** Events are lost while it is "connecting": without a connection, or with 1,000 unread. */
+  readonly state: RoomState;
+  /** Why the stream closed itself. The loop throws it. */
+  readonly error: Error | undefined;
   /** Waits until signals are being received. */
   listening(options?: CallOptions): Promise<void>;
   close(): void;
@@ -627,6 +669,11 @@ export interface Message {
   revision: number;
   editedAt: string | undefined;
   deleted: boolean;
+  /**
+   * Who has edited or deleted it, unless that was its author: a user, the issuer of a token without
+   * a user, or "[moderator]". It stays until the author replaces the content or deletes it.
+   */
+  changedBy?: string;
   /** True if messages before this one are missing. */
   gap: boolean;
 }
@@ -659,6 +706,8 @@ export interface RoomInfo extends Partial<ReadPosition> {
   id: string;
   name: string;
   description: string | undefined;
+  /** The JSON that the application has stored with the room, if any. */
+  data?: Json;
   creator: string;
   memberCount: number;
   private: boolean;
@@ -676,6 +725,8 @@ export type Role = "reader" | "poster" | "editor";
 export interface InboxOptions extends CallOptions {
   /** Only rooms whose names start with this. */
   prefix?: string;
+  /** Only private rooms that list the user, as in a live inbox. */
+  listed?: boolean;
   /** 1 to 100. Default: 50. */
   limit?: number;
   /** The `next` of the previous page. */
@@ -688,10 +739,50 @@ export interface Inbox {
   next: string | undefined;
 }
 
+export interface LiveInboxOptions extends CallOptions {
+  /** Closes the inbox. */
+  signal?: AbortSignal;
+  /** Only rooms whose names start with this. */
+  prefix?: string;
+  /** Called after `rooms` or `isCurrent` has changed, and when the inbox has closed. */
+  onChange?: (inbox: LiveInbox) => void;
+}
+
+/**
+ * The private rooms that list a user. It keeps itself current, and reloads after a reconnection.
+ * Iterating yields it after each change of `rooms` or `isCurrent`; changes that a slow loop has
+ * missed count as one. The loop throws `error` if it is set. Leaving the loop closes the inbox.
+ */
+export interface LiveInbox extends AsyncIterable<LiveInbox> {
+  /**
+   * The room with the newest message comes first. Each change makes a new array. `memberCount` is
+   * not kept current.
+   */
+  readonly rooms: readonly RoomInfo[];
+  /** The total of all rooms. */
+  readonly unreadCount: number;
+  /** False until it is loaded, and from an interruption until it is reloaded. */
+  readonly isCurrent: boolean;
+  /** Why it closed itself: the first connection timed out, or a node refused it permanently. */
+  readonly error: Error | undefined;
+  /** Waits until `isCurrent` is true. */
+  ready(options?: CallOptions): Promise<void>;
+  close(): void;
+}
+
+/** What is undefined stays as it is. At least one of the two is required. */
+export interface UpdateRoomOptions extends UserOptions {
+  description?: string;
+  /** Replaces the room's data. Null removes it. */
+  data?: unknown;
+}
+
 export interface CreateRoomOptions extends CallOptions {
   /** Default: the token's user. Open nodes require it. */
   creator?: string;
   description?: string;
+  /** Up to 4 KiB of JSON, such as a title. Everybody who may read the room gets it. */
+  data?: unknown;
   /** Only `users` and moderators can use the room. Creating it needs `write moderate:NAME`. */
   private?: boolean;
   /** The creator is not added automatically. */
@@ -709,11 +800,15 @@ export interface EpochOption {
 export interface Chat {
   /** Throws `Conflict` if the name is taken. */
   createRoom(name: string, options?: CreateRoomOptions): Promise<RoomInfo>;
+  /** Only a moderator may change a room. It works on a closed room too. */
+  updateRoom(room: string, options: UpdateRoomOptions): Promise<void>;
   findRoom(name: string, options?: UserOptions): Promise<RoomInfo | undefined>;
   /** The rooms that the user may read, with their unread counts. */
   rooms(options?: UserOptions): Promise<RoomInfo[]>;
   /** A page of the user's rooms, each with its last message and unread count. */
   inbox(user: string, options?: InboxOptions): Promise<Inbox>;
+  /** Returns at once, and loads in the background. */
+  liveInbox(user: string, options?: LiveInboxOptions): LiveInbox;
   getRoom(room: string, options?: UserOptions): Promise<RoomInfo>;
   deleteRoom(room: string, options?: UserOptions): Promise<void>;
   /** Makes a room read-only. A moderator can still delete it and its messages. */
@@ -730,8 +825,16 @@ export interface Chat {
   /** The user stops receiving at once. */
   removeUser(room: string, user: string, options?: CallOptions): Promise<void>;
 
-  /** Returns the message's sequence number. */
-  publish(room: string, user: string, text: string, options?: PublishOptions): Promise<number>;
+  /**
+   * Returns the message's sequence number. Repeating a user's `clientMessageId` within ten minutes
+   * adds no message, and returns the number of the first.
+   */
+  publish(
+    room: string,
+    user: string,
+    text: string,
+    options?: PublishOptions & { clientMessageId?: string },
+  ): Promise<number>;
   /** The message as it is now, or undefined if it or its room no longer exists. */
   message(room: string, sequence: number, options?: UserOptions): Promise<Message | undefined>;
   history(room: string, options?: HistoryOptions & UserOptions & EpochOption): Promise<HistoryPage>;
@@ -771,11 +874,8 @@ export interface Chat {
     options?: CallOptions,
   ): Promise<void>;
   /** Listens on the WebSocket of the rooms. The option `signal` closes the stream. */
-  signals(user: string, options?: CallOptions & { readPositions?: false }): Signals;
-  signals(
-    user: string,
-    options: CallOptions & { readPositions?: boolean },
-  ): Signals<Signal | ReadEvent>;
+  signals(user: string, options?: SignalsOptions & { readPositions?: false }): Signals;
+  signals(user: string, options: SignalsOptions<Signal | ReadEvent>): Signals<Signal | ReadEvent>;
 }
 
 /** A web stream, a Node.js stream, or an async generator. `upload` reads and closes it. */

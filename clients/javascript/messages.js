@@ -21,6 +21,7 @@ export function toMessage(json, gap = false) {
     revision: json.revision ?? 0,
     editedAt: json.edited_at ?? undefined,
     deleted: json.deleted === true,
+    ...ifPresent("changedBy", json.changed_by),
     gap,
   };
 }
@@ -34,6 +35,7 @@ export function toRoomInfo(json) {
     id: json.room_id,
     name: json.room_name,
     description: json.description ?? undefined,
+    ...ifPresent("data", json.data),
     creator: json.creator_id ?? "",
     memberCount: json.member_count,
     private: json.private === true,
@@ -103,7 +105,17 @@ export function toRoomChange({ group, message: data }) {
     sequence: data.sequence_number,
     revision: data.revision,
     roomDeleted: data.kind === "room_deleted" || data.room_deleted === true,
+    ...ifPresent("changedBy", data.changed_by),
   };
+}
+
+/**
+ * An optional property. Even an undefined one would show in a program that compares whole objects.
+ * @param {string} name
+ * @param {unknown} value
+ */
+function ifPresent(name, value) {
+  return value === undefined || value === null ? {} : { [name]: value };
 }
 
 /**

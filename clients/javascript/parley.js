@@ -265,7 +265,7 @@ export class Parley {
     return new Blob([content], { type });
   }
 
-  /** @param {CallOptions & {owner: string}} options */
+  /** @param {CallOptions & {owner?: string, room?: string}} options */
   images(options) {
     return listImages(this.#client, options);
   }

@@ -3,7 +3,7 @@
 import { warnOnce } from "./arguments.js";
 import { edit, publish } from "./chat.js";
 import { AttemptError, ParleyError } from "./errors.js";
-import { Feed } from "./feed.js";
+import { emitChange, Feed } from "./feed.js";
 import {
   copyData, toChange, toHistoryPage, toMessage, toReadPosition, toSignal, unsupported,
 } from "./messages.js";
@@ -48,6 +48,8 @@ export class Room {
   #epoch;
   /** @type {number | undefined} That of the last buffered edit or deletion. */
   #revision;
+  /** @type {string | undefined} The description, data and `closed` that the reader knows of. */
+  #details;
 
   /**
    * @param {import("./client.js").Client} client
@@ -298,6 +300,10 @@ export class Room {
       this.#unreadPositions.push(this.#bufferedPosition);
     } else if (type === "signal") {
       this.#feed.offer(toSignal(data));
+    } else if (type === "room_changed") {
+      this.#onRoomChanged(data);
+    } else if (type === "users_changed") {
+      this.#onUsersChanged(data);
     } else if (type === "join_room_success" || type === "watch_room_success") {
       this.#onJoined(data);
     } else if (isOwnLeave || type === "watch_ended") {
@@ -335,9 +341,28 @@ export class Room {
       for (const username of after) {
         if (!before.has(username)) this.#feed.offer({ kind: "joined", username });
       }
+      // The node does not repeat the changes that the room has missed.
+      if (detailsOf(data) !== this.#details) this.#onRoomChanged(data);
+      if (this.private) this.#onUsersChanged({});
+    } else {
+      this.#details = detailsOf(data);
     }
     this.#hasJoined = true;
     this.members = members;
+  }
+
+  /** @param {Json} json */
+  #onRoomChanged(json) {
+    if (!this.#options.roomChanges) return;
+    const { description, data, closed = false, changed_by: changedBy } = json;
+    const event = { description: description ?? undefined, data, closed, changedBy };
+    if (this.#feed.push({ kind: "room_changed", ...event })) this.#details = detailsOf(json);
+  }
+
+  /** @param {Json} json */
+  #onUsersChanged({ username, role, changed_by: changedBy }) {
+    if (!this.#options.roomChanges) return;
+    this.#feed.push({ kind: "users_changed", username, role, changedBy });
   }
 
   /** @param {Json} data */
@@ -377,12 +402,14 @@ export class Room {
     this.#emitChange();
   }
 
-  /** Calls `onChange` asynchronously, so that it sees the room in a consistent state. */
   #emitChange() {
-    Promise.resolve().then(() => this.#options.onChange?.(this)).catch((error) => {
-      this.#client.log(`onChange of the room "${this.name}" failed.`, error);
-    });
+    emitChange(this.#client, `the room "${this.name}"`, () => this.#options.onChange?.(this));
   }
+}
+
+/** @param {Json} json */
+function detailsOf({ description, data, closed = false }) {
+  return JSON.stringify([description, data, closed]);
 }
 
 /** @param {unknown} position */

@@ -64,7 +64,8 @@ export class Subscription {
   }
 
   /**
-   * Subscribes at the node. Calling it again restarts the subscription with the new fields.
+   * Subscribes at the node, and returns its answer. Calling it again restarts the subscription
+   * with the new fields.
    * @param {keyof typeof UNSUBSCRIBE} type
    * @param {Json} fields
    * @param {AbortSignal} signal
@@ -76,11 +77,12 @@ export class Subscription {
     this.#shared.listeners.set(this.#topic, this.#listener);
     const stop = type === "watch_room" ? { room_id } : { room_id, username };
     // Not canceled with `signal`: only the answer shows whether there is something to undo.
-    const starting = this.channel.request(type, fields, this.channel.signal).then(() => {
+    const starting = this.channel.request(type, fields, this.channel.signal).then((answer) => {
       this.#stop = [UNSUBSCRIBE[type], stop];
+      return answer;
     });
     this.#starting = starting.catch(() => {});
-    await race(race(starting, this.signal), signal);
+    return await race(race(starting, this.signal), signal);
   }
 
   /** Call this if the node has ended the subscription itself. */
@@ -130,7 +132,7 @@ function createShared(client, target) {
   /** @type {SharedChannel["listeners"]} */
   const listeners = new Map();
   const channel = new Channel(client, target, (type, data) => {
-    const user = type === "marked_read" ? data.username : data.to_user;
+    const user = type === "marked_read" || type === "inbox_changed" ? data.username : data.to_user;
     listeners.get(user === undefined ? data.room_id : `@${user}`)?.(type, data);
   });
   return { channel, keys: new Map(), listeners, users: 0 };
