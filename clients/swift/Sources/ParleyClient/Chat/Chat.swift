@@ -197,7 +197,7 @@ extension Parley {
         /// The signals that are sent to this user, and optionally their new read positions.
         public func signals(user: String, readPositions: Bool = false) -> Signals {
             let membership = Membership(
-                cluster, .listener, name: user, user: user, inbox: Inbox(),
+                cluster, .listener, name: user, user: user, buffer: EventBuffer(),
                 wantsPositions: readPositions)
             return Signals(Room(membership))
         }

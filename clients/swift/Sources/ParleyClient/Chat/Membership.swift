@@ -25,7 +25,7 @@ final class Membership {
     private let name: String
     private let mayCreate: Bool
     private let wantsPositions: Bool
-    private var inbox: Inbox
+    private var buffer: EventBuffer
     private var roomID: String?
     private var members: [String] = []
     private let changed = AsyncCondition()
@@ -44,31 +44,31 @@ final class Membership {
     private var failure: (any Error)?
 
     nonisolated init(
-        _ cluster: Cluster, _ role: Role, name: String, user: String, inbox: Inbox,
+        _ cluster: Cluster, _ role: Role, name: String, user: String, buffer: EventBuffer,
         mayCreate: Bool = false, wantsPositions: Bool = false, failure: ParleyError? = nil
     ) {
         (self.cluster, self.role, self.name, self.user) = (cluster, role, name, user)
-        self.inbox = inbox
+        self.buffer = buffer
         (self.mayCreate, self.wantsPositions) = (mayCreate, wantsPositions)
         self.failure = failure
     }
 
     // MARK: - The program's side
 
-    var position: String? { inbox.position }
+    var position: String? { buffer.position }
 
     func next() async throws -> Parley.RoomEvent? {
         try Task.checkCancellation()
         // A wrong address must not look like a quiet room.
         if !hasJoined, !isClosed { _ = try await currentMembers() }
         while !isClosed {
-            if let event = inbox.take() {
+            if let event = buffer.take() {
                 changed.notify()
                 return event
             }
             if let failure { throw failure }
-            if inbox.isSkipping { try rejoin() }
-            try await changed.wait { !inbox.isEmpty || failure != nil }
+            if buffer.isSkipping { try rejoin() }
+            try await changed.wait { !buffer.isEmpty || failure != nil }
         }
         return nil
     }
@@ -217,7 +217,7 @@ final class Membership {
 
     private func join(over link: ChatChannel, until deadline: Double) async throws -> ChatEvent {
         if roomID == nil, role != .listener { roomID = try await findRoom(link, until: deadline) }
-        if let roomID, !inbox.onFound(roomID) {
+        if let roomID, !buffer.onFound(roomID) {
             cluster.log("The position is of another room, so \(name) starts over.")
         }
         let (begin, end) = role.requests
@@ -237,7 +237,7 @@ final class Membership {
     }
 
     private var joinFields: [String: JSON] {
-        var fields = fields(inbox.joinFields)
+        var fields = fields(buffer.joinFields)
         if role == .member { fields["updates"] = true }
         if wantsPositions { fields["read_positions"] = true }
         return fields
@@ -263,7 +263,7 @@ final class Membership {
         return id
     }
 
-    /// Joins again on the same connection, which refetches what the inbox has dropped.
+    /// Joins again on the same connection, which refetches what the buffer has dropped.
     private func rejoin() throws {
         guard let link, !isRejoining else { return }
         isRejoining = true
@@ -273,14 +273,15 @@ final class Membership {
     private func onJoined(_ answer: ChatEvent) {
         (hasJoined, isRejoining, hasUpdates) = (true, false, answer.data.revision != nil)
         members = answer.data.members ?? []
-        if role != .listener { inbox.onJoined(answer.data) }
+        if role != .listener { buffer.onJoined(answer.data) }
         changed.notify()
     }
 
     private func listen(to link: ChatChannel) async throws {
         // A program reading a long history soon frees space, so waiting is cheaper than dropping.
         try await changed.wait(until: now() + 1) {
-            !inbox.isFull || inbox.isSkipping || inbox.isUnread || pending != nil || !link.isAlone
+            !buffer.isFull || buffer.isSkipping || buffer.isUnread || pending != nil
+                || !link.isAlone
                 || role == .listener
         }
         let event = try await link.next()
@@ -288,22 +289,22 @@ final class Membership {
         let url = link.node.address.url
         let isOwn = role == .member && member.utf8.elementsEqual(user.utf8)
         switch event.type {
-        case "new_message": inbox.onMessage(event.data)
-        case "message_edited", "message_deleted": inbox.onChange(event.data)
-        case "signal", "marked_read": inbox.offer(.signal(Parley.Signal(event.data)))
+        case "new_message": buffer.onMessage(event.data)
+        case "message_edited", "message_deleted": buffer.onChange(event.data)
+        case "signal", "marked_read": buffer.offer(.signal(Parley.Signal(event.data)))
         case "signal_error": cluster.log("A signal was not sent. \(event.error(from: link.node))")
         case "join_room_success", "watch_room_success": onJoined(event)
         case "join_room_error", "watch_room_error": throw event.error(from: link.node)
         case "member_joined":
             if !members.contains(member) { members.append(member) }
-            if !isOwn { inbox.offer(.joined(username: member)) }
+            if !isOwn { buffer.offer(.joined(username: member)) }
         case "watch_ended",
             "member_left" where isOwn && event.data.reason == "Removed":
             throw ParleyError("\(user) was removed from the room \(name).", status: 403, node: url)
         case "member_left" where isOwn: try rejoin()
         case "member_left":
             members.removeAll { $0 == member }
-            inbox.offer(.left(username: member))
+            buffer.offer(.left(username: member))
         case "room_deleted":
             throw ParleyError("The room \(name) was deleted.", status: 404, node: url)
         case "message_sent", "message_error":

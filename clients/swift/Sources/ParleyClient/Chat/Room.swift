@@ -149,14 +149,15 @@ extension Parley {
             cluster.log("The room \(name) ignores epoch, which has no effect without since.")
         }
         let text = position?.trimmingCharacters(in: .whitespacesAndNewlines) ?? ""
-        let first = Inbox(
+        let first = EventBuffer(
             since: since, epoch: epoch, revision: revision, history: since == nil ? history : nil)
-        let inbox = text.isEmpty ? first : Inbox(position: text)
+        let buffer = text.isEmpty ? first : EventBuffer(position: text)
         let invalid = ParleyError("position must be a value of Room.position, not \(text).")
         return Room(
             Membership(
-                cluster, watch ? .watcher : .member, name: name, user: user, inbox: inbox ?? first,
-                mayCreate: create && !watch, failure: inbox == nil ? invalid : nil))
+                cluster, watch ? .watcher : .member, name: name, user: user,
+                buffer: buffer ?? first,
+                mayCreate: create && !watch, failure: buffer == nil ? invalid : nil))
     }
 
     /// Lists the rooms of this cluster and of federated clusters.

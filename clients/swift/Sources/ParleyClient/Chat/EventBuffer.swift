@@ -4,7 +4,7 @@ import Foundation
 ///
 /// When full, it drops all further events. Messages and their changes stay in the room's history, so
 /// a join with `since` and `revision` refetches them once the program has caught up.
-struct Inbox {
+struct EventBuffer {
     private static let capacity = 1_000
 
     /// Messages and changes come with the position after them.
