@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy
-from gateway import Gateway, overtake_first_job, page
+from gateway import Gateway, overtake_first_job, page, problem
 from ports import free_ports
 
 
@@ -29,6 +29,12 @@ def run_scenario(
     program: Path, scenario: str, cluster: Cluster, **extra_commands: Callable[..., Any]
 ) -> None:
     """Runs a scenario. Each line that it prints is a JSON list: a command and its arguments."""
+
+    def pause(url: str) -> str:
+        """Returns the other nodes."""
+        cluster.pause(cluster.urls.index(url) + 1)
+        return ",".join(other for other in cluster.urls if other != url)
+
     command, pipe = [str(program), scenario], subprocess.PIPE
     with (
         contextlib.ExitStack() as stack,
@@ -46,6 +52,7 @@ def run_scenario(
             "cut": proxy.cut,
             "end_proxy": proxy.__exit__,
             "connections": lambda: proxy.connections,
+            "pause": pause,
             "terminate": process.terminate,
             **extra_commands,
         }
@@ -73,6 +80,7 @@ def run_scenario(
         *["endDuringRenewal", "termination", "closing", "lostJobLease", "sharedOutage", "streams"],
         *["messageChanges", "privateRooms", "sharedSocket", "bulks"],
         *["lostEdit", "unusualData", "fullSocket"],
+        *["moderation", "roomChanges", "unreadEvents", "liveInbox"],
     ],
 )
 def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:
@@ -133,14 +141,44 @@ def test_a_watcher_moves_on_from_an_older_node(
     assert not frames
 
 
+def test_an_inbox_survives_a_failed_load_and_an_outdated_page(
+    program: Path, cluster: Cluster, gateway: Gateway
+) -> None:
+    released, seen = threading.Event(), list[bytes]()
+
+    def hold_page(data: bytes) -> bytes:
+        seen.append(data)
+        if data.startswith(b"HTTP/") and b"sort_key" in data:
+            released.wait(60)
+        return data
+
+    def forbid() -> None:
+        gateway.intercept = lambda request: problem(403, "No") if "inbox" in request.path else None
+        gateway.cut()
+
+    gateway.rewrite = hold_page
+    run_scenario(
+        program,
+        "inboxLoads",
+        cluster,
+        gateway=lambda: gateway.url,
+        has_seen=lambda text: text.encode() in b"".join(seen),
+        release=released.set,
+        forbid=forbid,
+    )
+
+
+def test_an_inbox_is_right_after_its_node_dies(program: Path, own_cluster: Cluster) -> None:
+    def kill(url: str) -> None:
+        own_cluster.kill(own_cluster.urls.index(url) + 1)
+
+    run_scenario(program, "inboxFailover", own_cluster, kill=kill)
+
+
 def test_holders_workers_and_listeners_leave_a_paused_node(
     program: Path, own_cluster: Cluster
 ) -> None:
-    def pause(url: str) -> str:
-        own_cluster.pause(own_cluster.urls.index(url) + 1)
-        return ",".join(other for other in own_cluster.urls if other != url)
-
-    run_scenario(program, "pausedNode", own_cluster, pause=pause)
+    run_scenario(program, "pausedNode", own_cluster)
 
 
 def test_workers_and_listeners_survive_an_outage(program: Path, own_cluster: Cluster) -> None:

@@ -8,6 +8,7 @@ extension Parley.Room {
     fileprivate func describeNext(_ count: Int) async throws -> [String] {
         var lines: [String] = []
         for try await event in events {
+            // It has no `default`, so that it stops compiling if `RoomEvent` gains a case.
             switch event {
             case .message(let message): lines.append("new \(message.content) \(message.data)")
             case .edited(let message): lines.append("edited \(message.content)")
@@ -130,4 +131,101 @@ func watcherAtOlderNode() async throws {
     control("downgrade")
     try await backend.chat.publish(id, user: "ann", "one")
     expectEqual(try await watcher.describeNext(1), ["new one null"])
+}
+
+func moderation() async throws {
+    let parley = Parley()
+    let chat = parley.chat
+    let room = try await chat.createRoom("s-market", creator: "ann", data: ["listing_id": 1])
+    expectEqual(room.data, ["listing_id": 1])
+    let source = try await parley.sources.set(
+        "s-market", "all", rooms: "s-market", events: [.edited, .roomUpdated])
+    expectEqual(Set(source.allEvents), [.edited, .roomUpdated])
+    expectEqual(source.events, [.edited])
+
+    for _ in 0..<2 {
+        expectEqual(try await chat.publish(room.id, user: "ann", "10", clientMessageID: "a"), 1)
+    }
+    try await chat.edit(room.id, 1, text: "1000")
+    expectEqual(try await chat.message(room.id, 1)?.changedBy, "[moderator]")
+    try await chat.updateRoom(room.id, description: "A bike", data: .null)
+    let updated = try await chat.getRoom(room.id)
+    check(updated.description == "A bike" && updated.data == .null)
+
+    let changes = Collector<Parley.RoomChange>()
+    let worker = Task { try await parley.work("s-market") { changes.add($0.change!) } }
+    try await until { changes.all.count == 2 }
+    worker.cancel()
+    expectEqual(changes.all.map(\.event), [.edited, .roomUpdated])
+    expectEqual(changes.all.map(\.kind), [.edited, .gap])
+    expectEqual(changes.all[0].changedBy, "[moderator]")
+
+    try await parley.upload(Data([1]))
+    let photo = try await parley.upload(Data([2]), room: room.id)
+    expectEqual(try await parley.images(room: room.id).reduce([]) { $0 + [$1.id] }, [photo])
+}
+
+extension Parley.StreamEvents {
+    fileprivate func describeNext(_ count: Int) async throws -> [String] {
+        try await prefix(count).reduce(into: []) { lines, event in
+            switch event {
+            case .message(let message): lines.append(message.content)
+            case .signal(let signal): lines.append(signal.name)
+            case .roomChanged(let room):
+                lines.append("room \(room.description ?? "-") \(room.data) \(room.closed)")
+            case .usersChanged(let user):
+                lines.append("user \(user.username ?? "-") \(user.role?.rawValue ?? "-")")
+            default: lines.append("\(event)")
+            }
+        }
+    }
+}
+
+func roomChanges() async throws {
+    let backend = Parley().chat
+    let parley = Parley(control("proxy").string!)
+    let id = try await backend.createRoom("s-room", creator: "ann", isPrivate: true, users: ["ann"])
+        .id
+    let room = parley.room("s-room", user: "ann")
+    let signals = parley.chat.signals(user: "s-room")
+    try await room.join()
+    try await signals.listen()
+    let events = room.events(roomChanges: true, interruptions: true)
+    try await backend.updateRoom(id, description: "one", data: [1])
+    expectEqual(try await events.describeNext(1), ["room one [1] false"])
+    try await backend.addUser(id, "ben", role: .reader)
+    expectEqual(try await events.describeNext(1), ["user ben reader"])
+    try await backend.removeUser(id, "ben")
+    expectEqual(try await events.describeNext(1), ["user ben -"])
+
+    control("lose", "room_changed")
+    try await backend.closeRoom(id)
+    expectEqual(
+        try await events.describeNext(4),
+        ["interrupted", "resumed", "user - -", "room one [1] true"])
+    expectEqual(
+        try await signals.events(interruptions: true).describeNext(2), ["interrupted", "resumed"])
+
+    // Without the options, neither appears.
+    try await backend.reopenRoom(id)
+    control("cut")
+    try await backend.publish(id, user: "ann", "hello")
+    expectEqual(try await room.events().describeNext(1), ["hello"])
+}
+
+func unreadEvents() async throws {
+    let parley = Parley()
+    let room = parley.room("s-unread", user: "ann")
+    let id = try await room.id
+    try await withThrowingDiscardingTaskGroup { group in
+        for _ in 0..<1_000 { group.addTask { try await parley.chat.publish(id, user: "ben", "x") } }
+    }
+    // Each response follows the earlier events, so the update finds the buffer full.
+    try await room.send("last but one")
+    try await parley.chat.updateRoom(id, description: "dropped")
+    try await room.send("last")
+    let lines = try await room.events(roomChanges: true, interruptions: true).describeNext(1_005)
+    expectEqual(
+        lines.suffix(5),
+        ["interrupted", "resumed", "room dropped null false", "last but one", "last"])
 }

@@ -15,7 +15,9 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "bulks": bulks, "sharedBatches": sharedBatches, "withoutBulks": withoutBulks,
     "overtakenJob": overtakenJob,
     "lostEdit": lostEdit, "unusualData": unusualData, "fullSocket": fullSocket,
-    "watcherAtOlderNode": watcherAtOlderNode,
+    "watcherAtOlderNode": watcherAtOlderNode, "moderation": moderation, "roomChanges": roomChanges,
+    "unreadEvents": unreadEvents, "liveInbox": liveInbox, "inboxLoads": inboxLoads,
+    "inboxFailover": inboxFailover,
 ]
 if CommandLine.arguments[1] == "driver" {
     try await drive(options: CommandLine.arguments[2])

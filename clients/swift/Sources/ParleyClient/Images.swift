@@ -156,6 +156,16 @@ extension Parley {
         }
     }
 
+    /// The attachments of the room with this ID, including unfinished ones. For its moderators.
+    public func images(room: String) -> Listing<ImageInfo> {
+        Listing { [cluster] after in
+            let request = try Request("image.list", nil, ["room": room, "after": after])
+            let page = try await cluster.perform(request).page("images", ImageInfo.init)
+            // An older node lists all images, which the caller might then delete.
+            return (page.elements.filter { $0.roomID == room.lowercased() }, page.next)
+        }
+    }
+
     /// Deletes an image or an unfinished upload, if it exists.
     public func deleteImage(_ id: String) async throws {
         try await cluster.perform(Request("image.delete", id)).checked(allowing: 404)

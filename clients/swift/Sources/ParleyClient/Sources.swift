@@ -10,7 +10,11 @@ extension Parley {
         public let queue: String
         /// The prefix of the rooms' names.
         public let rooms: String
-        public let events: [RoomChange.Kind]
+        public let allEvents: [RoomChange.Event]
+        /// Those of `allEvents` that are a `Kind`.
+        public var events: [RoomChange.Kind] {
+            allEvents.compactMap { .init(rawValue: $0.rawValue) }
+        }
         public let priority: Int
         public let attempts: Int
         public let keep: Double?
@@ -31,36 +35,54 @@ extension Parley {
 
     /// The event for which a source has sent a job.
     public struct RoomChange: Decodable, Sendable, Equatable {
-        /// What has happened.
-        public enum Kind: String, Decodable, Sendable {
+        /// What has happened. It may gain cases, so end a `switch` over it with `default`.
+        public enum Event: String, Decodable, Sendable {
             case message, edited, deleted, users
             case roomCreated = "room_created"
             case roomDeleted = "room_deleted"
+            /// A source gets these three only if it names them.
+            case roomUpdated = "room_updated"
+            case roomClosed = "room_closed"
+            case roomReopened = "room_reopened"
             /// Stands for events that got no job. A source cannot select it.
             case gap
         }
 
+        /// The events that a source gets by default. It never gains cases.
+        public enum Kind: String, Decodable, Sendable {
+            case message, edited, deleted, users
+            case roomCreated = "room_created"
+            case roomDeleted = "room_deleted"
+            case gap
+        }
+
         enum CodingKeys: String, CodingKey {
-            case kind, source, username, revision
+            case source, username, revision
+            case event = "kind"
+            case changedBy = "changed_by"
             case roomID = "room_id"
             case roomName = "room_name"
             case sequence = "sequence_number"
             case isDeletedInGap = "room_deleted"
         }
 
-        public let kind: Kind
+        public let event: Event
         /// The ID of the source.
         public let source: String
         public let roomID: String
         public let roomName: String
-        /// The author of the message, the user whose entry has changed, or who has created or
-        /// deleted the room. Nil for a gap.
+        /// The author of the message, the user whose entry has changed, or who has changed the
+        /// room. Nil for a gap.
         public let username: String?
+        /// Who has changed the message or the user's entry, unless that was `username`.
+        public let changedBy: String?
         /// The message; for a gap, the first one to read again; otherwise the room's last.
         public let sequence: Int
         public let revision: Int
         private let isDeletedInGap: Bool?
 
+        /// Any other `event` is a `gap` here, whose handler assumes nothing about what has changed.
+        public var kind: Kind { Kind(rawValue: event.rawValue) ?? .gap }
         /// The room was deleted by this event, or during this gap.
         public var roomDeleted: Bool { kind == .roomDeleted || isDeletedInGap == true }
     }
@@ -75,7 +97,7 @@ extension Parley {
         /// holds `limit` jobs, events are skipped, and each affected room gets a gap later.
         @discardableResult
         public func set(
-            _ queue: String, _ id: String, rooms: String, events: [RoomChange.Kind]? = nil,
+            _ queue: String, _ id: String, rooms: String, events: [RoomChange.Event]? = nil,
             priority: Int? = nil, attempts: Int? = nil, keep: Double? = nil,
             timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
         ) async throws -> Source {
@@ -89,6 +111,19 @@ extension Parley {
             try request.setBody(JSON.object(ofEncoded: fields))
             let answer = try await cluster.performOnce(request).checked()
             return try answer.required(Source(answer.json))
+        }
+
+        /// The same for a list of `Kind`.
+        @discardableResult @_disfavoredOverload
+        public func set(
+            _ queue: String, _ id: String, rooms: String, events: [RoomChange.Kind]? = nil,
+            priority: Int? = nil, attempts: Int? = nil, keep: Double? = nil,
+            timeLimit: Double? = nil, backoff: Double? = nil, limit: Int? = nil
+        ) async throws -> Source {
+            let events = events?.compactMap { RoomChange.Event(rawValue: $0.rawValue) }
+            return try await set(
+                queue, id, rooms: rooms, events: events, priority: priority, attempts: attempts,
+                keep: keep, timeLimit: timeLimit, backoff: backoff, limit: limit)
         }
 
         /// Returns nil if there is no such source.
@@ -125,8 +160,9 @@ extension Parley.Job {
         let chat = Parley.Chat(cluster: receipt.cluster)
         return Parley.Listing { [change] cursor in
             guard let change else { return ([], nil) }
-            switch change.kind {
-            case .users, .roomCreated, .roomDeleted: return ([], nil)
+            switch change.event {
+            case .users, .roomCreated, .roomDeleted, .roomUpdated, .roomClosed, .roomReopened:
+                return ([], nil)
             case .gap: return try await chat.page(ofGap: change, at: cursor)
             case .message, .edited, .deleted:
                 let message = try await chat.message(change.roomID, change.sequence)
@@ -159,7 +195,7 @@ extension Parley.Source {
     fileprivate init?(_ json: JSON) {
         guard let id = json["id"].string, let queue = json["queue"].string else { return nil }
         (self.id, self.queue, rooms) = (id, queue, json["rooms"].string ?? "")
-        events = (json["events"].array ?? []).compactMap { .init(rawValue: $0.string ?? "") }
+        allEvents = (json["events"].array ?? []).compactMap { .init(rawValue: $0.string ?? "") }
         priority = json["priority"].int ?? 0
         attempts = json["attempts"].int ?? 0
         keep = json["keep"].double

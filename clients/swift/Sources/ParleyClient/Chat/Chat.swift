@@ -17,7 +17,8 @@ extension Parley {
         @discardableResult
         public func createRoom(
             _ name: String, creator: String? = nil, description: String? = nil,
-            isPrivate: Bool = false, users: [String] = [], roles: [String: Role] = [:]
+            isPrivate: Bool = false, users: [String] = [], roles: [String: Role] = [:],
+            data: JSON? = nil
         ) async throws -> RoomSummary {
             // An older node ignores `roles`, and would make these users editors.
             let users = users.filter { roles[$0] == nil }
@@ -26,13 +27,15 @@ extension Parley {
                 "description": JSON(description), "private": .bool(isPrivate),
                 "users": users.isEmpty ? .null : .array(users.map(JSON.string)),
                 "roles": roles.isEmpty ? .null : .object(roles.mapValues { .string($0.rawValue) }),
+                "data": data ?? .null,
             ]
             let answer = try await change("room.create", nil, body: fields)
             let room = try answer.decodeChat(RoomSummary.self)
-            guard answer.json["ignored"].array?.contains("roles") == true else { return room }
+            let ignored = answer.json["ignored"].array?.compactMap(\.string) ?? []
+            guard let field = ignored.first(where: ["roles", "data"].contains) else { return room }
             try? await deleteRoom(room.id)
             throw ParleyError(
-                "This node is too old for roles in a new room: update the cluster.", status: 501,
+                "This node is too old for \(field) in a new room: update the cluster.", status: 501,
                 node: answer.node)
         }
 
@@ -47,15 +50,33 @@ extension Parley {
         }
 
         /// A page of the user's rooms, each with its last message and unread count.
+        ///
+        /// `listed` selects only the private rooms that list the user.
         public func inbox(
-            user: String, prefix: String? = nil, limit: Int? = nil, after: String? = nil
+            user: String, prefix: String? = nil, limit: Int? = nil, after: String? = nil,
+            listed: Bool = false
         ) async throws -> InboxPage {
-            try await read("user.inbox", user, ["prefix": prefix, "limit": limit, "after": after])
-                .decodeChat(InboxPage.self)
+            try await read(
+                "user.inbox", user,
+                ["prefix": prefix, "limit": limit, "after": after, "listed": listed ? true : nil]
+            ).decodeChat(InboxPage.self)
         }
 
         public func getRoom(_ id: String, user: String? = nil) async throws -> RoomSummary {
             try await read("room.get", id, ["username": user]).decodeChat(RoomSummary.self)
+        }
+
+        /// What is nil stays as it is. `data: .null` removes the data.
+        public func updateRoom(
+            _ id: String, description: String? = nil, data: JSON? = nil, user: String? = nil
+        ) async throws {
+            var request = try Request("room.update", id)
+            let fields = [
+                "username": user.map(JSON.string), "description": description.map(JSON.string),
+                "data": data,
+            ]
+            try request.setBody(fields.compactMapValues { $0 })
+            try await cluster.performOnce(request).checked()
         }
 
         public func deleteRoom(_ id: String, user: String? = nil) async throws {
@@ -68,15 +89,19 @@ extension Parley {
         public func reopenRoom(_ id: String) async throws { try await change("room.reopen", id) }
 
         /// Sends a message exactly once, and returns its sequence number.
+        ///
+        /// A call that repeats a `clientMessageID` within ten minutes returns the first one's number.
         @discardableResult
         public func publish(
-            _ room: String, user: String, _ text: String, data: JSON? = nil, markRead: Bool = false
+            _ room: String, user: String, _ text: String, data: JSON? = nil, markRead: Bool = false,
+            clientMessageID: String? = nil
         ) async throws -> Int {
             let answer = try await change(
                 "room.publish", room,
                 body: [
                     "username": .string(user), "content": .string(text), "data": data ?? .null,
                     "mark_read": markRead ? true : .null,
+                    "client_message_id": JSON(clientMessageID),
                 ])
             return try answer.required(answer.json["sequence_number"].int)
         }
@@ -256,6 +281,11 @@ extension Parley {
 
         public func makeAsyncIterator() -> AsyncIterator {
             AsyncIterator(events: room.events.makeAsyncIterator())
+        }
+
+        /// The signals as `signal` events. `interruptions` adds `interrupted` and `resumed`.
+        public func events(interruptions: Bool) -> StreamEvents {
+            room.events(interruptions: interruptions)
         }
 
         /// Returns once signals are being received.

@@ -131,7 +131,8 @@ final class ChatChannel {
     }
 
     func receive(_ event: ChatEvent) {
-        let user = event.type == "marked_read" ? event.data.username : event.data.toUser
+        let isAboutUser = event.type == "marked_read" || event.type == "inbox_changed"
+        let user = isAboutUser ? event.data.username : event.data.toUser
         let isForChannel =
             if let user {
                 topic == .user(Data(user.utf8))

@@ -22,6 +22,14 @@ struct ChatEvent: Decodable {
         var revision: Int?
         var editedAt: String?
         var deleted: Bool?
+        var changedBy: String?
+        var description: String?
+        var closed: Bool?
+        var `private`: Bool?
+        var role: String?
+        /// The IDs of the rooms that have left an inbox.
+        var removed: [String]?
+        var reload: Bool?
         var name: String?
         var toUser: String?
         var readSequenceNumber: Int?
@@ -35,7 +43,7 @@ struct ChatEvent: Decodable {
 
     /// `null` if `JSON` cannot represent it, such as 1e999. Otherwise one message would end the
     /// connection of all rooms, and again after each rejoin.
-    struct Payload: Decodable {
+    struct Payload: Decodable, Equatable {
         let json: JSON
 
         init(from decoder: any Decoder) { json = (try? JSON(from: decoder)) ?? .null }

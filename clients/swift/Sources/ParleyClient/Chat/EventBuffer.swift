@@ -3,12 +3,13 @@ import Foundation
 /// Buffers a room's unread events, and tracks where the next join starts.
 ///
 /// When full, it drops all further events. Messages and their changes stay in the room's history, so
-/// a join with `since` and `revision` refetches them once the program has caught up.
+/// a join with `since` and `revision` refetches them once the program has caught up. The loss of
+/// other events is reported as an interruption.
 struct EventBuffer {
     private static let capacity = 1_000
 
     /// Messages and changes come with the position after them.
-    private var events: ArraySlice<(event: Parley.RoomEvent, position: String?)> = []
+    private var events: ArraySlice<(event: Parley.StreamEvent, position: String?)> = []
     /// The position after the last message or change that the program has taken.
     private(set) var position: String?
     /// The room that the following numbers refer to.
@@ -24,6 +25,12 @@ struct EventBuffer {
     private(set) var isSkipping = false
     /// `offer` has dropped an event since the program last took one.
     private(set) var isUnread = false
+    private var isConnected = false
+    /// `interrupted` has been buffered, and `resumed` not yet.
+    private var isInterrupted = false
+    private var isPrivate = false
+    /// The room's latest values, and whether they were dropped.
+    private var room: (update: Parley.RoomUpdate, isDropped: Bool)?
 
     init(since: Int? = nil, epoch: Int? = nil, revision: Int? = nil, history: Int? = nil) {
         (self.since, self.epoch, self.revision, self.history) = (since, epoch, revision, history)
@@ -68,6 +75,27 @@ struct EventBuffer {
         // An older node sends no revision. While a cluster has one, no message can be changed.
         revision = answer.revision ?? revision ?? 0
         position = position ?? bufferedPosition
+        guard answer.revision != nil else { return }
+        isPrivate = answer.private == true
+        let update = Parley.RoomUpdate(answer)
+        if room?.update.hasValues(of: update) == false { onRoomChanged(update) }
+        room = room ?? (update, false)
+    }
+
+    mutating func onConnected() {
+        isConnected = true
+        // Otherwise each reconnection would add events to a buffer that nobody reads.
+        if !isFull { resume() }
+    }
+
+    mutating func onDisconnected() {
+        isConnected = false
+        interrupt()
+    }
+
+    mutating func onRoomChanged(_ update: Parley.RoomUpdate) {
+        room = (update, isFull)
+        offer(.roomChanged(update))
     }
 
     mutating func onMessage(_ fields: ChatEvent.Fields) {
@@ -91,14 +119,28 @@ struct EventBuffer {
     }
 
     /// Adds an event that cannot be refetched, if there is room.
-    mutating func offer(_ event: Parley.RoomEvent) {
-        if isFull { isUnread = true } else { events.append((event, nil)) }
+    mutating func offer(_ event: Parley.StreamEvent) {
+        guard isFull else { return events.append((event, nil)) }
+        isUnread = true
+        interrupt()
     }
 
-    mutating func take() -> Parley.RoomEvent? {
+    mutating func take() -> Parley.StreamEvent? {
         isUnread = false
         let first = events.popFirst()
         position = first?.position ?? position
+        if isEmpty, isConnected { resume() }
         return first?.event
+    }
+
+    private mutating func interrupt() {
+        if !exchange(&isInterrupted, with: true) { events.append((.interrupted, nil)) }
+    }
+
+    private mutating func resume() {
+        guard exchange(&isInterrupted, with: false) else { return }
+        events.append((.resumed, nil))
+        if isPrivate { events.append((.usersChanged(Parley.UserUpdate()), nil)) }
+        if let room, room.isDropped { onRoomChanged(room.update) }
     }
 }

@@ -7,7 +7,7 @@ final class Membership {
         case member
         /// Receives what a member does, without appearing in the room.
         case watcher
-        /// Receives the user's signals, without a room.
+        /// Receives the user's signals or inbox, without a room.
         case listener
 
         var requests: (begin: String, end: String) {
@@ -28,7 +28,7 @@ final class Membership {
     private var buffer: EventBuffer
     private var roomID: String?
     private var members: [String] = []
-    private let changed = AsyncCondition()
+    let changed = AsyncCondition()
     private var task: Task<Void, any Error>?
     /// The channel that has joined the room.
     private var link: ChatChannel?
@@ -39,9 +39,11 @@ final class Membership {
     /// Messages are sent one at a time, so that retries cannot reorder them.
     private let sending = AsyncSemaphore(permits: 1)
     private var pending: (id: String, answer: ChatEvent?)?
-    private var isClosed = false
+    private(set) var isClosed = false
     /// Why the membership has ended.
-    private var failure: (any Error)?
+    private(set) var failure: (any Error)?
+    /// Makes a listener subscribe to the user's inbox, and receives it.
+    weak var replica: InboxReplica?
 
     nonisolated init(
         _ cluster: Cluster, _ role: Role, name: String, user: String, buffer: EventBuffer,
@@ -57,7 +59,13 @@ final class Membership {
 
     var position: String? { buffer.position }
 
-    func next() async throws -> Parley.RoomEvent? {
+    var isJoined: Bool { link?.isOpen == true }
+
+    func start() {
+        if task == nil, failure == nil { task = spawn { await self.run() } }
+    }
+
+    func next() async throws -> Parley.StreamEvent? {
         try Task.checkCancellation()
         // A wrong address must not look like a quiet room.
         if !hasJoined, !isClosed { _ = try await currentMembers() }
@@ -138,7 +146,7 @@ final class Membership {
 
     func close() {
         isClosed = true
-        end(ParleyError("The room \(name) is closed."))
+        end(ParleyError("\(label) is closed."))
     }
 
     private func requireUpdates(for feature: String, data: JSON?) throws {
@@ -150,8 +158,8 @@ final class Membership {
     }
 
     private func joinedLink(_ retry: RetryState) async throws -> ChatChannel {
-        if task == nil, failure == nil { task = spawn { await self.run() } }
-        try await changed.wait(until: retry.deadline) { link?.isOpen == true || failure != nil }
+        start()
+        try await changed.wait(until: retry.deadline) { isJoined || failure != nil }
         if let failure, !retry.isInDoubt { throw failure }
         guard let link, link.isOpen else { throw retry.failure }
         return link
@@ -198,6 +206,7 @@ final class Membership {
     private func onFailure(_ error: any Error) {
         let cause = ChatChannel.temporaryCause(of: error)
         let wasJoined = link != nil
+        defer { if wasJoined, failure == nil { onInterrupted() } }
         let status = (error as? ParleyError)?.status
         let keepsLink = status == 429 || link?.keepsLink(after: error) == true
         if failure == nil, cause != nil && !keepsLink || status == 401 {
@@ -212,7 +221,12 @@ final class Membership {
         if wasJoined, status == 401, cluster.token.isRenewable { return }
         // An error from a token function that has worked before may be temporary.
         guard cause != nil || hasJoined && !(error is ParleyError) else { return end(error) }
-        if hasJoined, !wasJoined { cluster.log("The room \(name) is reconnecting. \(error)") }
+        if hasJoined, !wasJoined { cluster.log("\(label) is reconnecting. \(error)") }
+    }
+
+    private func onInterrupted() {
+        buffer.onDisconnected()
+        replica?.onInterrupted()
     }
 
     private func join(over link: ChatChannel, until deadline: Double) async throws -> ChatEvent {
@@ -232,6 +246,8 @@ final class Membership {
             if hasJoined, error.detail.hasPrefix("Unknown message type") {
                 (error.kind, error.concernsOneRoom) = (.unavailable, true)
             }
+            // A cluster refuses inboxes until it has adopted their version, but serves rooms.
+            if replica != nil, error.status == 503 { error.concernsOneRoom = true }
             throw error
         }
     }
@@ -240,6 +256,7 @@ final class Membership {
         var fields = fields(buffer.joinFields)
         if role == .member { fields["updates"] = true }
         if wantsPositions { fields["read_positions"] = true }
+        if replica != nil { fields["inbox"] = true }
         return fields
     }
 
@@ -273,6 +290,7 @@ final class Membership {
     private func onJoined(_ answer: ChatEvent) {
         (hasJoined, isRejoining, hasUpdates) = (true, false, answer.data.revision != nil)
         members = answer.data.members ?? []
+        buffer.onConnected()
         if role != .listener { buffer.onJoined(answer.data) }
         changed.notify()
     }
@@ -291,7 +309,11 @@ final class Membership {
         switch event.type {
         case "new_message": buffer.onMessage(event.data)
         case "message_edited", "message_deleted": buffer.onChange(event.data)
-        case "signal", "marked_read": buffer.offer(.signal(Parley.Signal(event.data)))
+        case "signal", "marked_read":
+            if replica == nil { buffer.offer(.signal(Parley.Signal(event.data))) }
+        case "inbox_changed": replica?.onNotice(event.data)
+        case "room_changed": buffer.onRoomChanged(Parley.RoomUpdate(event.data))
+        case "users_changed": buffer.offer(.usersChanged(Parley.UserUpdate(event.data)))
         case "signal_error": cluster.log("A signal was not sent. \(event.error(from: link.node))")
         case "join_room_success", "watch_room_success": onJoined(event)
         case "join_room_error", "watch_room_error": throw event.error(from: link.node)
@@ -301,7 +323,9 @@ final class Membership {
         case "watch_ended",
             "member_left" where isOwn && event.data.reason == "Removed":
             throw ParleyError("\(user) was removed from the room \(name).", status: 403, node: url)
-        case "member_left" where isOwn: try rejoin()
+        case "member_left" where isOwn:
+            onInterrupted()
+            try rejoin()
         case "member_left":
             members.removeAll { $0 == member }
             buffer.offer(.left(username: member))
@@ -316,12 +340,15 @@ final class Membership {
         changed.notify()
     }
 
-    private func end(_ error: any Error) {
+    func end(_ error: any Error) {
         failure = failure ?? error
+        replica?.onInterrupted()
         task?.cancel()
         link?.release()
         changed.notify()
     }
+
+    private var label: String { "The \(role == .listener ? "subscription of" : "room") \(name)" }
 
     private func fields(_ others: [String: JSON]) -> [String: JSON] {
         others.merging(["room_id": JSON(roomID), "username": "\(user)"]) { $1 }

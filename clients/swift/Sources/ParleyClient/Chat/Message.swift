@@ -21,6 +21,8 @@ extension Parley {
         public let revision: Int
         public let editedAt: Date?
         public let deleted: Bool
+        /// Who has edited or deleted the message, unless that was its author.
+        public let changedBy: String?
 
         init(_ fields: ChatEvent.Fields, gap: Bool = false) {
             (id, username) = (fields.messageId ?? "", fields.username ?? "")
@@ -28,7 +30,7 @@ extension Parley {
             (sequence, epoch) = (fields.sequenceNumber ?? 0, fields.epoch ?? 0)
             timestamp = Date(rfc3339: fields.timestamp) ?? .distantPast
             (revision, editedAt) = (fields.revision ?? 0, Date(rfc3339: fields.editedAt))
-            deleted = fields.deleted ?? false
+            (deleted, changedBy) = (fields.deleted ?? false, fields.changedBy)
             self.gap = gap
         }
     }
@@ -65,7 +67,7 @@ extension Parley {
         case reader, poster, editor
     }
 
-    /// Something that happened in a room.
+    /// Something that happened in a room. It never gains cases; `StreamEvent` has the newer ones.
     public enum RoomEvent: Sendable, Equatable {
         case message(Message)
         /// The message in its new state. It may be older than the first one that you received.
@@ -88,7 +90,8 @@ extension Parley {
             case isClosed = "closed"
             case roleName = "role"
             case last = "lastMessage"
-            case description, memberCount, unreadCount
+            case payload = "data"
+            case description, memberCount, unreadCount, sortKey
         }
 
         private struct LastMessage: Decodable, Equatable {
@@ -113,7 +116,12 @@ extension Parley {
         private let isClosed: Bool?
         private let roleName: String?
         private let last: LastMessage?
+        private let payload: ChatEvent.Payload?
+        /// An inbox is in descending order of it.
+        let sortKey: String?
 
+        /// What the application has attached to the room, or `null`.
+        public var data: JSON { payload?.json ?? .null }
         /// The room is read-only.
         public var closed: Bool { isClosed == true }
         /// That of the acting user.

@@ -29,7 +29,10 @@ extension Parley {
                 /// Returns nil after `close`.
                 public func next() async throws -> RoomEvent? {
                     defer { withExtendedLifetime(room) {} }
-                    return try await room.membership.next()
+                    while let event = try await room.membership.next() {
+                        if let event = RoomEvent(event) { return event }
+                    }
+                    return nil
                 }
             }
 
@@ -38,7 +41,7 @@ extension Parley {
             public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(room: room) }
         }
 
-        private let membership: Membership
+        let membership: Membership
 
         init(_ membership: Membership) { self.membership = membership }
 
@@ -51,6 +54,15 @@ extension Parley {
         /// Iterate over this instead of the room to get edits, deletions, signals and presence too.
         /// Edits and deletions that were missed during an outage follow after it.
         public var events: Events { Events(room: self) }
+
+        /// Like `events`, with further kinds.
+        ///
+        /// - Parameters:
+        ///   - roomChanges: adds `roomChanged` and `usersChanged`, also for what an outage has hidden.
+        ///   - interruptions: adds `interrupted` and `resumed`.
+        public func events(roomChanges: Bool = false, interruptions: Bool = false) -> StreamEvents {
+            StreamEvents(room: self, roomChanges: roomChanges, interruptions: interruptions)
+        }
 
         /// The room's ID, for `Parley.chat`.
         public var id: String {
