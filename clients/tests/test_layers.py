@@ -13,7 +13,7 @@ PYTHON = {
     "transport": "retries transport bulks lanes direct cluster",
     "calls": "calls leases guard websocket",
     "services": "values locks images queues jobs outcomes deliveries order workers"
-    " messages subscriptions rooms chat_calls",
+    " messages subscriptions rooms chat_calls live_inbox",
     "interface": "client schedules sources blocking blocking_chat async"
     " async_chat async_handlers init main",
 }
@@ -28,7 +28,7 @@ JAVASCRIPT = {
     "transport": "token nodes batcher client",
     "calls": "call many lease channel",
     "services": "values lock images jobs failures delivery worker"
-    " subscription feed signals chat room-list room",
+    " subscription feed signals inbox chat room-list room",
     "interface": "parley index",
 }
 

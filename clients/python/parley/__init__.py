@@ -1,9 +1,9 @@
 """Clients for a Parley cluster: `Parley` is blocking, `AsyncParley` is for asyncio."""
 
 from ._async import AsyncCache, AsyncJob, AsyncLock, AsyncParley, AsyncRegisters
-from ._async_chat import AsyncChat, AsyncRoom, AsyncSignals
+from ._async_chat import AsyncChat, AsyncLiveInbox, AsyncRoom, AsyncSignals
 from ._blocking import Cache, Job, Lock, Parley, Registers
-from ._blocking_chat import Chat, Room, Signals
+from ._blocking_chat import Chat, LiveInbox, Room, Signals
 from ._errors import (
     Conflict,
     Full,
@@ -40,6 +40,7 @@ __all__ = [
     "AsyncCache",
     "AsyncChat",
     "AsyncJob",
+    "AsyncLiveInbox",
     "AsyncLock",
     "AsyncParley",
     "AsyncRegisters",
@@ -64,6 +65,7 @@ __all__ = [
     "JobInfo",
     "JobState",
     "LeaseLost",
+    "LiveInbox",
     "Lock",
     "Locked",
     "Message",

@@ -455,6 +455,8 @@ class AsyncParley(BaseClient):
         history: int | None = None,
         watch: bool = False,
         create: bool = True,
+        room_changes: bool = False,
+        interruptions: bool = False,
     ) -> AsyncRoom:
         """Returns a chat room, which is created if it does not exist.
 
@@ -462,9 +464,14 @@ class AsyncParley(BaseClient):
         `since`, followed by the changes after `revision`. With `since`, `history` is ignored. A
         stored `room.position` overrides all of these. With `watch`, the user receives everything
         but is not a member. Then, or with `create=False`, the room must exist.
+
+        `room_changes` adds the events `room_changed` and `users_changed`. `interruptions` adds
+        `interrupted` and `resumed`, between which signals may be lost.
         """
         start = Start(since, epoch, revision, history).unless(position)
-        membership = Membership(self._cluster, name, user, start, watch, create)
+        membership = Membership(
+            self._cluster, name, user, start, watch, create, room_changes, interruptions
+        )
         return AsyncRoom(membership, self._core)
 
     async def rooms(self) -> list[RoomInfo]:
@@ -501,11 +508,15 @@ class AsyncParley(BaseClient):
         """Returns an image with its name and its media type."""
         return await self._cluster.run_async(_images.download, self._cluster, image_id)
 
-    async def images(self, owner: str) -> AsyncIterator[ImageInfo]:
-        """Iterates over the images and unfinished uploads of an owner, such as "web/ann"."""
+    async def images(
+        self, owner: str | None = None, *, room: str | None = None
+    ) -> AsyncIterator[ImageInfo]:
+        """Iterates over the images and unfinished uploads of an owner ("web/ann") or a room ID."""
         after = None
         while True:
-            images, after = await self._cluster.run_async(_images.page, self._cluster, owner, after)
+            images, after = await self._cluster.run_async(
+                _images.page, self._cluster, owner, room, after
+            )
             for image in images:
                 yield image
             if after is None:

@@ -4,7 +4,9 @@ from collections.abc import AsyncIterator, Generator, Iterable, Mapping
 from typing import Any, Self
 
 from . import _chat_calls as calls
-from ._client import BaseRoom, BaseSignals, Core
+from ._arguments import Duration
+from ._client import BaseLiveInbox, BaseRoom, BaseSignals, Core
+from ._live_inbox import InboxCopy
 from ._messages import Change, Event, History, Inbox, Message, ReadPosition, Role, RoomInfo
 from ._rooms import Listening, Membership
 from ._subscriptions import Subscription
@@ -25,15 +27,24 @@ class AsyncChat:
         private: bool = False,
         users: Iterable[str] | None = None,
         roles: Mapping[str, Role] | None = None,
+        data: object = None,
     ) -> RoomInfo:
         """Raises `Conflict` if the name is taken. Only `users` may use a private room.
 
         They are editors. Those in `roles` have that role instead, and need not be in `users`.
         """
         cluster, access = self._core.cluster, calls.access_fields(private, users, roles)
+        data = self._core.value(data)
         return await cluster.run_async(
-            calls.create_room, cluster, name, creator, description, access
+            calls.create_room, cluster, name, creator, description, data, access
         )
+
+    async def update_room(
+        self, id: str, *, description: str | None = None, data: object = ...
+    ) -> None:
+        """Changes a room, as a moderator. What you omit stays; `data=None` removes the data."""
+        cluster, data = self._core.cluster, data if data is ... else self._core.value(data)
+        await cluster.run_async(calls.update_room, cluster, id, description, data)
 
     async def find_room(self, name: str, user: str | None = None) -> RoomInfo | None:
         """Returns the room with this name, or None if there is none that `user` may read."""
@@ -52,10 +63,18 @@ class AsyncChat:
         prefix: str | None = None,
         limit: int | None = None,
         after: str | None = None,
+        listed: bool = False,
     ) -> Inbox:
-        """Returns a page of the user's rooms, each with its last message and unread count."""
+        """Returns a page of the user's rooms, each with its last message and unread count.
+
+        With `listed`, it has only the private rooms that list the user.
+        """
         cluster = self._core.cluster
-        return await cluster.run_async(calls.inbox, cluster, user, prefix, limit, after)
+        return await cluster.run_async(calls.inbox, cluster, user, prefix, limit, after, listed)
+
+    def live_inbox(self, user: str, prefix: str = "") -> "AsyncLiveInbox":
+        """Returns the private rooms that list the user, as an inbox that keeps itself current."""
+        return AsyncLiveInbox(InboxCopy(self._core.cluster, user, prefix))
 
     async def get_room(self, id: str, user: str | None = None) -> RoomInfo:
         """Returns a room, with the unread count of `user`."""
@@ -78,12 +97,22 @@ class AsyncChat:
         await cluster.run_async(calls.set_closed, cluster, id, False)
 
     async def publish(
-        self, room: str, user: str, text: str, data: object = None, *, mark_read: bool = False
+        self,
+        room: str,
+        user: str,
+        text: str,
+        data: object = None,
+        *,
+        mark_read: bool = False,
+        client_message_id: str | None = None,
     ) -> int:
-        """Sends a message without joining, and returns its sequence number."""
-        cluster = self._core.cluster
+        """Sends a message without joining, and returns its sequence number.
+
+        Repeating a `client_message_id` within ten minutes returns the first message's number.
+        """
+        cluster, data = self._core.cluster, self._core.value(data)
         return await cluster.run_async(
-            calls.publish, cluster, room, user, text, self._core.value(data), mark_read
+            calls.publish, cluster, room, user, text, data, mark_read, client_message_id
         )
 
     async def message(self, room: str, sequence: int, *, user: str | None = None) -> Message | None:
@@ -161,9 +190,15 @@ class AsyncChat:
         cluster, data = self._core.cluster, self._core.value(data)
         await cluster.run_async(calls.signal, cluster, "user.signal", to, user, name, data)
 
-    def signals(self, user: str, *, read_positions: bool = False) -> "AsyncSignals":
-        """Returns the stream of the signals to this user, and optionally their read positions."""
-        return AsyncSignals(Listening(self._core.cluster, user, read_positions))
+    def signals(
+        self, user: str, *, read_positions: bool = False, interruptions: bool = False
+    ) -> "AsyncSignals":
+        """Returns the stream of the signals to this user, and optionally their read positions.
+
+        `interruptions` adds the events `interrupted` and `resumed`, between which some may be lost.
+        """
+        options = {"read_positions": read_positions}
+        return AsyncSignals(Listening(self._core.cluster, user, options, interruptions))
 
 
 class AsyncRoom(BaseRoom):
@@ -272,6 +307,38 @@ class AsyncSignals(BaseSignals):
 
     async def __aenter__(self) -> Self:
         await _join(self._listening)
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class AsyncLiveInbox(BaseLiveInbox):
+    """A user's private rooms. Iteration yields `rooms` after they or `is_current` have changed.
+
+    It is loaded by `await`, by `async with`, by `ready`, or by iteration.
+    """
+
+    async def ready(self, timeout: Duration | None = None) -> None:
+        """Waits until it is current. Raises `Unavailable` after this or the client's `timeout`."""
+        await self._copy.cluster.run_async(self._copy.ready, timeout)
+
+    async def close(self) -> None:
+        """Stops the updates, which ends any iteration."""
+        self._copy.leave()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> list[RoomInfo]:
+        await _next_event(self._copy)
+        return self.rooms
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        await _join(self._copy)
         return self
 
     async def __aexit__(self, *_: object) -> None:

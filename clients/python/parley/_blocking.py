@@ -403,6 +403,8 @@ class Parley(BaseClient):
         history: int | None = None,
         watch: bool = False,
         create: bool = True,
+        room_changes: bool = False,
+        interruptions: bool = False,
     ) -> Room:
         """Joins a chat room, and creates it if it does not exist.
 
@@ -410,9 +412,14 @@ class Parley(BaseClient):
         `since`, followed by the changes after `revision`. With `since`, `history` is ignored. A
         stored `room.position` overrides all of these. With `watch`, the user receives everything
         but is not a member. Then, or with `create=False`, the room must exist.
+
+        `room_changes` adds the events `room_changed` and `users_changed`. `interruptions` adds
+        `interrupted` and `resumed`, between which signals may be lost.
         """
         start = Start(since, epoch, revision, history).unless(position)
-        membership = Membership(self._cluster, name, user, start, watch, create)
+        membership = Membership(
+            self._cluster, name, user, start, watch, create, room_changes, interruptions
+        )
         return Room(membership, self._core)
 
     def rooms(self) -> list[RoomInfo]:
@@ -447,11 +454,11 @@ class Parley(BaseClient):
         """Returns an image with its name and its media type."""
         return self._cluster.run(_images.download, self._cluster, image_id)
 
-    def images(self, owner: str) -> Iterator[ImageInfo]:
-        """Iterates over the images and unfinished uploads of an owner, such as "web/ann"."""
+    def images(self, owner: str | None = None, *, room: str | None = None) -> Iterator[ImageInfo]:
+        """Iterates over the images and unfinished uploads of an owner ("web/ann") or a room ID."""
         after = None
         while True:
-            images, after = self._cluster.run(_images.page, self._cluster, owner, after)
+            images, after = self._cluster.run(_images.page, self._cluster, owner, room, after)
             yield from images
             if after is None:
                 return

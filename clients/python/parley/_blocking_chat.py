@@ -4,7 +4,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Self
 
 from . import _chat_calls as calls
-from ._client import BaseRoom, BaseSignals, Core
+from ._arguments import Duration
+from ._client import BaseLiveInbox, BaseRoom, BaseSignals, Core
+from ._live_inbox import InboxCopy
 from ._messages import Change, Event, History, Inbox, Message, ReadPosition, Role, RoomInfo
 from ._rooms import Listening, Membership
 from ._subscriptions import Subscription
@@ -25,13 +27,20 @@ class Chat:
         private: bool = False,
         users: Iterable[str] | None = None,
         roles: Mapping[str, Role] | None = None,
+        data: object = None,
     ) -> RoomInfo:
         """Raises `Conflict` if the name is taken. Only `users` may use a private room.
 
         They are editors. Those in `roles` have that role instead, and need not be in `users`.
         """
         cluster, access = self._core.cluster, calls.access_fields(private, users, roles)
-        return cluster.run(calls.create_room, cluster, name, creator, description, access)
+        data = self._core.value(data)
+        return cluster.run(calls.create_room, cluster, name, creator, description, data, access)
+
+    def update_room(self, id: str, *, description: str | None = None, data: object = ...) -> None:
+        """Changes a room, as a moderator. What you omit stays; `data=None` removes the data."""
+        cluster, data = self._core.cluster, data if data is ... else self._core.value(data)
+        cluster.run(calls.update_room, cluster, id, description, data)
 
     def find_room(self, name: str, user: str | None = None) -> RoomInfo | None:
         """Returns the room with this name, or None if there is none that `user` may read."""
@@ -50,10 +59,18 @@ class Chat:
         prefix: str | None = None,
         limit: int | None = None,
         after: str | None = None,
+        listed: bool = False,
     ) -> Inbox:
-        """Returns a page of the user's rooms, each with its last message and unread count."""
+        """Returns a page of the user's rooms, each with its last message and unread count.
+
+        With `listed`, it has only the private rooms that list the user.
+        """
         cluster = self._core.cluster
-        return cluster.run(calls.inbox, cluster, user, prefix, limit, after)
+        return cluster.run(calls.inbox, cluster, user, prefix, limit, after, listed)
+
+    def live_inbox(self, user: str, prefix: str = "") -> "LiveInbox":
+        """Loads the private rooms that list the user, as an inbox that keeps itself current."""
+        return LiveInbox(InboxCopy(self._core.cluster, user, prefix))
 
     def get_room(self, id: str, user: str | None = None) -> RoomInfo:
         """Returns a room, with the unread count of `user`."""
@@ -76,12 +93,22 @@ class Chat:
         cluster.run(calls.set_closed, cluster, id, False)
 
     def publish(
-        self, room: str, user: str, text: str, data: object = None, *, mark_read: bool = False
+        self,
+        room: str,
+        user: str,
+        text: str,
+        data: object = None,
+        *,
+        mark_read: bool = False,
+        client_message_id: str | None = None,
     ) -> int:
-        """Sends a message without joining, and returns its sequence number."""
-        cluster = self._core.cluster
+        """Sends a message without joining, and returns its sequence number.
+
+        Repeating a `client_message_id` within ten minutes returns the first message's number.
+        """
+        cluster, data = self._core.cluster, self._core.value(data)
         return cluster.run(
-            calls.publish, cluster, room, user, text, self._core.value(data), mark_read
+            calls.publish, cluster, room, user, text, data, mark_read, client_message_id
         )
 
     def message(self, room: str, sequence: int, *, user: str | None = None) -> Message | None:
@@ -159,9 +186,15 @@ class Chat:
         cluster, data = self._core.cluster, self._core.value(data)
         cluster.run(calls.signal, cluster, "user.signal", to, user, name, data)
 
-    def signals(self, user: str, *, read_positions: bool = False) -> "Signals":
-        """Starts to listen for the signals to this user, and optionally their read positions."""
-        return Signals(Listening(self._core.cluster, user, read_positions))
+    def signals(
+        self, user: str, *, read_positions: bool = False, interruptions: bool = False
+    ) -> "Signals":
+        """Starts to listen for the signals to this user, and optionally their read positions.
+
+        `interruptions` adds the events `interrupted` and `resumed`, between which some may be lost.
+        """
+        options = {"read_positions": read_positions}
+        return Signals(Listening(self._core.cluster, user, options, interruptions))
 
 
 class Room(BaseRoom):
@@ -243,6 +276,36 @@ class Signals(BaseSignals):
     def __next__(self) -> Event:
         if event := _next_event(self._listening):
             return event
+        raise StopIteration
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class LiveInbox(BaseLiveInbox):
+    """A user's private rooms. Iteration yields `rooms` after they or `is_current` have changed."""
+
+    def __init__(self, copy: InboxCopy) -> None:
+        super().__init__(copy)
+        _join(copy)
+
+    def ready(self, timeout: Duration | None = None) -> None:
+        """Waits until it is current. Raises `Unavailable` after this or the client's `timeout`."""
+        self._copy.cluster.run(self._copy.ready, timeout)
+
+    def close(self) -> None:
+        """Stops the updates, which ends any iteration."""
+        self._copy.leave()
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> list[RoomInfo]:
+        if _next_event(self._copy):
+            return self.rooms
         raise StopIteration
 
     def __enter__(self) -> Self:

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from types import EllipsisType
 from typing import Any
 
+from ._arguments import flag
 from ._calls import call
 from ._cluster import Cluster
 from ._errors import ParleyError, outdated_error
@@ -39,7 +40,7 @@ async def _call(
         return await call(cluster, operation_id, target, body, parameters)
     except ParleyError as error:
         is_unrouted = error.status == 404 and error.answer.get("title") == "No such resource"
-        if is_unrouted and "error_code" not in error.answer:
+        if (is_unrouted or error.status == 405) and "error_code" not in error.answer:
             raise outdated_error(operation_id, error.node) from None
         raise
 
@@ -74,9 +75,10 @@ async def create_room(
     name: str,
     creator: str | None,
     description: str | None,
+    data: object,
     access: dict[str, Any],
 ) -> RoomInfo:
-    body = present(room_name=name, creator_id=creator, description=description) | access
+    body = present(room_name=name, creator_id=creator, description=description, data=data) | access
     answer = await _call(cluster, "room.create", None, body)
     if "roles" in answer.get("ignored", []):
         with contextlib.suppress(ParleyError):
@@ -85,16 +87,36 @@ async def create_room(
     return parse_room(answer)
 
 
+async def update_room(cluster: Cluster, room: str, description: str | None, data: object) -> None:
+    await _call(cluster, "room.update", room, present(description=description) | _new_data(data))
+
+
+def _new_data(data: object) -> dict[str, object]:
+    """None removes the data, so `...` leaves it as it is."""
+    return {} if isinstance(data, EllipsisType) else {"data": data}
+
+
 async def rooms(cluster: Cluster, user: str | None, name: str | None = None) -> list[RoomInfo]:
     pages = await _all_pages(cluster, "room.list", None, name=name, username=user)
     return [parse_room(room) for page in pages for room in page["rooms"]]
 
 
 async def inbox(
-    cluster: Cluster, user: str, prefix: str | None, limit: int | None, after: str | None
+    cluster: Cluster,
+    user: str,
+    prefix: str | None,
+    limit: int | None,
+    after: str | None,
+    listed: bool,
 ) -> Inbox:
-    page = await _call(cluster, "user.inbox", user, prefix=prefix, limit=limit, after=after)
+    query = present(prefix=prefix, limit=limit, after=after, listed=flag("listed", listed) or None)
+    page = await _call(cluster, "user.inbox", user, **query)
     return Inbox([parse_room(room) for room in page["rooms"]], page["next"])
+
+
+async def listed_entries(cluster: Cluster, user: str, prefix: str) -> list[dict[str, Any]]:
+    pages = await _all_pages(cluster, "user.inbox", user, listed=True, prefix=prefix, limit=100)
+    return [room for page in pages for room in page["rooms"]]
 
 
 async def find_room(cluster: Cluster, name: str, user: str | None) -> RoomInfo | None:
@@ -114,9 +136,10 @@ async def set_closed(cluster: Cluster, room: str, is_closed: bool) -> None:
 
 
 async def publish(
-    cluster: Cluster, room: str, user: str, text: str, data: object, mark_read: bool
+    cluster: Cluster, room: str, user: str, text: str, data: object, mark_read: bool, id: str | None
 ) -> int:
     body = present(username=user, content=text, data=data, mark_read=mark_read or None)
+    body |= present(client_message_id=id)
     return int((await _call(cluster, "room.publish", room, body))["sequence_number"])
 
 
@@ -172,8 +195,7 @@ async def read_some(cluster: Cluster, room: str, wanted: range) -> tuple[list[Me
 async def edit(
     cluster: Cluster, room: str, sequence: int, text: str | None, data: object, user: str | None
 ) -> Change:
-    body = present(username=user, content=text)
-    body |= {} if isinstance(data, EllipsisType) else {"data": data}
+    body = present(username=user, content=text) | _new_data(data)
     return _change(await _call(cluster, "room.edit", room, body, sequence_number=sequence))
 
 

@@ -17,9 +17,10 @@ from ._arguments import Duration, JSONDefault, json_body, json_value, seconds, w
 from ._cluster import BlockingSender, Cluster
 from ._credentials import tls_context, token_source
 from ._deliveries import Delivery
+from ._live_inbox import InboxCopy
 from ._locks import Hold
 from ._loop import background_loop
-from ._messages import RoomChange, parse_change
+from ._messages import RoomChange, RoomInfo, parse_change
 from ._outcomes import result_fields
 from ._requests import operation, operation_with
 from ._rooms import Listening, Membership
@@ -208,3 +209,24 @@ class BaseSignals:
     def __init__(self, listening: Listening) -> None:
         self._listening = listening
         weakref.finalize(self, listening.leave).atexit = False
+
+
+class BaseLiveInbox:
+    def __init__(self, copy: InboxCopy) -> None:
+        self._copy = copy
+        weakref.finalize(self, copy.leave).atexit = False
+
+    @property
+    def rooms(self) -> list[RoomInfo]:
+        """The rooms, each with its `last_message`. The one with the newest message comes first."""
+        return self._copy.rooms
+
+    @property
+    def unread_count(self) -> int:
+        """The total of the rooms' unread messages."""
+        return self._copy.unread_count
+
+    @property
+    def is_current(self) -> bool:
+        """False until it is loaded, and from an interruption until it is loaded again."""
+        return self._copy.is_current

@@ -20,7 +20,7 @@ from ._calls import call
 from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError
 from ._jobs import record
-from ._requests import Answer, build_request
+from ._requests import Answer, Parameter, build_request
 from ._retries import RetryState
 
 
@@ -242,12 +242,15 @@ def _file(answer: Answer, content: bytes) -> File:
 
 
 async def page(
-    cluster: Cluster, owner: str, after: str | None
+    cluster: Cluster, owner: str | None, room: str | None, after: str | None
 ) -> tuple[list[ImageInfo], str | None]:
-    # A loop that erases one user's images must not get those of everybody.
-    if not isinstance(owner, str):
-        raise TypeError(f'owner must be a string such as "web/ann", not {owner!r}.')
-    answer = await call(cluster, "image.list", None, None, {"owner": owner, "after": after})
+    # A loop that deletes the images of one user or room must not get those of everybody.
+    if room is None and not isinstance(owner, str):
+        raise TypeError(f'owner must be a string such as "web/ann", not {owner!r}. Or pass room.')
+    if room == "":
+        raise ValueError("room is empty. A room has an ID only once it has been joined.")
+    query: dict[str, Parameter] = {"owner": owner, "room": room, "after": after}
+    answer = await call(cluster, "image.list", None, None, query)
     return [record(ImageInfo, each) for each in answer["images"]], answer["next"]
 
 

@@ -9,7 +9,17 @@ from ._jobs import parse_time, record
 from ._requests import encode
 
 Role = Literal["reader", "poster", "editor"]
-ChangeKind = Literal["message", "edited", "deleted", "users", "room_created", "room_deleted"]
+ChangeKind = Literal[
+    "message",
+    "edited",
+    "deleted",
+    "users",
+    "room_created",
+    "room_deleted",
+    "room_updated",
+    "room_closed",
+    "room_reopened",
+]
 
 _MAX_DATA_BYTES = 4 << 10
 #: A node parses 64 levels, including those of the request around `data`.
@@ -34,23 +44,45 @@ class Message:
     revision: int = 0
     edited_at: datetime | None = None
     deleted: bool = False
+    #: Who has edited or deleted it, if that was not its author.
+    changed_by: str | None = None
 
 
 @dataclass(frozen=True)
 class Event:
     """Something that has happened in a room, or a signal to a user."""
 
-    kind: Literal["message", "edited", "deleted", "signal", "joined", "left", "read"]
-    #: The author of the message, the sender of the signal, or who has joined, left or read.
+    kind: Literal[
+        "message",
+        "edited",
+        "deleted",
+        "signal",
+        "joined",
+        "left",
+        "read",
+        "room_changed",
+        "users_changed",
+        "interrupted",
+        "resumed",
+    ]
+    #: The author of the message, the sender of the signal, who has joined, left or read, or whose
+    #: role has changed. Otherwise it is empty, also if the changes of the users are unknown.
     username: str
     #: For `message`, `edited` and `deleted`: the message as it is now.
     message: Message | None = None
-    #: The name and the JSON value of a signal.
+    #: The name and the JSON value of a signal. For `room_changed`, `data` is the room's.
     name: str | None = None
     data: Any = field(default=None, hash=False)
     #: For `read`: the room, and the user's new position in it.
     room_id: str | None = None
     position: "ReadPosition | None" = None
+    #: For `room_changed`: the current values.
+    description: str | None = None
+    closed: bool = False
+    #: For `users_changed`: the new role, or None if the user was removed.
+    role: Role | None = None
+    #: For these two kinds: who has made the change, if that is known.
+    changed_by: str | None = None
 
 
 @dataclass(frozen=True)
@@ -62,14 +94,16 @@ class RoomChange:
     source: str
     room_id: str
     room_name: str
-    #: The author of the message, the user whose entry has changed, or who has created or deleted
-    #: the room. None for a gap.
+    #: The author of the message, the user whose entry has changed, or who has created, changed
+    #: or deleted the room. None for a gap.
     username: str | None
     #: The message; for a gap, the first one to read again; otherwise the room's last.
     sequence: int
     revision: int
     #: The room was deleted by this event, or during this gap.
     room_deleted: bool
+    #: Who has changed the message or the user's entry, if that was not `username`.
+    changed_by: str | None = None
 
 
 @dataclass(frozen=True)
@@ -94,6 +128,8 @@ class RoomInfo:
     role: Role = "editor"
     #: Only in an inbox.
     last_message: Message | None = None
+    #: The room's JSON value, if it has one.
+    data: Any = field(default=None, hash=False)
 
 
 @dataclass(frozen=True)
@@ -150,11 +186,22 @@ def parse_message(data: dict[str, Any], gap: bool = False) -> Message:
         revision=data.get("revision", 0),
         edited_at=parse_time(data.get("edited_at")),
         deleted=data.get("deleted", False),
+        changed_by=data.get("changed_by"),
     )
 
 
 def parse_signal(data: dict[str, Any]) -> Event:
     return Event("signal", data["username"], name=data["name"], data=data.get("data"))
+
+
+def parse_room_change(data: dict[str, Any]) -> Event:
+    values = {name: data.get(name) for name in ("description", "data", "changed_by")}
+    return Event("room_changed", "", closed=data.get("closed", False), **values)
+
+
+def parse_users_change(data: dict[str, Any]) -> Event:
+    username, role = data.get("username") or "", data.get("role")
+    return Event("users_changed", username, role=role, changed_by=data.get("changed_by"))
 
 
 def parse_position(data: dict[str, Any]) -> ReadPosition:
@@ -190,6 +237,7 @@ def parse_room(data: dict[str, Any]) -> RoomInfo:
         closed=data.get("closed", False),
         role=data.get("role", "editor"),
         last_message=parse_message(last) if last else None,
+        data=data.get("data"),
     )
 
 

@@ -15,9 +15,12 @@ from ._messages import (
     parse_message,
     parse_position,
     parse_room,
+    parse_room_change,
     parse_signal,
+    parse_users_change,
     present,
 )
+from ._requests import encode
 from ._retries import RetryState
 from ._subscriptions import Subscription, shared_socket
 from ._websocket import ChatConnection, Data, NotMember
@@ -79,6 +82,8 @@ class Membership(Subscription):
         start: Start,
         watch: bool,
         create: bool,
+        room_changes: bool,
+        interruptions: bool,
     ) -> None:
         watch, create = flag("watch", watch), flag("create", create)
         since, epoch, revision, history, self._expected_id = start
@@ -87,7 +92,7 @@ class Membership(Subscription):
             history = None
         if since is None and epoch:
             warn_once("epoch has no effect without since.")
-        super().__init__(cluster, f"room {name!r}")
+        super().__init__(cluster, ("room", repr(name)), f"room {name!r}", interruptions)
         #: Empty until the room has been found.
         self.id = ""
         self.user = user
@@ -104,6 +109,10 @@ class Membership(Subscription):
         self._unread_positions: deque[str] = deque()
         #: The members according to the buffered events; None before the first join.
         self._announced: set[str] | None = None
+        self._reports_changes = flag("room_changes", room_changes)
+        #: The description, data and closed flag according to the buffered events, as JSON. It is
+        #: empty before the first join.
+        self._details = b""
         #: The node knows `data` and signals. An older one would ignore `data`.
         self._is_current = False
         self._has_gap = False
@@ -181,6 +190,7 @@ class Membership(Subscription):
         self._attach(chat, self.id)
         # Drop events that are still in flight: they are sent again after the join.
         self._is_dropping = self._must_join = True
+        self._set_live(False)
         fields = present(room_id=self.id, username=self.user, **self._position)
         if self._is_watching:
             await chat.request("watch_room", fields, retry.remaining)
@@ -219,6 +229,10 @@ class Membership(Subscription):
                 self._on_change(data)
             case "signal":
                 self._buffer(parse_signal(data))
+            case "room_changed" if self._reports_changes:
+                self._on_room_changed(data)
+            case "users_changed" if self._reports_changes:
+                self._buffer(parse_users_change(data))
             case "join_room_success" | "watch_room_success":
                 self._on_joined(data)
             case "member_joined":
@@ -243,7 +257,24 @@ class Membership(Subscription):
         self._is_current = "revision" in data
         self._has_gap |= not data["history_complete"]
         self._is_dropping = self._must_join = False
+        if self._has_room():
+            self._set_live(True)
         self._on_members({*data["members"]})
+        if self._reports_changes:
+            self._announce_missed_changes(data)
+
+    def _announce_missed_changes(self, joined: Data) -> None:
+        if not self._details:
+            self._details = _details(joined)
+            return
+        if _details(joined) != self._details:
+            self._on_room_changed(joined)
+        if joined.get("private"):
+            self._buffer(parse_users_change({}))
+
+    def _on_room_changed(self, data: Data) -> None:
+        if self._buffer(parse_room_change(data)):
+            self._details = _details(data)
 
     def _on_members(self, members: set[str]) -> None:
         """Also announces who has come or gone while events were dropped or the node was down."""
@@ -288,7 +319,15 @@ class Membership(Subscription):
 
     def _has_room(self) -> bool:
         self._is_dropping |= len(self._unread) >= _MAX_UNREAD
+        if self._is_dropping:
+            self._set_live(False)
         return not self._is_dropping
+
+
+def _details(data: Data) -> bytes:
+    """As JSON, because the caller may change an event's `data`, and because `1 == True`."""
+    event = parse_room_change(data)
+    return encode([event.description, event.data, event.closed])
 
 
 class Listening(Subscription):
@@ -296,25 +335,36 @@ class Listening(Subscription):
 
     max_per_socket = 100
 
-    def __init__(self, cluster: Cluster, user: str, read_positions: bool) -> None:
-        super().__init__(cluster, f"signal stream of {user!r}")
+    def __init__(
+        self,
+        cluster: Cluster,
+        user: str,
+        options: dict[str, bool],
+        interruptions: bool = False,
+        name: str = "signal stream",
+    ) -> None:
+        super().__init__(cluster, ("user", repr(user)), f"{name} of {user!r}", interruptions)
         self._user = user
-        self._fields = present(username=user, read_positions=read_positions or None)
+        self._fields = {"username": user} | {key: on for key, on in options.items() if on}
 
     async def _subscribe(self, chat: ChatConnection, retry: RetryState) -> None:
         # The node's refusal would not name this user, and so match no request.
         if not isinstance(self._user, str) or not 1 <= len(self._user.encode()) <= 255:
             raise ParleyError("The name of a user must be a string of 1 to 255 bytes.", 400)
         self._attach(chat, ("user", self._user))
-        await chat.request("listen", self._fields, retry.remaining)
+        answer = await chat.request("listen", self._fields, retry.remaining)
+        if "inbox" in answer.get("ignored", []):
+            raise outdated_error("a live inbox", str(chat.node))
 
     def _farewell(self) -> tuple[str, Data]:
         return "unlisten", {"username": self._user}
 
     def _on_event(self, kind: str, data: Data) -> None:
         if len(self._unread) >= _MAX_UNREAD:
-            return
-        if kind == "signal":
+            return self._set_live(False)
+        if kind == "listen_success":
+            self._set_live(True)
+        elif kind == "signal":
             self._unread.append(parse_signal(data))
         elif kind == "marked_read":
             room_id, position = data["room_id"], parse_position(data)
@@ -322,4 +372,5 @@ class Listening(Subscription):
         self._notify()
 
     def _on_drained(self) -> None:
-        """Dropped signals cannot be fetched again."""
+        if self._chat and not self._chat.end_cause:
+            self._set_live(True)

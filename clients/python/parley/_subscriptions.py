@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Hashable
 from typing import ClassVar, TypeVar
 
-from ._arguments import log
+from ._arguments import flag, log
 from ._cluster import Cluster
 from ._errors import AttemptError, ParleyError, Unavailable
 from ._http import Node
@@ -91,8 +91,8 @@ async def shared_socket(
     def is_free(socket: SharedSocket) -> bool:
         if other := socket.users.get(key):
             return other.is_ending
-        count = sum(type(each) is type(user) for each in socket.users.values())
-        return not user or count < user.max_per_socket
+        kinds = [each.key[0] for each in socket.users.values() if each]
+        return not user or kinds.count(user.key[0]) < user.max_per_socket
 
     while True:
         socket = next(filter(is_free, _sockets.get(cluster, [])), None)
@@ -119,10 +119,17 @@ class Subscription(abc.ABC):
     #: A node's limit for one connection.
     max_per_socket: ClassVar[int]
 
-    def __init__(self, cluster: Cluster, subject: str) -> None:
+    def __init__(
+        self, cluster: Cluster, key: tuple[str, str], subject: str, interruptions: bool
+    ) -> None:
         self.cluster = cluster
-        #: Names it in messages, and is its key on the shared socket.
+        #: On the shared socket: "room" or "user", and the name.
+        self.key = key
+        #: Names it in messages.
         self._subject = subject
+        self._reports_interruptions = flag("interruptions", interruptions)
+        #: False while events may be lost. None before the first subscription.
+        self._is_live: bool | None = None
         self._unread: deque[Event] = deque()
         self._has_joined = False
         self._must_join = False
@@ -175,9 +182,10 @@ class Subscription(abc.ABC):
     async def wait_for_event(self) -> bool:
         """False if it is closed. The caller pops the event, so cancelling loses none."""
         while not self._is_closed:
+            if not self._unread:
+                self._on_drained()
             if self._unread:
                 return True
-            self._on_drained()
             await self._wait_for_change()
         return False
 
@@ -217,6 +225,16 @@ class Subscription(abc.ABC):
             self._must_join = True
             self._notify()
 
+    def _set_live(self, is_live: bool) -> None:
+        """Reports the beginning or the end of an interruption."""
+        if self._is_live is None:
+            self._is_live = is_live or None
+        elif self._is_live != is_live:
+            self._is_live = is_live
+            if self._reports_interruptions and not self.cluster.is_closed:
+                self._unread.append(Event("resumed" if is_live else "interrupted", ""))
+                self._notify()
+
     # The connection
 
     @property
@@ -228,7 +246,7 @@ class Subscription(abc.ABC):
         await asyncio.wait([self._task])
 
     async def _run(self) -> None:
-        async with shared_socket(self.cluster, self._subject, self) as socket:
+        async with shared_socket(self.cluster, self.key, self) as socket:
             self._socket = socket
             try:
                 while True:
@@ -278,9 +296,13 @@ class Subscription(abc.ABC):
 
     def _on_message(self, kind: str, data: Data) -> None:
         if kind == "disconnected":
+            self._on_disconnected()
             self._notify()
         elif not self._failure:
             self._on_event(kind, data)
+
+    def _on_disconnected(self) -> None:
+        self._set_live(False)
 
     def _detach(self) -> ChatConnection | None:
         if not self._attached:

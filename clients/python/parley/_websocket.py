@@ -84,7 +84,7 @@ class ChatConnection:
         self.node = node
         #: Why the connection has ended; empty while it is open.
         self.end_cause = ""
-        #: By room ID, or by `("user", name)` for the signals to a user. When the connection ends,
+        #: By room ID, or by `("user", name)` for what a user listens to. When the connection ends,
         #: each listener gets the event `disconnected`.
         self.listeners: dict[Hashable, Listener] = {}
         self._cluster = cluster
@@ -193,7 +193,7 @@ class ChatConnection:
         if kind == "signal_error":
             return log.warning("A signal was not sent: %s", data.get("error"))
         topic = data.get("room_id") or ("user", data.get("to_user"))
-        if kind == "marked_read":
+        if kind in ("listen_success", "marked_read", "inbox_changed"):
             topic = "user", data["username"]
         if listener := self.listeners.get(topic):
             listener(kind, data)
