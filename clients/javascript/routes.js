@@ -242,7 +242,7 @@ export const routes = {
   },
   "image.list": {
     method: "GET", path: "/images",
-    query: ["after", "unfinished", "owner", "consistency"],
+    query: ["after", "unfinished", "owner", "room", "consistency"],
     headers: [], takesKey: false, isShareable: false,
   },
   "image.progress": {
@@ -314,6 +314,11 @@ export const routes = {
     method: "GET", path: "/rooms/{room}",
     query: ["username"],
     headers: [], takesKey: false, isShareable: false,
+  },
+  "room.update": {
+    method: "PATCH", path: "/rooms/{room}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true, isShareable: false,
   },
   "room.delete": {
     method: "DELETE", path: "/rooms/{room}",
@@ -397,7 +402,7 @@ export const routes = {
   },
   "user.inbox": {
     method: "GET", path: "/users/{user}/inbox",
-    query: ["prefix", "after", "limit", "consistency"],
+    query: ["prefix", "listed", "after", "limit", "consistency"],
     headers: [], takesKey: false, isShareable: false,
   },
   "node.backup": {

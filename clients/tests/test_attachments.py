@@ -67,6 +67,44 @@ def user_token(cluster: Cluster, user: str) -> str:
     return cluster.token("--user", user, "--write", "own-image*:", "--read", "image-by-id*:")
 
 
+def test_a_moderator_lists_and_deletes_the_attachments_of_its_rooms(
+    closed_cluster: Cluster,
+) -> None:
+    cluster, ann = closed_cluster, user_token(closed_cluster, "ann")
+    own, other = (create_room(cluster, name, users=["ann"]) for name in ("deal/1", "help/1"))
+    warden = cluster.token("--user", "warden", "--write", "moderate*:deal/")
+    auditor = cluster.token("--user", "auditor", "--read", "moderate*:")
+    paths = [begin(cluster, ann, own)[1], begin(cluster, ann, own, body=b"he")[1]]
+    kept = [begin(cluster, ann, other)[1], begin(cluster, ann)[1]]
+
+    def listed(token: str, query: str) -> int | list[str]:
+        status, _, body = send(cluster, token, "GET", f"/images?{query}", None, 2)
+        return (
+            [f"/images/{i['id']}" for i in json.loads(body)["images"]] if status == 200 else status
+        )
+
+    assert [listed(token, f"room={own}") for token in (warden, auditor)] == [sorted(paths)] * 2
+    assert [listed(ann, f"room={own}"), listed(warden, f"room={other}"), listed(warden, "")] == [
+        403
+    ] * 3
+    assert listed(warden, f"room={own}&owner=parley/ann") == 400
+    assert send(cluster, auditor, "DELETE", paths[0])[0] == 403
+    statuses = [send(cluster, warden, "DELETE", path)[0] for path in paths + paths + kept]
+    assert statuses == [204, 204, 404, 404, 403, 403]
+    assert listed(warden, f"room={own}") == []
+
+
+def test_a_token_limits_the_size_of_each_upload(closed_cluster: Cluster) -> None:
+    token = closed_cluster.token(
+        "--user", "ann", "--write", "own-image*:", "--max-upload-size", "1K"
+    )
+    fits, large = (
+        send(closed_cluster, token, "POST", "/images", Upload_Length=size)
+        for size in ("1024", "1025")
+    )
+    assert (fits[0], large[0], json.loads(large[2])["limit"]) == (201, 413, "upload_size")
+
+
 def test_the_room_decides_who_uploads_and_downloads(closed_cluster: Cluster) -> None:
     cluster = closed_cluster
     room = create_room(cluster, "ticket/1", users=["ann", "ben"])

@@ -118,6 +118,32 @@ def test_an_inbox_has_the_latest_room_first(backend: Cluster, name: str) -> None
         assert me.request("GET", f"/users/{name}/inbox?{query}")[0] == 400
 
 
+def test_a_notice_has_the_entry_of_the_inbox(backend: Cluster, name: str) -> None:
+    room, nodes = create(backend, name, name), user(backend, name)
+    assert nodes.request("PATCH", f"/rooms/{room}", {"data": 1})[0] == 403
+    for body in (
+        {},
+        {"data": 1, "private": False},
+        {"data": 1, "roomName": "x"},
+        {"data": "x" * 4096},
+    ):
+        assert backend.request("PATCH", f"/rooms/{room}", body)[0] == 400
+    with socket(nodes, 2) as chat:
+        assert error(chat, "listen", username="ann", inbox=True)["error_code"] == "UNAUTHORIZED"
+        chat_request(chat, "listen", "listen_success", username=name, inbox=True)
+        empty = {"username": name, "rooms": [], "removed": [], "reload": False}
+        assert json.loads(chat.recv(30))["data"] == empty | {"reload": True}
+        backend.call("PATCH", f"/rooms/{room}", {"data": {"listing": 7}})
+        rooms = nodes.call("GET", f"/users/{name}/inbox?listed=true")["rooms"]
+        assert [entry["data"] for entry in rooms] == [{"listing": 7}]
+        assert json.loads(chat.recv(30)) == {
+            "type": "inbox_changed",
+            "data": empty | {"rooms": rooms},
+        }
+        backend.call("DELETE", f"/rooms/{room}/users/{name}")
+        assert json.loads(chat.recv(30))["data"] == empty | {"removed": [room]}
+
+
 def test_a_new_position_reaches_only_the_connections_that_asked(
     backend: Cluster, name: str
 ) -> None:

@@ -51,6 +51,14 @@ def shown(claims: str) -> tuple[int, str]:
     return parley(f"access show {signed}.{encoded(signature)}")
 
 
+@pytest.mark.parametrize("claim", ["max_upload_size", "maxUploadSize", "MAX-UPLOAD-SIZE"])
+def test_the_smallest_upload_size_wins_in_any_spelling(claim: str) -> None:
+    for claims in f'"max_upload_size":1e7,"{claim}":5', f'"{claim}":"5","max_upload_size":9':
+        assert "uploads of up to 5 bytes" in shown(claims)[1]
+    for value in '"10M"', "-1", "true", '""', '"nan"':
+        assert f"`{claim}` must be a number of bytes" in shown(f'"{claim}":{value}')[1]
+
+
 @pytest.mark.parametrize("claim", ["read_only", "readOnly", "read-only", "READ_ONLY", "readonly"])
 def test_read_only_wins_in_any_spelling_and_order(claim: str) -> None:
     for claims in f'"read_only":false,"{claim}":true', f'"{claim}":"true","read_only":false':

@@ -147,6 +147,7 @@ def use_rooms(call: Caller) -> None:
     call.path["room"] = call("room.create", creator_id="ann", private=True)["room_id"]
     call("room.create", 409)
     call("room.addUser")
+    call("room.update", description="for us")
     call("room.publish", username="ann", data=[1])
     call.each("room.edit room.markRead room.signal room.get room.list", username="ann")
     reads = "room.history room.message room.changes user.inbox"

@@ -119,6 +119,9 @@ END
 BEGIN("/clients/javascript/images.js")
 #embed "../../../clients/javascript/images.js"
 END
+BEGIN("/clients/javascript/inbox.js")
+#embed "../../../clients/javascript/inbox.js"
+END
 BEGIN("/clients/javascript/index.js")
 #embed "../../../clients/javascript/index.js"
 END

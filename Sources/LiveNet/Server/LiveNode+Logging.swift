@@ -220,7 +220,7 @@ extension LiveNode {
             .createFailed, .joinFailed, .leaveFailed, .newMessage,
             .memberJoined, .memberLeft, .answer, .watching, .unwatched, .watchEnded, .history,
             .changeDone, .messageChanged, .readPosition, .signal, .listening, .stoppedListening,
-            .requestFailed, .markedRead:
+            .requestFailed, .markedRead, .roomNotice, .inboxChanged:
             break
         }
     }

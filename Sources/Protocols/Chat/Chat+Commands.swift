@@ -40,7 +40,7 @@ extension Chat {
         case .publish:
             guard let id = try? check(command, for: key) else { return false }
             return rooms.mayPost(id, as: command.requester)
-        case .markRead, .addUser: break
+        case .markRead, .addUser, .update: break
         }
         return (try? check(command, for: key)) != nil
     }
@@ -49,6 +49,7 @@ extension Chat {
         _ command: RoomCommand, in room: UniqueID, _ entry: inout AppliedEntry
     ) throws(RoomFailure) -> RoomAnswer {
         let (user, origin) = (command.requester.user ?? "", command.origin)
+        let actor = command.actor(in: entry)
         switch command.action {
         case .create: preconditionFailure("a new room has no ID yet")
         case .deleteRoom: deleteRoom(room, as: user, origin, &entry)
@@ -59,18 +60,28 @@ extension Chat {
             (submission.data, submission.marksRead) = (data, command.marksRead)
             return try publish(submission, &entry)
         case .edit(let sequence, let edit):
-            return try changeMessage(sequence, in: room, edit, at: origin.at, &entry)
+            return try changeMessage(sequence, in: room, edit, by: actor, at: origin.at, &entry)
         case .deleteMessage(let sequence):
-            return try changeMessage(sequence, in: room, nil, at: origin.at, &entry)
+            return try changeMessage(sequence, in: room, nil, by: actor, at: origin.at, &entry)
         case .markRead(let sequence):
             guard let position = rooms.markRead(sequence, in: room, by: user, &entry) else {
                 throw .roomNotFound
             }
             return .readPosition(position)
-        case .addUser(let name): rooms.addUser(name, as: nil, to: room, &entry)
-        case .setRole(let name, let role): rooms.addUser(name, as: role, to: room, &entry)
-        case .setClosed(let isClosed): rooms.setClosed(isClosed, room)
-        case .removeUser(let name): rooms.removeUser(name, from: room, at: origin.at, &entry)
+        case .addUser(let name): rooms.addUser(name, as: nil, to: room, by: actor, &entry)
+        case .setRole(let name, let role):
+            rooms.addUser(name, as: role, to: room, by: actor, &entry)
+        case .setClosed(let isClosed):
+            rooms.update(room, as: isClosed ? .roomClosed : .roomReopened, by: actor, &entry) {
+                $0.isClosed = isClosed
+            }
+        case .update(let update):
+            rooms.update(room, as: .roomUpdated, by: actor, &entry) {
+                $0.description = update.description ?? $0.description
+                $0.data = update.data.applied(to: $0.data)
+            }
+        case .removeUser(let name):
+            rooms.removeUser(name, from: room, by: actor, at: origin.at, &entry)
         }
         return .done
     }
@@ -98,7 +109,10 @@ extension Chat {
                 room.setRole(initial.role, of: TextKey(initial.user))
             }
         }
+        rooms.describe(origin.id) { $0.data = command.data }
+        rooms.notifyInboxes(of: origin.id, &entry)
         var details = RoomDetails(isPrivate: users != nil, readSequence: 0)
+        details.data = command.data
         details.role = rooms.table.read(origin.id) { $0.role(of: creator) } ?? .editor
         return .room(RoomInfo(creation: creation, memberCount: 0, details: details))
     }
@@ -138,7 +152,7 @@ extension Chat {
 
     /// Edits a message, or deletes it if `edit` is nil.
     private mutating func changeMessage(
-        _ sequence: UInt64, in room: UniqueID, _ edit: MessageEdit?, at: WallTime,
+        _ sequence: UInt64, in room: UniqueID, _ edit: MessageEdit?, by actor: String, at: WallTime,
         _ entry: inout AppliedEntry
     ) throws(RoomFailure) -> RoomAnswer {
         let stored = rooms.table.read(room) { room in
@@ -146,9 +160,14 @@ extension Chat {
                 ($0, $0.isDeleted ? $0 : room.history.applying(edit, to: $0, at: at))
             }
         }
-        guard let (old, message) = stored ?? nil else { throw .messageNotFound }
+        guard case (let old, var message)? = stored ?? nil else { throw .messageNotFound }
         entry.work += old.decodingWork
         if !old.isDeleted {
+            if entry.version.supports(.changeAuthors), TextKey(actor) != TextKey(old.user) {
+                message.changedBy = actor
+            } else if edit == nil || edit?.content != nil {
+                message.changedBy = nil
+            }
             let isInBlock = entry.version.supports(.editsInBlocks)
             if isInBlock {
                 guard edit == nil || History.fits(message) else { throw .invalidRequest }
@@ -165,7 +184,9 @@ extension Chat {
             entry.work += rooms.table.read(room) { $0.fanOutWork } ?? 0
             rooms.countErasure(entry)
             entry.emit(.messageChanged(room: room, message))
-            rooms.report(edit == nil ? .deleted : .edited, of: message, in: room, &entry)
+            rooms.report(
+                edit == nil ? .deleted : .edited, in: room, user: message.user,
+                sequence: message.sequence, by: actor, &entry)
         }
         return .changed(
             ChangeReceipt(
@@ -201,7 +222,7 @@ extension Room {
         case .markRead(let sequence):
             let origin = History.origin(of: history.resolving(sequence))
             return origin == History.origin(of: history.lastSequence) ? nil : .messageNotFound
-        case .setClosed: return isModerator ? nil : .unauthorized
+        case .setClosed, .update: return isModerator ? nil : .unauthorized
         case .addUser, .removeUser, .setRole:
             guard isModerator else { return .unauthorized }
             return isPrivate ? nil : .invalidState

@@ -114,7 +114,7 @@ extension Room {
         var details = RoomDetails(
             isPrivate: isPrivate, lastSequence: history.lastSequence, revision: history.revision,
             readSequence: user.map(readSequence))
-        (details.isClosed, details.role) = (isClosed, role(of: user))
+        (details.isClosed, details.role, details.data) = (isClosed, role(of: user), data)
         return details
     }
 

@@ -27,7 +27,7 @@ public struct Chat: Service {
     public static func traits(of command: ChatCommand) -> CommandTraits {
         guard case .room(let command) = command else { return CommandTraits() }
         switch command.action {
-        case .create, .publish, .edit, .markRead, .addUser, .setRole:
+        case .create, .publish, .edit, .markRead, .addUser, .setRole, .update:
             return CommandTraits(since: command.since)
         case .deleteRoom, .deleteMessage, .removeUser, .setClosed:
             return CommandTraits(growsState: false, since: command.since)
@@ -48,7 +48,7 @@ public struct Chat: Service {
     public static func identity(of message: ServiceMessage) -> ServiceMessage {
         guard let command = message.roomCommand else { return message }
         var identity = RoomCommand(command.action, by: command.requester.user)
-        identity.roles = command.roles
+        (identity.roles, identity.data) = (command.roles, command.data)
         return .room(message.key, identity)
     }
 
@@ -88,7 +88,7 @@ public struct Chat: Service {
         _ command: ChatCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ChatAnswer> {
         // The shortcut must name the highest `since` of all commands.
-        guard entry.version.supports(.initialRoles) || command.since <= max(entry.version, 1) else {
+        guard entry.version.supports(.roomUpdates) || command.since <= max(entry.version, 1) else {
             throw .malformed
         }
         let session = entry.ticket.session
@@ -157,7 +157,7 @@ public struct Chat: Service {
         rooms.sweepLists(limit: 32)
         let limits = limits(of: entry)
         rooms.sweepKeys(at: entry.stamp, limits: limits)
-        if rooms.sweepHistories(at: entry.stamp, limits: limits) {
+        if rooms.sweepHistories(limits: limits, &entry) {
             entry.marks.insert(.historyAged)
         }
     }

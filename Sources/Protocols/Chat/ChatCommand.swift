@@ -61,6 +61,8 @@ public enum ChatCommand: Wire {
         case .federation(let operation): writer.write(kind: 9, operation)
         case .joinAsModerator(let room, let user, let connection, let at):
             writer.write(kind: 11, room, user, connection, at)
+        case .room(let command) where command.data != nil:
+            writer.write(kind: 16, command, command.roles, command.data)
         case .room(let command) where !command.roles.isEmpty:
             writer.write(kind: 15, command, command.roles)
         case .room(let command): writer.write(kind: command.marksRead ? 14 : 12, command)
@@ -97,6 +99,11 @@ public enum ChatCommand: Wire {
             var command = try RoomCommand(from: &reader)
             command.roles = try reader.read()
             guard case .create = command.action, !command.roles.isEmpty else { throw .malformed }
+            self = .room(command)
+        case 16:
+            var command = try RoomCommand(from: &reader)
+            (command.roles, command.data) = (try reader.read(), try reader.read())
+            guard case .create = command.action, command.data != nil else { throw .malformed }
             self = .room(command)
         default: throw .malformed
         }

@@ -22,6 +22,7 @@ public struct ChatMessage: Equatable, Sendable {
         var revision: UInt64 = 0
         var editedAt: WallTime?
         var isDeleted = false
+        var changedBy: String?
     }
 
     /// Keeps a plain message small: it is copied many times on its way to the clients.
@@ -68,6 +69,13 @@ public struct ChatMessage: Equatable, Sendable {
         set { details.isDeleted = newValue }
     }
 
+    /// Who has edited or deleted it, if that was not its author. It stays until the author replaces
+    /// the content, so that a change of the data cannot make another user's text the author's.
+    public var changedBy: String? {
+        get { details.changedBy }
+        set { details.changedBy = newValue }
+    }
+
     /// True if an operator has given up its damaged block. It then also counts as deleted.
     public var isLost: Bool { isDeleted && revision == 0 }
 
@@ -107,7 +115,10 @@ extension ChatMessage: Wire {
         guard !isPlain else { return writer.write(fields: id, sequence, user, content, at) }
         writer.write(fields: id, sequence)
         writer.writeExtensionMarker()
-        writer.write(fields: user, content, at, data, revision, editedAt, isDeleted)
+        writer.write(fields: user, content, at, data, revision, editedAt)
+        // This byte was only `isDeleted` before messages had `changedBy`.
+        writer.write(byte: (isDeleted ? 1 : 0) | (changedBy == nil ? 0 : 2))
+        if let changedBy { writer.write(changedBy) }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
@@ -118,9 +129,11 @@ extension ChatMessage: Wire {
             at: try reader.read())
         guard hasDetails else { return }
         details = Details(
-            data: try reader.read(), revision: try reader.read(), editedAt: try reader.read(),
-            isDeleted: try reader.read())
-        guard !isPlain else { throw .malformed }
+            data: try reader.read(), revision: try reader.read(), editedAt: try reader.read())
+        let flags = try reader.byte()
+        isDeleted = flags & 1 != 0
+        if flags & 2 != 0 { changedBy = try reader.string() }
+        guard !isPlain, flags < 4 else { throw .malformed }
     }
 }
 

@@ -23,6 +23,8 @@ public struct ChatQuery: Wire {
 
     public var subject: Subject
     public var requester: RoomRequester
+    /// For `inbox`: the node leaves the visibility empty, which selects the rooms that list the user.
+    public var isListedOnly = false
 
     /// The longest page of changes, or of an inbox. Each item may be in another evicted block.
     public static let maximumScatteredItems = 100
@@ -45,7 +47,7 @@ public struct ChatQuery: Wire {
         case .message(let sequence): writer.write(kind: 7, sequence)
         case .changes(let revision, let limit): writer.write(kind: 8, revision, limit)
         case .inbox(let prefix, let paging, let visibility):
-            writer.write(kind: 9, prefix, paging, visibility)
+            writer.write(kind: isListedOnly ? 10 : 9, prefix, paging, visibility)
         }
         requester.write(to: &writer)
     }
@@ -61,6 +63,7 @@ public struct ChatQuery: Wire {
         case 7: subject = try reader.read(Subject.message)
         case 8: subject = try reader.read(Subject.changes)
         case 9: subject = try reader.read(Subject.inbox)
+        case 10: (subject, isListedOnly) = (try reader.read(Subject.inbox), true)
         default: throw .malformed
         }
         requester = try reader.read()

@@ -184,7 +184,7 @@ struct HistoryBlock: Equatable, Sendable {
         var reader = ByteReader(bytes)
         for offset in offsets[..<count] {
             try? reader.skip(Int(offset) + 24 - reader.offset)
-            if let revision = try? reader.revisionOfRecord() { key.combine(revision) }
+            if let marker = try? reader.changeMarker() { key.combine(marker.revision) }
         }
         let content = count == offsets.count ? bytes : Array(bytes[..<offset(at: count)])
         return DataBlock(key: key.value, bytes: content)

@@ -11,8 +11,11 @@ struct RoomSupplement: Sendable {
         case closure
         /// Follows the changes.
         case revisionPage
+        /// Precedes all others.
+        case data
     }
 
+    private var data: [UInt8]?
     private var revision: UInt64
     private var changes: OrderedMap<UInt64, MessageChange>.Iterator
     private var revisionPages: OrderedMap<UInt64, [UInt8]>.Iterator
@@ -23,6 +26,7 @@ struct RoomSupplement: Sendable {
     private var isClosed: Bool
 
     init(_ room: Room) {
+        data = room.data
         revision = room.history.revision
         changes = room.history.changes.byNumber.makeIterator()
         revisionPages = room.history.revisions.pages.makeIterator()
@@ -35,7 +39,9 @@ struct RoomSupplement: Sendable {
 
     /// Returns false if no part is left.
     mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
-        if revision > 0 {
+        if let data = data.take() {
+            writer.item { $0.write(kind: Part.data.rawValue, data) }
+        } else if revision > 0 {
             writer.item { $0.write(kind: Part.revision.rawValue, revision) }
             revision = 0
         } else if let (number, change) = changes.next() {
@@ -71,6 +77,10 @@ extension Rooms {
         else { throw .malformed }
         let isValid: Bool?
         switch part {
+        case .data:
+            let data = try reader.byteString()
+            isValid = ChatMessage.isData(data)
+            describe(id) { $0.data = data }
         case .revision:
             let revision = try reader.number()
             isValid = change(id) { $0.history.restore(revision: revision) }
@@ -99,7 +109,7 @@ extension Rooms {
                     && room.roles.lastKey.map { $0 < user } != false
             }
             change(id) { $0.setRole(role, of: user) }
-        case .closure: return setClosed(true, id)
+        case .closure: return describe(id) { $0.isClosed = true }
         }
         guard isValid == true else { throw .malformed }
     }
@@ -112,6 +122,8 @@ extension Room {
             return false
         }
         switch part {
+        case .data:
+            return data == nil && history.revision == 0 && !isPrivate && readPositions.isEmpty
         case .revision, .change, .revisionPage, .privacy: return !isPrivate && readPositions.isEmpty
         case .user: return isPrivate && readPositions.isEmpty
         case .readPosition, .role, .closure: return true

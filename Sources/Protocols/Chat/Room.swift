@@ -5,7 +5,9 @@ public struct Room: Equatable, Sendable {
     public let name: String
     /// The user who requested the room.
     public let creator: String
-    public let description: String
+    public internal(set) var description: String
+    /// The application's JSON value.
+    public internal(set) var data: [UInt8]?
     /// The node that received the request.
     public let admin: NodeID
     /// When it was requested, for display.
@@ -66,7 +68,7 @@ public struct Room: Equatable, Sendable {
     /// Estimated memory use, without members, messages and keys.
     var baseBytes: Int {
         Room.roomBytes + 2 * name.utf8.count + creator.utf8.count + description.utf8.count
-            + (owner?.utf8.count ?? 0)
+            + (owner?.utf8.count ?? 0) + (data?.count ?? 0)
     }
 
     /// Estimated memory use of what `Rooms.change` may change.

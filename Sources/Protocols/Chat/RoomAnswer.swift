@@ -7,7 +7,7 @@ public enum RoomAnswer: Wire {
     case failed(RoomFailure)
     /// To `create`, and to a query for one room.
     case room(RoomInfo)
-    /// To `deleteRoom`, `setClosed`, a change of the list, and a signal.
+    /// To `deleteRoom`, `update`, `setClosed`, a change of the list, and a signal.
     case done
     case published(id: UniqueID, sequence: UInt64, at: WallTime)
     /// To `edit` and `deleteMessage`.
@@ -114,6 +114,8 @@ public struct RoomDetails: Wire {
     public var isClosed = false
     /// That of the acting user.
     public var role = UserRole.editor
+    /// The application's JSON value.
+    public var data: [UInt8]?
 
     public init(
         isPrivate: Bool = false, lastSequence: UInt64 = 0, revision: UInt64 = 0,
@@ -127,17 +129,19 @@ public struct RoomDetails: Wire {
 
     public func write(to writer: inout ByteWriter) {
         // Sessions have stored answers in which the first byte is only `isPrivate`.
-        let flags: UInt8 = (isPrivate ? 1 : 0) | (isClosed ? 2 : 0)
+        let flags: UInt8 = (isPrivate ? 1 : 0) | (isClosed ? 2 : 0) | (data == nil ? 0 : 16)
         writer.write(kind: flags | role.rawValue << 2, lastSequence, revision, readSequence)
+        data?.write(to: &writer)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         let flags = try reader.byte()
-        guard let role = UserRole(rawValue: flags >> 2) else { throw .malformed }
+        guard flags < 32, let role = UserRole(rawValue: flags >> 2 & 3) else { throw .malformed }
         self.init(
             isPrivate: flags & 1 != 0, lastSequence: try reader.read(), revision: try reader.read(),
             readSequence: try reader.read())
         (isClosed, self.role) = (flags & 2 != 0, role)
+        if flags & 16 != 0 { data = try reader.byteString() }
     }
 }
 
@@ -240,7 +244,8 @@ public struct HistoryPage: Wire {
 
     /// An upper bound of a message's size in a page. JSON may escape every byte of a string.
     public static func size(of message: ChatMessage) -> Int {
-        320 + 2 * message.user.utf8.count + message.content.utf8.count + message.payloadBytes
+        320 + 2 * message.user.utf8.count + (message.changedBy.map { 16 + 6 * $0.utf8.count } ?? 0)
+            + message.content.utf8.count + message.payloadBytes
     }
 
     public func write(to writer: inout ByteWriter) {

@@ -49,6 +49,7 @@ public struct RoomCommand: Wire {
         /// Also adds a user who is not listed.
         case setRole(String, UserRole)
         case setClosed(Bool)
+        case update(RoomEdit)
     }
 
     /// What the node that received the command adds to it.
@@ -79,6 +80,8 @@ public struct RoomCommand: Wire {
     public var marksRead = false
     /// For `create`: the roles of some of its `users`. `ChatCommand` encodes these too.
     package var roles: [InitialRole] = []
+    /// For `create`: the room's JSON value. `ChatCommand` encodes this too.
+    public var data: [UInt8]?
 
     public static let since = ClusterFeature.roomCommands.version
     /// The maximum number of users of a new private room. More can be added later.
@@ -116,6 +119,8 @@ public struct RoomCommand: Wire {
     var since: UInt32 {
         switch action {
         case .setRole, .setClosed: UserRole.since
+        case .update: ClusterFeature.roomUpdates.version
+        case .create where data != nil: ClusterFeature.roomUpdates.version
         case .create where !roles.isEmpty: InitialRole.since
         default: marksRead ? ClusterFeature.readEvents.version : Self.since
         }
@@ -125,8 +130,15 @@ public struct RoomCommand: Wire {
     public var needsUser: Bool {
         switch action {
         case .create, .publish, .markRead: true
-        case .deleteRoom, .edit, .deleteMessage, .addUser, .removeUser, .setRole, .setClosed: false
+        case .deleteRoom, .edit, .deleteMessage, .addUser, .removeUser, .setRole, .setClosed,
+            .update:
+            false
         }
+    }
+
+    /// The name under which a change appears: the acting user, or else the caller with the token.
+    func actor(in entry: borrowing AppliedEntry) -> String {
+        requester.user ?? entry.caller ?? "[moderator]"
     }
 
     public func write(to writer: inout ByteWriter) {
@@ -153,6 +165,7 @@ extension RoomCommand.Action: Wire {
         case .removeUser(let user): writer.write(kind: 8, user)
         case .setRole(let user, let role): writer.write(kind: 9, user, role)
         case .setClosed(let isClosed): writer.write(kind: 10, isClosed)
+        case .update(let update): writer.write(kind: 11, update)
         }
     }
 
@@ -168,6 +181,7 @@ extension RoomCommand.Action: Wire {
         case 8: self = try reader.read(Self.removeUser)
         case 9: self = try reader.read(Self.setRole)
         case 10: self = try reader.read(Self.setClosed)
+        case 11: self = try reader.read(Self.update)
         default: throw .malformed
         }
     }

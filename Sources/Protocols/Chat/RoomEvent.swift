@@ -74,6 +74,10 @@ public enum RoomEvent: Writable {
     case userRemoved(room: UniqueID, MemberEvent, connections: [MemberConnection])
     /// A user's read position has moved.
     case markedRead(room: UniqueID, ReadPosition)
+    /// A moderator has changed the room or its list.
+    indirect case notice(room: UniqueID, RoomNotice)
+    /// A private room was created or deleted, or has lost messages to age or damage.
+    indirect case inboxesChanged(room: UniqueID, users: OrderedMap<TextKey, Nothing>)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -101,6 +105,8 @@ public enum RoomEvent: Writable {
         case .userRemoved(let room, let event, let connections):
             writer.write(kind: 11, room, event, connections)
         case .markedRead(let room, let position): writer.write(kind: 12, room, position)
+        case .notice(let room, let notice): writer.write(kind: 13, room, notice)
+        case .inboxesChanged(let room, let users): writer.write(kind: 14, room, users.count)
         }
     }
 }

@@ -102,7 +102,8 @@ extension Rooms {
                 return original(of: id, by: command.requester.user ?? "", in: room)
             case .edit(let number, _), .deleteMessage(let number):
                 return blocks(of: room, changedWith: number)
-            case .create, .deleteRoom, .markRead, .addUser, .removeUser, .setRole, .setClosed:
+            case .create, .deleteRoom, .markRead, .addUser, .removeUser, .setRole, .setClosed,
+                .update:
                 return []
             }
         case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,
@@ -164,6 +165,7 @@ extension Rooms {
         }
         guard isLost == true else { return 0 }
         entry.work += range.count
+        notifyInboxes(of: room, &entry)
         // Nobody can delete these messages any more, so what is left of them must leave the disks.
         countErasure(entry)
         return range.count

@@ -96,6 +96,7 @@ extension Rooms {
         switch verdict {
         case .commit(let without):
             report(.roomDeleted, in: id, user: deletion.user, &entry)
+            notifyInboxes(of: id, &entry)
             let memberships = membershipCount
             remove(id)
             entry.work += (memberships - membershipCount) * Work.item + room.contentBytes >> 12

@@ -3,13 +3,25 @@ public struct InboxEntry: Wire {
     public var room: RoomInfo
     /// Nil if the history is empty.
     public var lastMessage: ChatMessage?
+    /// An inbox is in descending order of these bytes.
+    public var sortKey: String
 
-    public init(room: RoomInfo, lastMessage: ChatMessage?) {
+    public init(room: RoomInfo, lastMessage: ChatMessage?, sortKey: String = "") {
         self.room = room
         self.lastMessage = lastMessage
+        self.sortKey = sortKey
     }
 
-    public func write(to writer: inout ByteWriter) { writer.write(fields: room, lastMessage) }
+    /// An upper bound of its size in JSON.
+    package var byteCount: Int {
+        640 + 2 * (room.creation.name.utf8.count + room.creation.creator.utf8.count)
+            + 2 * room.creation.description.utf8.count + (room.details.data?.count ?? 0)
+            + (lastMessage.map(HistoryPage.size) ?? 0)
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: room, lastMessage, sortKey)
+    }
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self = try reader.read(Self.init)
     }
@@ -24,7 +36,7 @@ package struct InboxPosition: Comparable, CustomStringConvertible {
     fileprivate let creationIndex: UInt64
     let room: UniqueID
 
-    fileprivate init(_ room: UniqueID, _ creationIndex: LogIndex, lastMessageAt: ClusterTime?) {
+    package init(_ room: UniqueID, _ creationIndex: LogIndex, lastMessageAt: ClusterTime?) {
         nanoseconds = lastMessageAt?.nanoseconds ?? -1
         self.creationIndex = creationIndex.rawValue
         self.room = room
@@ -42,9 +54,24 @@ package struct InboxPosition: Comparable, CustomStringConvertible {
 
     package var description: String { "\(nanoseconds).\(creationIndex).\(room)" }
 
+    /// Has a fixed length, so that clients can compare it as a string.
+    package var sortKey: String {
+        UniqueID(high: UInt64(nanoseconds + 1), low: creationIndex).description + room.description
+    }
+
     package static func < (a: InboxPosition, b: InboxPosition) -> Bool {
         if a.nanoseconds != b.nanoseconds { return a.nanoseconds > b.nanoseconds }
         return (a.creationIndex, a.room) > (b.creationIndex, b.room)
+    }
+}
+
+extension Room {
+    /// It lacks the last message while that is evicted.
+    package func inboxEntry(of user: String?, admin: NodeID) -> InboxEntry {
+        InboxEntry(
+            room: info(for: user, admin: admin),
+            lastMessage: Array(history.lazyMessages([history.lastSequence])).first,
+            sortKey: InboxPosition(id, creationIndex, lastMessageAt: history.lastStamp).sortKey)
     }
 }
 
@@ -66,10 +93,9 @@ extension Rooms {
         var (entries, bytes) = ([InboxEntry](), 0)
         for position in page.positions {
             guard bytes < HistoryPage.maximumBytes, let room = table[position.room] else { break }
-            let last = Array(room.history.lazyMessages([room.history.lastSequence])).first
-            entries.append(
-                InboxEntry(room: room.info(for: user, admin: admin(room.admin)), lastMessage: last))
-            bytes += room.baseBytes + (last.map(HistoryPage.size) ?? 0)
+            let entry = room.inboxEntry(of: user, admin: admin(room.admin))
+            entries.append(entry)
+            bytes += entry.byteCount
         }
         let hasMore = page.hasMore || entries.count < page.positions.count
         return .inbox(entries, next: hasMore ? page.positions[entries.count - 1].description : nil)

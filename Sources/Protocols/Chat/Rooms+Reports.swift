@@ -1,29 +1,23 @@
 // Reports changes to the other services.
 extension Rooms {
-    /// For a change that is not about one message.
-    func report(
-        _ kind: RoomChange.Kind, in id: UniqueID, user: String, _ entry: inout AppliedEntry
-    ) {
-        entry.report(kind) {
-            table.read(id) { $0.change(kind, user: user, sequence: $0.history.lastSequence) }
-        }
-    }
-
+    /// `sequence` is that of the message that the change is about, if any. `actor` made the change.
     @inline(__always)
     func report(
-        _ kind: RoomChange.Kind, of message: ChatMessage, in id: UniqueID,
-        _ entry: inout AppliedEntry
+        _ kind: RoomChange.Kind, in id: UniqueID, user: String, sequence: UInt64? = nil,
+        by actor: String? = nil, _ entry: inout AppliedEntry
     ) {
+        let namesActor = entry.version.supports(.changeAuthors)
         entry.report(kind) {
-            table.read(id) { $0.change(kind, user: message.user, sequence: message.sequence) }
+            table.read(id) { room in
+                var change = RoomChange(
+                    kind: kind, room: id, roomName: room.name, user: user,
+                    sequence: sequence ?? room.history.lastSequence, revision: room.history.revision
+                )
+                if namesActor, let actor, TextKey(actor) != TextKey(user) {
+                    change.changedBy = actor
+                }
+                return change
+            }
         }
-    }
-}
-
-extension Room {
-    fileprivate func change(_ kind: RoomChange.Kind, user: String, sequence: UInt64) -> RoomChange {
-        RoomChange(
-            kind: kind, room: id, roomName: name, user: user, sequence: sequence,
-            revision: history.revision)
     }
 }

@@ -73,17 +73,14 @@ extension Rooms {
 
     /// Puts a user on the list. Without `role`, a listed user keeps theirs.
     mutating func addUser(
-        _ name: String, as role: UserRole?, to id: UniqueID, _ entry: inout AppliedEntry
+        _ name: String, as role: UserRole?, to id: UniqueID, by actor: String,
+        _ entry: inout AppliedEntry
     ) {
         let known: UserRole? = table.read(id) { $0.lists(name) ? $0.role(of: name) : nil } ?? nil
         guard known == nil || role != nil && role != known else { return }
         addUser(name, to: id)
         if let role { change(id) { $0.setRole(role, of: TextKey(name)) } }
-        report(.users, in: id, user: name, &entry)
-    }
-
-    mutating func setClosed(_ isClosed: Bool, _ id: UniqueID) {
-        table.update(id) { $0.isClosed = isClosed }
+        announce(role ?? .editor, of: name, in: id, by: actor, &entry)
     }
 
     /// Moves a read position forward, at most to the last message.
@@ -106,7 +103,8 @@ extension Rooms {
 
     /// Removes a user from the list, along with the user's role, read position and memberships.
     mutating func removeUser(
-        _ name: String, from id: UniqueID, at: WallTime, _ entry: inout AppliedEntry
+        _ name: String, from id: UniqueID, by actor: String, at: WallTime,
+        _ entry: inout AppliedEntry
     ) {
         let user = TextKey(name)
         guard table.read(id, { $0.lists(name) }) == true else { return }
@@ -121,7 +119,6 @@ extension Rooms {
         }
         guard let (position, memberCount) = result else { return }
         privateRoomsByUser[Pair(user, position)] = nil
-        report(.users, in: id, user: name, &entry)
         let connections = table.read(id) { $0.connections(of: name) } ?? []
         entry.work += table.read(id) { $0.fanOutWork } ?? 0
         let event = MemberEvent(
@@ -130,5 +127,6 @@ extension Rooms {
         for connection in connections {
             _ = try? leave(id, user: name, via: connection, reason: .removed, at: at, &entry)
         }
+        announce(nil, of: name, in: id, by: actor, &entry)
     }
 }

@@ -254,7 +254,7 @@ public struct Rooms: Equatable, Sendable {
         if sent.isTrimmed { entry.marks.insert(.historyTrimmed) }
         if sent.isNew {
             entry.emit(.message(room: room, message))
-            report(.message, of: message, in: room, &entry)
+            report(.message, in: room, user: message.user, sequence: message.sequence, &entry)
             if submission.marksRead {
                 markRead(message.sequence, in: room, by: message.user, &entry)
             }
@@ -282,7 +282,7 @@ public struct Rooms: Equatable, Sendable {
     static let roomsPerSweep = 4
 
     /// Drops old messages in the next few rooms. Returns true if there were any.
-    mutating func sweepHistories(at stamp: ClusterTime, limits: StateLimits) -> Bool {
+    mutating func sweepHistories(limits: StateLimits, _ entry: inout AppliedEntry) -> Bool {
         guard limits.historyAge > .zero, !table.isEmpty else { return false }
         var swept: [UniqueID] = []
         for (room, _) in table.elements(from: historyCursor) {
@@ -292,10 +292,10 @@ public struct Rooms: Equatable, Sendable {
         // The extra room is not swept now; the next sweep begins there.
         historyCursor = swept.count > Rooms.roomsPerSweep ? swept.removeLast() : .minimum
         var didDrop = false
-        for room in swept {
-            change(room) { room in
-                if room.history.expire(at: stamp, age: limits.historyAge) { didDrop = true }
-            }
+        for room in swept
+        where change(room, { $0.history.expire(at: entry.stamp, age: limits.historyAge) }) == true {
+            didDrop = true
+            notifyInboxes(of: room, &entry)
         }
         return didDrop
     }

@@ -19,6 +19,13 @@ extension TextRules {
         name.map(hasValidNameLength) == false ? fault(ofName: name, in: field) : nil
     }
 
+    fileprivate static func fault(ofDescription description: String?) -> String? {
+        guard let description, !isDescription(description) else { return nil }
+        return description.utf8.count > maximumDescription
+            ? "description is longer than \(maximumDescription) bytes"
+            : "description has a control character"
+    }
+
     package static func fault(ofContent content: String?, data: [UInt8]?) -> String? {
         if let content {
             if !fitsContentLimit(content) { return "content is longer than 5,000 characters" }
@@ -44,15 +51,20 @@ extension RoomCommand {
             return users?.count ?? 0 <= Self.maximumInitialUsers
         }
         if case .edit(_, MessageEdit()) = action { return false }
+        if case .update(RoomEdit()) = action { return false }
         // A batch recognizes the commands for one room by their key.
         return UniqueID(key)?.description == key
     }
 
     /// True if the content and the data, where the command has them, are valid.
-    public var hasValidContent: Bool { action.contentFault == nil }
+    public var hasValidContent: Bool { contentFault == nil }
 
     /// The first invalid field and what is wrong with it; nil if none is known.
-    package func fault(for key: String) -> String? { fieldFault(for: key) ?? action.contentFault }
+    package func fault(for key: String) -> String? { fieldFault(for: key) ?? contentFault }
+
+    private var contentFault: String? {
+        action.contentFault ?? TextRules.fault(ofContent: nil, data: data)
+    }
 
     private func fieldFault(for key: String) -> String? {
         let field = if case .create = action { "creator_id" } else { "username" }
@@ -83,12 +95,10 @@ extension RoomCommand.Action {
     /// Only `create` looks at the key.
     package func fieldFault(for key: String) -> String? {
         switch self {
-        case .create(let description, _) where !TextRules.isDescription(description):
-            description.utf8.count > TextRules.maximumDescription
-                ? "description is longer than \(TextRules.maximumDescription) bytes"
-                : "description has a control character"
-        case .create(_, let users):
-            TextRules.fault(ofName: key, in: "room_name")
+        case .update(let update): TextRules.fault(ofDescription: update.description)
+        case .create(let description, let users):
+            TextRules.fault(ofDescription: description) ?? TextRules.fault(
+                ofName: key, in: "room_name")
                 ?? TextRules.fault(
                     ofName: users?.first { !TextRules.isName($0) }, in: "users has a name that")
         case .publish(_, _, let id): TextRules.fault(ofReference: id, in: "client_message_id")
@@ -103,6 +113,8 @@ extension RoomCommand.Action {
         case .publish(let content, let data, _): TextRules.fault(ofContent: content, data: data)
         case .edit(_, let edit):
             TextRules.fault(ofContent: edit.content, data: edit.data.applied(to: nil))
+        case .update(let update):
+            TextRules.fault(ofContent: nil, data: update.data.applied(to: nil))
         case .create, .deleteRoom, .deleteMessage, .markRead, .addUser, .removeUser, .setRole,
             .setClosed:
             nil

@@ -16,6 +16,8 @@ extension ChatAgent {
                 .messageChanged(room: room, message), with: message,
                 to: fanOut.receivers(ofRevision: message.revision, in: room))
         case .markedRead(let room, let position): deliver(position, in: room, &node)
+        case .notice(let room, let notice): deliver(notice, in: room, &node)
+        case .inboxesChanged: break
         case .userRemoved(let room, let event, let connections):
             onUserRemoved(event, from: room, connections, &node)
         case .member(let room, let event, let by):
@@ -216,7 +218,9 @@ extension ChatAgent {
     public mutating func onStateReplaced(from old: ReplicatedState, _ node: inout NodeCore) {
         notifyRemovals(before: old, &node)
         notifyMemberChanges(before: old, &node)
+        notifyRoomChanges(before: old, &node)
         notifyDeletions(before: old, &node)
+        inboxes.markAll()
         notifyReadPositions(before: old, &node)
         if !fanOut.rooms.isEmpty { node.mark(.fanOutCaughtUp) }
         fanOut.fallBehind()
@@ -257,10 +261,14 @@ extension ChatAgent {
 
     // MARK: Connections
 
-    public mutating func forget(_ connection: ConnectionID) { _ = fanOut.close(connection) }
+    public mutating func forget(_ connection: ConnectionID) {
+        stopInboxes(of: connection)
+        _ = fanOut.close(connection)
+    }
 
     /// Ends the memberships of a disconnected client, if it may have any.
     public mutating func onDisconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
+        stopInboxes(of: connection)
         if fanOut.close(connection) { endMemberships(of: connection, &node) }
     }
 

@@ -1,7 +1,9 @@
 // The `ServiceAgent` requirements that the other files do not implement.
 extension ChatAgent: ServiceAgent {
     @inline(__always)
-    public func deadline(_ node: NodeCore) -> Instant? { federation.wakeAt }
+    public func deadline(_ node: NodeCore) -> Instant? {
+        inboxes.hasWork ? earliest(federation.wakeAt, inboxes.resumeAt) : federation.wakeAt
+    }
 
     // MARK: Requests
 
@@ -30,6 +32,7 @@ extension ChatAgent: ServiceAgent {
             facts.growth = isDuplicate(message, node) ? .none : .full
             facts.since = message.feature.version
         case .listenWithPositions: facts.since = ClusterFeature.readEvents.version
+        case .listenWithInbox: facts.since = ClusterFeature.liveInboxes.version
         case .joinRoom, .joinWithUpdates: facts.growth = .small
         case .createPrivateRoom(_, _, _, let users):
             (facts.growth, facts.since) = (.full, RoomCommand.since)
@@ -121,7 +124,9 @@ extension ChatAgent: ServiceAgent {
     }
 
     public mutating func onStateEvent(_ event: StateEffect, _ node: inout NodeCore) {
-        if let event = event.roomEvent { onRoomEvent(event, &node) }
+        guard let event = event.roomEvent else { return }
+        onRoomEvent(event, &node)
+        if !inboxes.isEmpty { markInboxes(for: event, &node) }
     }
 
     // MARK: Inspection
@@ -133,6 +138,7 @@ extension ChatAgent: ServiceAgent {
             ("commands", commandCount),
             ("calls", federation.calls.count),
             ("followers", fanOut.followers.count),
+            ("inboxes", inboxes.count),
             ("held signals", heldSignals.count),
         ] + node.state.rooms.holdings
     }

@@ -35,8 +35,15 @@ extension ChatAgent {
         case .listen(let user), .listenWithPositions(let user):
             fanOut.followers.setListening(
                 true, as: TextKey(user), connection, withPositions: request != .listen(user: user))
+            inboxes.setListening(false, as: TextKey(user), connection)
             node.reply(connection, .listening(user: user))
+        case .listenWithInbox(let user, let withPositions):
+            fanOut.followers.setListening(
+                true, as: TextKey(user), connection, withPositions: withPositions)
+            node.reply(connection, .listening(user: user))
+            listenForInbox(of: user, connection, &node)
         case .unlisten(let user):
+            inboxes.setListening(false, as: TextKey(user), connection)
             fanOut.followers.setListening(false, as: TextKey(user), connection)
             node.reply(connection, .stoppedListening(user: user))
         case .call: preconditionFailure("a call from another cluster is not a client request")
@@ -113,7 +120,7 @@ extension ChatAgent {
             return refusal(of: command, for: key, among: 1, from: connection, node)
         case .signal(let signal), .postSignal(let signal):
             return node.hasValidActingUser(signal.user, connection) ? nil : .error(.invalidRequest)
-        case .listen(let user), .listenWithPositions(let user):
+        case .listen(let user), .listenWithPositions(let user), .listenWithInbox(let user, _):
             let users = fanOut.followers.listenedUsers(of: connection)
             return users.count < ChatAgent.maxListenedUsers || users.contains(TextKey(user))
                 ? nil : .limit(.listenedUsers)
@@ -136,7 +143,7 @@ extension ChatAgent {
                     Rejection.limit)
         case .deleteRoom: return count > 1 ? .error(.invalidRequest) : nil
         case .publish, .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole,
-            .setClosed:
+            .setClosed, .update:
             return nil
         }
     }
@@ -168,7 +175,7 @@ extension ChatRequest {
         case .findRooms(let query):
             guard query.invalidFields.isEmpty else { return .invalidRequest }
         case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user),
-            .listenWithPositions(let user):
+            .listenWithPositions(let user), .listenWithInbox(let user, _):
             guard TextRules.isName(user) else { return .invalidRequest }
         case .leaveRoom(_, let user), .unlisten(let user):
             guard TextRules.hasValidNameLength(user) else { return .invalidRequest }

@@ -150,6 +150,37 @@ extension ChatAgent {
         node.reply(connection, .unwatched(room: room))
     }
 
+    // MARK: Changes of the room itself
+
+    func deliver(_ notice: RoomNotice, in room: UniqueID, _ node: inout NodeCore) {
+        let (reply, receivers) = (
+            ChatReply.roomNotice(room: room, notice), fanOut.followers.connections(in: room)
+        )
+        if node.chargesCallers {
+            let bytes = ServerMessage.chat(reply).estimatedSize
+            node.workSinceTick.deliveries += Work.delivering(bytes, to: receivers.count)
+        }
+        node.deliver(reply, to: receivers)
+    }
+
+    /// Delivers the net changes within an installed snapshot.
+    func notifyRoomChanges(before old: ReplicatedState, _ node: inout NodeCore) {
+        for id in fanOut.subscribedRooms {
+            guard let before = old.room(id), let room = node.state.room(id), room.host == nil,
+                !fanOut.followers.connections(in: id).isEmpty
+            else { continue }
+            var notices: [RoomNotice] = []
+            if before.notice(by: nil) != room.notice(by: nil) { notices = [room.notice(by: nil)] }
+            if before.users != room.users || before.roles != room.roles {
+                notices.append(.users(user: nil, role: nil, by: nil))
+            }
+            for notice in notices {
+                node.deliver(
+                    .roomNotice(room: id, notice), to: fanOut.followers.connections(in: id))
+            }
+        }
+    }
+
     // MARK: Removal from a private room
 
     /// Ends the delivery to a removed user, before any later event of the same entry.

@@ -26,6 +26,7 @@ public struct ChatAgent: Equatable, Sendable {
     var fanOut = FanOut()
     var federation: Federation
     var lists = RoomLists()
+    var inboxes = InboxListeners()
     private(set) var pendingCommands = OrderedMap<UInt64, PendingCommand>()
     private var reads = OrderedMap<UInt64, PendingRead>()
     var roomCommands = OrderedMap<UInt64, RoomRequest>()
@@ -224,6 +225,7 @@ public struct ChatAgent: Equatable, Sendable {
         federate(&node)
         sendLists(&node)
         if !heldSignals.isEmpty { deliverHeldSignals(&node) }
+        if inboxes.hasWork { sendInboxNotices(&node) }
     }
 
     /// Periodically removes idle members. The leader also proposes its history limits if the log

@@ -95,7 +95,10 @@ extension RoomSummary {
     var listedBytes: Int {
         // JSON escapes a control character as \u0001. Descriptions stored by earlier versions may
         // contain some.
-        let fixed = details.map { $0.readSequence == nil ? 280 : 340 } ?? 200
+        let fixed =
+            details.map {
+                ($0.readSequence == nil ? 280 : 340) + ($0.data.map { 8 + $0.count } ?? 0)
+            } ?? 200
         return [name, description, creator, admin.description, address ?? ""].reduce(fixed) {
             $1.utf8.reduce($0) { bytes, byte in bytes + (byte < 0x20 ? 6 : 2) }
         }

@@ -58,6 +58,8 @@ extension HTTPProblem {
     package func explained(by cause: FailureCause?) -> HTTPProblem {
         var problem = explained(by: cause?.text)
         problem.limit = cause?.limit ?? limit
+        // tus requires this status for an upload that is too large.
+        if cause?.limit == .uploadSize { problem.status = HTTPStatus(413) }
         return problem
     }
 

@@ -27,6 +27,11 @@ extension ImageAgent: ServiceAgent {
         var length: UInt64?
         for message in info.messages {
             guard let new = message.command(to: Images.self)?.newImage else { continue }
+            if new.length > node.clients.access(of: connection)?.maxUploadSize ?? .max,
+                node.configuration.access == .closed
+            {
+                return .limit(.uploadSize)
+            }
             length = (length ?? 0) + new.length
             // The image would have no owner, so the caller could not upload its bytes.
             if !node.state.effectiveVersion.supports(.callers),

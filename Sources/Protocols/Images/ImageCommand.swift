@@ -385,4 +385,12 @@ extension ServiceMessage {
         let lookup = ImageLookup(onlyUnfinished ? .uploads : .list, owner: owner)
         return ServiceMessage(Images.self, id, query: lookup)
     }
+
+    /// A list of one room's attachments that starts at this id.
+    public static func images(in room: UniqueID, onlyUnfinished: Bool = false, from id: String)
+        -> ServiceMessage
+    {
+        let lookup = ImageLookup(onlyUnfinished ? .uploads : .list, room: room)
+        return ServiceMessage(Images.self, id, query: lookup)
+    }
 }

@@ -405,11 +405,16 @@ public struct Images: Service {
         -> (images: [(id: String, image: Image)], next: String?)
     {
         var found: [String] = []
-        if let owner = lookup.owner.map({ TextKey($0) }) {
-            for (key, _) in byOwner.elements(from: Pair(owner, start)) {
-                guard key.first == owner, found.count <= listLimit else { break }
+        func find<Group>(_ group: Group, in index: OrderedMap<Pair<Group, TextKey>, Nothing>) {
+            for (key, _) in index.elements(from: Pair(group, start)) {
+                guard key.first == group, found.count <= listLimit else { break }
                 found.append(key.second.text)
             }
+        }
+        if let owner = lookup.owner {
+            find(TextKey(owner), in: byOwner)
+        } else if let room = lookup.room {
+            find(room, in: byRoom)
         } else {
             for (key, _) in (lookup.query == .list ? complete : unfinished).elements(from: start) {
                 guard found.count <= listLimit else { break }

@@ -22,7 +22,8 @@ extension ChatRequest {
             let use: RoomAuthorizer.Use = isUnlistedModerator ? .moderate : .write
             return Requirements(
                 authorizer.decide(use, of: room, as: user, in: rooms, mayBeForeign: true))
-        case .leaveRoom(_, let user), .listen(let user), .listenWithPositions(let user):
+        case .leaveRoom(_, let user), .listen(let user), .listenWithPositions(let user),
+            .listenWithInbox(let user, _):
             return Requirements(permissions: authorizer.permissions(toActAs: user))
         case .unwatchRoom, .unlisten: return Requirements()
         case .watchRoom(let room, let user, _), .getHistory(let room, let user, _):

@@ -112,6 +112,7 @@ private struct RoomUse {
         case .chat(.watchRoom(let room, let name, _)), .chat(.getHistory(let room, let name, _)):
             (key, user) = ("\(room)", name)
         case .chat(.listen(let name)), .chat(.listenWithPositions(let name)),
+            .chat(.listenWithInbox(let name, _)),
             .chat(.unlisten(let name)):
             user = name
         case .chat(.signal(let sent)), .chat(.postSignal(let sent)):

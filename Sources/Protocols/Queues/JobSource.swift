@@ -3,7 +3,7 @@ public struct SourceDefinition: Wire {
     /// The prefix of the rooms' names; empty for all rooms.
     public var rooms: String
     /// The kinds of events that get a job, in ascending order.
-    public var events = RoomChange.Kind.allCases
+    public var events = RoomChange.Kind.defaults
     public var priority = 0
     public var attempts = 5
     /// Events are skipped while the queue holds this many messages.
@@ -119,7 +119,8 @@ struct RoomGap: Wire {
         skipped &+= 1
         switch event.kind {
         case .message, .edited, .deleted: sequence = min(sequence, event.sequence)
-        case .users, .roomCreated, .roomDeleted: sequence = min(sequence, event.sequence &+ 1)
+        case .users, .roomCreated, .roomDeleted, .roomUpdated, .roomClosed, .roomReopened:
+            sequence = min(sequence, event.sequence &+ 1)
         }
     }
 
@@ -149,6 +150,9 @@ extension RoomChange.Kind {
         case .users: "users"
         case .roomCreated: "room_created"
         case .roomDeleted: "room_deleted"
+        case .roomUpdated: "room_updated"
+        case .roomClosed: "room_closed"
+        case .roomReopened: "room_reopened"
         }
     }
 }
@@ -159,6 +163,7 @@ extension JobSource {
         data(event.kind.name, event.room, event.sequence, event.revision) {
             $0.field("room_name", event.roomName)
             $0.field("username", event.user)
+            if let actor = event.changedBy { $0.field("changed_by", actor) }
         }
     }
 

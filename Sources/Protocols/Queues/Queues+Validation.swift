@@ -114,6 +114,9 @@ extension Queues {
         if command.hasAddedFields { traits.since = provisionalSince }
         if command.hasLargeLimit { traits.since = ClusterFeature.jobBlocks.version }
         if command.needsSourcesVersion { traits.since = sourcesSince }
+        if case .putSource(_, let source, _, _) = command {
+            traits.since = source.events.reduce(traits.since) { max($0, $1.feature.version) }
+        }
         return traits
     }
 

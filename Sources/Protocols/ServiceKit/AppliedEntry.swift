@@ -105,7 +105,7 @@ public struct AppliedEntry: Sendable {
     /// Reports a change to the other services. It is not computed unless one may need it.
     @inline(__always)
     package mutating func report(_ kind: RoomChange.Kind, _ change: () -> RoomChange?) {
-        guard reportsAllRoomChanges || kind == .roomDeleted, version.supports(.sources),
+        guard reportsAllRoomChanges || kind == .roomDeleted, version.supports(kind.feature),
             let change = change()
         else { return }
         roomChanges.append(change)

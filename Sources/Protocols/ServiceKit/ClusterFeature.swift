@@ -105,6 +105,12 @@ public struct ClusterFeature: Sendable {
     public static let provisionalReplacement = Self(version: 20)
     /// A successor keeps the group that it names. Before, it joins that of its predecessor.
     public static let successorGroups = Self(version: 20)
+    /// Rooms have data and can be updated. Sources can follow that, and the closing of rooms.
+    public static let roomUpdates = Self(version: 21)
+    /// Messages and the jobs of sources name who has changed them. Before, they name only the author.
+    public static let changeAuthors = Self(version: 21)
+    /// A client can listen for the changes of an inbox. It reads the inbox at any member.
+    public static let liveInboxes = Self(version: 21)
 }
 
 extension UInt32 {

@@ -12,6 +12,20 @@ public struct RoomChange: Equatable, Sendable {
         case users = 3
         case roomCreated = 4
         case roomDeleted = 5
+        /// The description or the data has changed.
+        case roomUpdated = 6
+        case roomClosed = 7
+        case roomReopened = 8
+
+        /// What a source follows unless it names its events. Workers rely on this list not growing.
+        public static let defaults: [Kind] = [
+            .message, .edited, .deleted, .users, .roomCreated, .roomDeleted,
+        ]
+
+        /// The first cluster version that reports this kind.
+        public var feature: ClusterFeature {
+            rawValue < Self.roomUpdated.rawValue ? .sources : .roomUpdates
+        }
     }
 
     public static let since = ClusterFeature.sources.version
@@ -19,8 +33,10 @@ public struct RoomChange: Equatable, Sendable {
     public var kind: Kind
     public var room: UniqueID
     public var roomName: String
-    /// The message's author, the user whose entry has changed, or who created or deleted the room.
+    /// The message's author, the user whose entry has changed, or who changed the room itself.
     public var user: String
+    /// Who made the change, if that was not `user`.
+    public var changedBy: String?
     /// The message's sequence number, or else the room's last one.
     public var sequence: UInt64
     /// The room's revision after the change.

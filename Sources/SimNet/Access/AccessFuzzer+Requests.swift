@@ -16,6 +16,7 @@ extension AccessFuzzer {
                 .publish(content: "hi", data: nil, clientMessageID: nil), .markRead(sequence: 1),
                 .deleteMessage(sequence: 1), .addUser("ann"), .removeUser("ann"),
                 .setRole("ann", .poster), .setClosed(true), .setClosed(false),
+                .update(RoomEdit(description: "d")),
             ])
             let command = RoomCommand(action, by: prng.pick(Self.users))
             return .room(drawRoom().description, command)
@@ -91,6 +92,7 @@ extension AccessFuzzer {
                 .markRead(room: room, user: acting, sequence: 1), .listen(user: user),
                 .postSignal(Signal(to: target, from: acting, name: "typing")),
                 .listenWithPositions(user: user),
+                .listenWithInbox(user: user, withPositions: false),
                 .sendAndMarkRead(
                     room: room, user: user, content: "hi", clientMessageID: nil, data: nil),
                 .createPrivateRoom(

@@ -107,15 +107,17 @@ struct AttachmentFuzzer {
         }
         return Access(
             issuer: "web", user: prng.pick(Self.users), expires: WallTime(milliseconds: .max),
-            write: write.compactMap { Scope($0) }, read: read.compactMap { Scope($0) })
+            write: write.compactMap { Scope($0) }, read: read.compactMap { Scope($0) },
+            maxUploadSize: prng.chance(1, in: 4) ? prng.below(2) : nil)
     }
 
     private mutating func drawRequest() -> ClientRequest {
         requestCount += 1
         let id = prng.pick(images.suffix(4).map(\.id) + ["unknown"])
-        switch prng.int(in: 0..<9) {
+        switch prng.int(in: 0..<10) {
         case 0..<3: return .service(.images(.state, id), request: nil)
         case 3: return .service(.image(id, .remove), request: nil)
+        case 9: return .service(.images(in: prng.pick(rooms), from: ""), request: nil)
         case 4, 5: return .images(.append(id: id, at: 0, hasChecksum: false))
         default:
             let room = prng.chance(1, in: 5) ? prng.pick(rooms) : rooms[rooms.count - 1]
@@ -155,8 +157,14 @@ struct AttachmentFuzzer {
         }
         let error = reply?.reportedError
         if isBehind, error == .unavailable { return }
+        var expected: [RequestError?] = isAllowed ? [nil] : [.forbidden, .roomNotFound]
+        if case .service(let sent, _) = request,
+            sent.command(to: Images.self)?.newImage?.length ?? 0 > token.maxUploadSize ?? .max
+        {
+            expected = expected.filter { $0 != nil } + [Limit.uploadSize.info.error]
+        }
         try AccessChecker.require(
-            reply != nil && (isAllowed ? [nil] : [.forbidden, .roomNotFound]).contains(error),
+            reply != nil && expected.contains(error),
             "\(request) of \(token) gets \(reply as Any)\(isBehind ? " at a node that is behind" : "")"
         )
         guard !isBehind else { return }
@@ -164,6 +172,15 @@ struct AttachmentFuzzer {
         try host.step(.disconnected(connection))
         guard case .answered(let answer)? = reply else { return }
         if answer.answer(of: Images.self) == .removed { images.removeAll { $0.id == answer.key } }
+        if case .list(let page, let next)? = answer.answer(of: Images.self),
+            case .service(let sent, _) = request,
+            let room = (try? ImageLookup(decoding: sent.body))?.room
+        {
+            let attached = images.filter { $0.room == room }.map(\.id)
+            try AccessChecker.require(
+                page.map(\.id) + (next.map { [$0] } ?? []) == Array(attached.prefix(3)),
+                "\(request) lists \(page), not \(attached)")
+        }
         guard answer.answer(of: Images.self) == .made, case .service(let sent, _) = request else {
             return
         }

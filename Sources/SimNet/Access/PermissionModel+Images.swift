@@ -7,7 +7,12 @@ extension PermissionModel {
         to needs: inout Needs
     ) {
         let (last, own) = (needs.alternatives.count - 1, Right("own-image", nil))
-        guard let id = needs.alternatives[last][0].name else { return }
+        guard let id = needs.alternatives[last][0].name else {
+            guard let room = (try? ImageLookup(decoding: message.body))?.room else { return }
+            let name = node.pointee.state.room(room)?.name
+            if name == nil { needs.isUncertain = true }
+            return needs.alternatives[last].append(Right("moderate", name, isWrite: false))
+        }
         if let new = message.command(to: Images.self)?.newImage {
             needs.alternatives[last].append(own)
             guard let room = new.room else { return }
@@ -22,7 +27,11 @@ extension PermissionModel {
                 needs.alternatives[last].append(Right("image-by-id", nil, isWrite: false))
             }
             if isOwned { needs.alternatives[last].append(own) }
+            if image == nil, !message.isQuery { needs.alternatives[last].append(.anyModerator) }
             return
+        }
+        if !message.isQuery {
+            needs.alternatives[last].append(Right("moderate", node.pointee.state.room(room)?.name))
         }
         let general = needs.alternatives[last]
         if message.isQuery {

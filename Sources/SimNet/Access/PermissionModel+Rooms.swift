@@ -26,7 +26,8 @@ extension PermissionModel {
                 needs.writeIfReadable = Right("moderate", room.name, isWrite: false, subject: user)
             }
             return needs
-        case .leaveRoom(_, let user), .listen(let user), .listenWithPositions(let user):
+        case .leaveRoom(_, let user), .listen(let user), .listenWithPositions(let user),
+            .listenWithInbox(let user, _):
             return needs(toActAs: user)
         case .unwatchRoom, .unlisten: return Needs()
         case .watchRoom(let room, let user, _), .getHistory(let room, let user, _):
@@ -73,7 +74,7 @@ extension PermissionModel {
                     : [Right("moderate", key)])
             return needs
         case .markRead: return needs(.read, UniqueID(key), as: user, node)
-        case .addUser, .removeUser, .setRole, .setClosed:
+        case .addUser, .removeUser, .setRole, .setClosed, .update:
             return needs(.moderate, UniqueID(key), as: user, node)
         case .deleteRoom, .publish, .edit, .deleteMessage:
             return needs(.write, UniqueID(key), as: user, node)

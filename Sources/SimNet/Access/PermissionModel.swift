@@ -14,6 +14,8 @@ package enum PermissionModel {
 
         /// Every token that has a user grants this, and no entry does.
         static let anyUser = Right("sub", nil)
+        /// Every token grants this that may moderate some room.
+        static let anyModerator = Right("moderate", "\0")
 
         init(_ kind: String, _ name: String?, isWrite: Bool = true, subject: String? = nil) {
             (self.kind, self.name, self.isWrite, self.subject) = (kind, name, isWrite, subject)
@@ -50,6 +52,9 @@ package enum PermissionModel {
 
     static func grants(_ token: Access, _ right: Right) -> Bool {
         if right == .anyUser { return token.user != nil }
+        if right == .anyModerator {
+            return token.write.contains { ["moderate", "*"].contains($0.kind) }
+        }
         if right.subject != nil, !isSame(right.subject, token.user) { return false }
         if right.kind == "user", let name = right.name, isSame(token.user, name) { return true }
         func covers(_ scope: Scope) -> Bool {

@@ -76,7 +76,8 @@ extension ChatClient {
                 answered(.read(room))
             case .listening, .stoppedListening, .requestFailed(.listen, _): answered(.listen)
             case .memberJoined, .memberLeft, .deletionBegun, .roomDeleted, .answer, .watchEnded,
-                .messageChanged, .signal, .requestFailed(.signal, _), .markedRead:
+                .messageChanged, .signal, .requestFailed(.signal, _), .markedRead, .roomNotice,
+                .inboxChanged:
                 break
             }
         }
@@ -136,7 +137,7 @@ extension ChatClient {
         case .editMessage(let room, _, _, _), .deleteMessage(let room, _, _):
             subject = .change(room)
         case .markRead(let room, _, _): subject = .read(room)
-        case .listen, .listenWithPositions, .unlisten: subject = .listen
+        case .listen, .listenWithPositions, .listenWithInbox, .unlisten: subject = .listen
         case .signal, .postSignal: return out.emit(.request(.chat(request)))
         }
         guard !erratic.pending.contains(subject) else { return }

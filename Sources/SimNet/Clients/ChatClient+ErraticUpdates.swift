@@ -31,6 +31,7 @@ extension ChatClient {
         case 17:
             return prng.pick([
                 .listen(user: named), .listenWithPositions(user: named), .unlisten(user: named),
+                .listenWithInbox(user: named, withPositions: false),
             ])
         default:
             let name = newName()

@@ -18,9 +18,11 @@ extension ChatClient {
     struct FollowerState: Equatable, Sendable {
         var rooms: [FollowedRoom] = []
         var pending: ChatRequest?
+        /// It has asked for its inbox on this connection. `InboxObserver` judges the notices.
+        var hasAskedForInbox = false
 
         mutating func forgetConnection() {
-            pending = nil
+            (pending, hasAskedForInbox) = (nil, false)
             for room in rooms.indices { rooms[room].isSubscribed = false }
         }
     }
@@ -32,6 +34,10 @@ extension ChatClient {
         let wanted = follower.rooms.indices.filter { follower.rooms[$0].isWanted }
         if let room = wanted.first(where: { !follower.rooms[$0].isSubscribed }) {
             return subscribe(to: room)
+        }
+        if !follower.hasAskedForInbox {
+            follower.hasAskedForInbox = true
+            return request(.listenWithInbox(user: user, withPositions: prng.chance(1, in: 2)))
         }
         if goal != .none {
             guard let room = wanted.first else { return goal = .done }
@@ -61,7 +67,8 @@ extension ChatClient {
                 prng.chance(2, in: 3) ? .room(follower.rooms[room].id) : .user(other)
             out.emit(.request(.chat(.signal(Signal(to: target, from: user, name: newName())))))
         case 12, 13: request(prng.chance(2, in: 3) ? .listen(user: user) : .unlisten(user: user))
-        case 14..<18: request(.listenWithPositions(user: user))
+        case 14: request(.listenWithPositions(user: user))
+        case 15..<18: request(.listenWithInbox(user: user, withPositions: prng.chance(3, in: 4)))
         default: request(drawRequest(in: follower.rooms[room]))
         }
     }
@@ -132,7 +139,7 @@ extension ChatClient {
         case .watchEnded(let room), .roomDeleted(let room, _):
             update(room) { $0.isSubscribed = false }
         case .memberJoined, .memberLeft, .deletionBegun, .signal, .requestFailed(.signal, _),
-            .markedRead:
+            .markedRead, .roomNotice, .inboxChanged:
             break
         default: onFollowerAnswer(message)
         }

@@ -190,7 +190,7 @@ private enum ChatReplyKind: UInt8, CaseIterable {
     case left, leaveFailed, messageSent, messageFailed, newMessage, memberJoined, memberLeft
     case deletionBegun, deletionDone, deletionFailed, roomDeleted, answer
     case watching, unwatched, watchEnded, history, changeDone, messageChanged, readPosition, signal
-    case listening, stoppedListening, requestFailed, markedRead
+    case listening, stoppedListening, requestFailed, markedRead, roomNotice, inboxChanged
 
     static func of(_ reply: ChatReply) -> (ChatReplyKind, RequestError?) {
         switch reply {
@@ -225,6 +225,8 @@ private enum ChatReplyKind: UInt8, CaseIterable {
         case .stoppedListening: (.stoppedListening, nil)
         case .requestFailed(_, let error): (.requestFailed, error)
         case .markedRead: (.markedRead, nil)
+        case .roomNotice: (.roomNotice, nil)
+        case .inboxChanged: (.inboxChanged, nil)
         }
     }
 }

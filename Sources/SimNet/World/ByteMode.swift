@@ -432,6 +432,11 @@ extension ServerMessage {
                 .roomCreated(room.withoutUnrequestedDetails, createdAt: at, members: members))
         case .chat(.joined(let reply)): return .chat(.joined(reply.normalized))
         case .chat(.watching(let reply)): return .chat(.watching(reply.normalized))
+        case .chat(.inboxChanged(var notice)):
+            for index in notice.rooms.indices {
+                notice.rooms[index].room.creation.at = WallTime(milliseconds: 0)
+            }
+            return .chat(.inboxChanged(notice))
         case .chat(.createFailed(.forbidden, _)): return .chat(.createFailed(.unauthorized))
         case .chat(.joinFailed(let room, .forbidden, _)):
             return .chat(.joinFailed(room: room, .unauthorized))

@@ -18,7 +18,7 @@ extension NodeNet {
     }
 
     @discardableResult
-    fileprivate mutating func run(
+    mutating func run(
         _ action: RoomCommand.Action, in room: UniqueID, by user: String?, at id: UInt32 = 1,
         via client: ConnectionID? = nil
     ) -> Result<RoomAnswer, RequestError> {
@@ -26,7 +26,7 @@ extension NodeNet {
         return ask(id, client, .room(room.description, RoomCommand(action, by: user)))
     }
 
-    fileprivate mutating func createRoom(
+    mutating func createRoom(
         _ name: String, users: [String]?, via client: ConnectionID? = nil
     ) throws -> UniqueID {
         let command = RoomCommand(.create(description: "", users: users), by: "ann")
@@ -38,7 +38,7 @@ extension NodeNet {
     }
 
     /// What a client has received, in short form.
-    fileprivate func events(_ id: UInt32, _ client: ConnectionID) -> [String] {
+    func events(_ id: UInt32, _ client: ConnectionID) -> [String] {
         received(id, client).map { received in
             switch received {
             case .chat(.joined): "joined"
@@ -52,6 +52,17 @@ extension NodeNet {
             case .chat(.messageChanged(_, let message)): "r\(message.revision) \(message.content)"
             case .chat(.signal(let signal)): "signal \(signal.name)"
             case .chat(.markedRead(_, let position)): "read \(position.readSequence)"
+            case .chat(.roomNotice(_, .changed(let description, _, let isClosed, _))):
+                isClosed ? "closed" : "now \(description)"
+            case .chat(.roomNotice(_, .users(let user, let role, _))):
+                "\(user ?? "somebody") is \(role.map { "\($0)" } ?? "unlisted")"
+            case .chat(.inboxChanged(let notice)):
+                notice.needsReload
+                    ? "reload"
+                    : (notice.rooms.map {
+                        "\($0.room.creation.name): \($0.lastMessage?.content ?? "")"
+                    }
+                        + notice.removed.map { _ in "removed" }).joined(separator: ", ")
             default: "\(received)"
             }
         }

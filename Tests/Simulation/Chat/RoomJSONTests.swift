@@ -30,6 +30,8 @@ struct RoomJSONTests {
             .signal(Signal(to: .room(room), from: "u", name: "n", data: data)),
             .signal(Signal(to: .user("v"), from: nil, name: "n")), .listen(user: "u"),
             .unlisten(user: "u"), .listenWithPositions(user: "u"),
+            .listenWithInbox(user: "u", withPositions: true),
+            .listenWithInbox(user: "u", withPositions: false),
             .sendAndMarkRead(room: room, user: "u", content: "c", clientMessageID: nil, data: data),
         ]
         for request in requests {
@@ -46,7 +48,7 @@ struct RoomJSONTests {
         var edited = ChatMessage(id: room, sequence: 1 << 40 + 3, user: "u", content: "c", at: at)
         var deleted = edited
         (edited.data, edited.revision, edited.editedAt) = (data, 2, at)
-        (deleted.revision, deleted.isDeleted) = (3, true)
+        (deleted.revision, deleted.isDeleted, deleted.changedBy) = (3, true, "m")
         let page = HistoryPage(
             messages: [edited, deleted], hasMore: true, firstSequence: 1 << 40 + 1,
             lastSequence: 1 << 40 + 9, revision: 3)
@@ -59,7 +61,11 @@ struct RoomJSONTests {
             .newMessage(room: room, edited), .messageChanged(room: room, edited),
             .messageChanged(room: room, deleted), .history(room: room, page),
             .unwatched(room: room), .watchEnded(room: room), .listening(user: "u"),
-            .stoppedListening(user: "u"),
+            .stoppedListening(user: "u"), .inboxChanged(InboxNotice(user: "u", needsReload: true)),
+            .roomNotice(
+                room: room, .changed(description: "d", data: data, isClosed: true, by: "m")),
+            .roomNotice(room: room, .users(user: "u", role: .reader, by: "m")),
+            .roomNotice(room: room, .users(user: nil, role: nil, by: nil)),
             .markedRead(room: room, ReadPosition(user: "u", readSequence: 1, lastSequence: 4)),
             .readPosition(room: room, ReadPosition(user: "u", readSequence: 1, lastSequence: 4)),
             .signal(Signal(to: .user("v"), from: "u", name: "n", data: data)),

@@ -150,6 +150,13 @@ struct RefusalTests {
                 _ = fixture.net.send(1, fixture.client, makeImage("i\(number)"))
                 return .images(.append(id: "i\(number)", at: 0, hasChecksum: false))
             }
+        case .uploadSize:
+            var fixture = Fixture()
+            let access = Access(
+                issuer: "web", user: "ann", expires: WallTime(milliseconds: .max),
+                write: [Scope("*")].compactMap { $0 }, maxUploadSize: 8)
+            fixture.net.step(1, .access(fixture.client, access, lasts: false))
+            return fixture.repeating { makeImage("i\($1)") }
         case .imageQuota: return Fixture { $0.imageQuota = 100 }.repeating { makeImage("i\($1)") }
         default: return nil
         }

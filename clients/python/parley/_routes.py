@@ -203,7 +203,7 @@ ROUTES: dict[str, Route] = {
         ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], False, False),
     "image.list": Route(
         "GET", "/images",
-        ["after", "unfinished", "owner", "consistency"],
+        ["after", "unfinished", "owner", "room", "consistency"],
         [], False, False),
     "image.progress": Route(
         "HEAD", "/images/{id}",
@@ -261,6 +261,10 @@ ROUTES: dict[str, Route] = {
         "GET", "/rooms/{room}",
         ["username"],
         [], False, False),
+    "room.update": Route(
+        "PATCH", "/rooms/{room}",
+        [],
+        ["Idempotency-Key"], True, False),
     "room.delete": Route(
         "DELETE", "/rooms/{room}",
         ["username"],
@@ -327,7 +331,7 @@ ROUTES: dict[str, Route] = {
         [], False, False),
     "user.inbox": Route(
         "GET", "/users/{user}/inbox",
-        ["prefix", "after", "limit", "consistency"],
+        ["prefix", "listed", "after", "limit", "consistency"],
         [], False, False),
     "node.backup": Route(
         "GET", "/backup",

@@ -121,7 +121,7 @@ public final class AccessKeys {
         let issued = times.allSatisfy { $0.milliseconds <= latest } ? times.min() : nil
         let access = Access(
             issuer: issuer, user: user, issued: issued, expires: expires, write: write, read: read,
-            isReadOnly: isReadOnly)
+            isReadOnly: isReadOnly, maxUploadSize: try Self.maxUploadSize(claims))
         // Callers are revoked by name, so the name must fit in a revocation's key.
         guard access.caller.utf8.count <= TextRules.maximumName else {
             throw .invalid(
@@ -156,6 +156,19 @@ public final class AccessKeys {
             if flag { isReadOnly = true }
         }
         return isReadOnly
+    }
+
+    /// The claim `max_upload_size`, as a number or a string of digits.
+    private static func maxUploadSize(_ claims: JSONObject) throws(TokenError) -> UInt64? {
+        var sizes: [UInt64] = []
+        for (name, claim) in claims.spellings(of: "max_upload_size")
+        where claim.compactJSON(name) != "null" {
+            // Languages without integers write ten million as 1.0E7.
+            guard let size = Double(claim.string(name) ?? claim.compactJSON(name) ?? ""), size >= 0
+            else { throw .invalid(name, mustBe: "a number of bytes") }
+            sizes.append(UInt64(min(size, Double(Images.maxLength))))
+        }
+        return sizes.min()
     }
 
     private func similarIssuer(to name: String) -> String? {
@@ -234,7 +247,8 @@ public final class AccessKeys {
     /// Creates a token signed with the issuer's derived key.
     public static func token(
         issuer: String, user: String? = nil, read: [Scope] = [], write: [Scope] = [],
-        isReadOnly: Bool = false, issued: WallTime? = nil, expires: WallTime, cluster: EncryptionKey
+        isReadOnly: Bool = false, maxUploadSize: Int? = nil, issued: WallTime? = nil,
+        expires: WallTime, cluster: EncryptionKey
     ) -> String {
         var claims = JSONWriter()
         claims.beginObject()
@@ -245,6 +259,7 @@ public final class AccessKeys {
         if !read.isEmpty { claims.field("read", read.map(\.description)) }
         if !write.isEmpty { claims.field("write", write.map(\.description)) }
         if isReadOnly { claims.field("read_only", true) }
+        if let maxUploadSize { claims.field("max_upload_size", maxUploadSize) }
         claims.endObject()
         return token(claims: claims.bytes, key: key(of: issuer, cluster: cluster))
     }

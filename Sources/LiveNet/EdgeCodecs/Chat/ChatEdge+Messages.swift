@@ -78,6 +78,7 @@ extension ChatEdge {
         case .setRole(let user, let role)?:
             out.text(#","status":"user added","user":"#, user)
             out.text(#","role":"#, role.name)
+        case .update?: out.text(#","status":"room updated""#)
         case .setClosed(true)?: out.text(#","status":"room closed""#)
         case .setClosed(false)?: out.text(#","status":"room reopened""#)
         default: out.text(#","status":"room deleted""#)
@@ -118,6 +119,7 @@ extension ChatEdge {
                 $0.text(#","description":"#, description)
                 $0.text(#","private":true,"users":"#, ifAny: users)
                 ChatFields.roles(command.roles, &$0)
+                ChatFields.data(command.data, &$0)
             }
             return HTTPRequest(.post, "rooms", body: body)
         case .deleteRoom: return HTTPRequest(.delete, "rooms", key, query: ["username": user])
@@ -151,6 +153,12 @@ extension ChatEdge {
         case .setRole(let name, let role):
             return HTTPRequest(
                 .put, "rooms", key, "users", name, query: ["username": user, "role": role.name])
+        case .update(let update):
+            let body = body(#"{"username":"#, user) {
+                $0.text(#","description":"#, ifAny: update.description)
+                ChatFields.edit(MessageEdit(data: update.data), &$0)
+            }
+            return HTTPRequest(.patch, "rooms", key, body: body)
         case .setClosed(let isClosed):
             return HTTPRequest(
                 .post, "rooms", key, isClosed ? "close" : "reopen", query: ["username": user])
@@ -197,6 +205,7 @@ extension ChatEdge {
                 .get, "users", user ?? "", "inbox",
                 query: [
                     "prefix": prefix.unlessEmpty, "after": paging.after, "limit": "\(paging.limit)",
+                    "listed": query.isListedOnly ? "true" : nil,
                 ])
         case .members(let paging): return names("members", paging)
         case .users(let paging): return names("users", paging)

@@ -50,7 +50,7 @@ public enum ChatEdge: ServiceEdge {
             body: .object(
                 [
                     Fields.roomName, Fields.creator, Fields.description, Fields.isPrivate,
-                    Fields.users, Fields.roles,
+                    Fields.users, Fields.roles, Fields.data,
                 ],
                 example: #"{"room_name": "tea", "creator_id": "ann"}"#),
             responses: [
@@ -74,6 +74,14 @@ public enum ChatEdge: ServiceEdge {
             "room.get", .get, "/rooms/{room}", "Describe a room", path: inRoom, query: reading,
             responses: [HTTPResponseSpec(200, "the room", RoomSchemas.room), noRoom, foreign]
         ) { request throws(HTTPProblem) in try request.roomQuery(.room) },
+        HTTPRoute(
+            "room.update", .patch, "/rooms/{room}",
+            "Change the description of a room, its data, or both", path: inRoom,
+            body: .object(
+                [Fields.actingUser, Fields.newDescription, Fields.newData] + Fields.unchangeable,
+                example: #"{"data": {"title": "A blue kettle"}}"#),
+            responses: [done("it is updated", "room updated"), noRoom, foreign]
+        ) { request throws(HTTPProblem) in try request.roomUpdate() },
         HTTPRoute(
             "room.delete", .delete, "/rooms/{room}", "Delete a room with its history",
             path: inRoom, query: [Fields.actingUser],
@@ -254,16 +262,16 @@ public enum ChatEdge: ServiceEdge {
             "user.inbox", .get, "/users/{user}/inbox",
             "List the rooms that a user may read, by latest message, each with last_message and unread_count",
             query: [
-                Fields.prefix, Fields.inboxPosition, Fields.shortLimit,
+                Fields.prefix, Fields.isListedOnly, Fields.inboxPosition, Fields.shortLimit,
                 Fields.consistency("An inbox is never stale."), Fields.noIndex,
             ],
             responses: [.ok("one page; rooms without messages are last", RoomSchemas.rooms)]
         ) { request in
             let paging = Paging(
                 after: request[Fields.inboxPosition], limit: request[Fields.shortLimit])
-            return .room(
-                "",
-                query: ChatQuery(.inbox(prefix: request[Fields.prefix], paging), by: request.key))
+            var query = ChatQuery(.inbox(prefix: request[Fields.prefix], paging), by: request.key)
+            query.isListedOnly = request[Fields.isListedOnly]
+            return .room("", query: query)
         },
     ]
 }

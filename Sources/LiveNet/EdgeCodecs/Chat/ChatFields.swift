@@ -21,6 +21,7 @@ enum ChatFields {
         data(message.data, &out)
         if message.revision > 0 { out.text(#","revision":"#, message.revision) }
         out.text(#","edited_at":"#, ifAny: message.editedAt)
+        out.text(#","changed_by":"#, ifAny: message.changedBy)
         if message.isDeleted { out.text(#","deleted":true"#) }
         if message.isLost { out.text(#","lost":true"#) }
     }
@@ -70,6 +71,7 @@ enum ChatFields {
         out.text(#","revision":"#, details.revision)
         if let read = details.readSequence { unread(read, of: details.lastSequence, &out) }
         restrictions(details, &out)
+        data(details.data, &out)
     }
 
     /// Follows other fields.
@@ -92,6 +94,7 @@ enum ChatFields {
         out.list(entries) { out, entry in
             out.text("{")
             room(RoomSummary(entry.room), &out)
+            out.text(#","sort_key":"#, entry.sortKey)
             guard let last = entry.lastMessage else { return out.text(#","last_message":null}"#) }
             out.text(#","last_message":{"#)
             message(last, in: entry.room.creation.id, &out)

@@ -108,7 +108,7 @@ extension ChatJSON {
         let user = reader.string("data", "username")
         switch type {
         case "new_message":
-            return chatMessage(reader, isInData: true).map { .newMessage(room: room, $0) }
+            return chatMessage(reader, in: "data").map { .newMessage(room: room, $0) }
         case "message_sent":
             guard let id = id(reader, "message_id"),
                 let sequence = sequence(reader, "sequence_number"),
@@ -212,19 +212,22 @@ extension ChatJSON {
     }
 
     private static func rooms(_ reader: JSONReader) -> [RoomSummary]? {
-        reader.map("data", "rooms") {
-            guard let id = reader.string("room_id").flatMap({ UniqueID($0) }),
-                let name = reader.string("room_name"),
-                let count = reader.int64("member_count"),
-                let admin = reader.string("admin_node")
-            else { return nil }
-            var summary = RoomSummary(
-                id: id, name: name, description: reader.string("description") ?? "",
-                creator: reader.string("creator_id") ?? "", memberCount: Int(count),
-                admin: self.admin(admin), address: reader.string("node_address"))
-            summary.details = details(reader, isInData: false)
-            return summary
-        }
+        reader.map("data", "rooms") { listedRoom(reader) }
+    }
+
+    /// Decodes the current element of an array.
+    static func listedRoom(_ reader: JSONReader) -> RoomSummary? {
+        guard let id = reader.string("room_id").flatMap({ UniqueID($0) }),
+            let name = reader.string("room_name"),
+            let count = reader.int64("member_count"),
+            let admin = reader.string("admin_node")
+        else { return nil }
+        var summary = RoomSummary(
+            id: id, name: name, description: reader.string("description") ?? "",
+            creator: reader.string("creator_id") ?? "", memberCount: Int(count),
+            admin: self.admin(admin), address: reader.string("node_address"))
+        summary.details = details(reader, isInData: false)
+        return summary
     }
 
     /// The nodes and clusters that were queried. Nodes of the server's own cluster are included.

@@ -67,6 +67,9 @@ extension ChatJSON {
         case .listenWithPositions(let user):
             append(.listen(user: user), to: &out)
             out.text(#","read_positions":true"#)
+        case .listenWithInbox(let user, let withPositions):
+            append(withPositions ? .listenWithPositions(user: user) : .listen(user: user), to: &out)
+            out.text(#","inbox":true"#)
         case .unlisten(let user): out.text(#"{"type":"unlisten","data":{"username":"#, user)
         }
     }

@@ -88,7 +88,8 @@ extension ChatJSON {
         case .requestFailed(let request, let error): failed(request, error, cause, &out)
         case .answer: preconditionFailure("another cluster is answered over XML-RPC")
         case .watching, .unwatched, .watchEnded, .history, .changeDone, .messageChanged,
-            .readPosition, .signal, .listening, .stoppedListening, .markedRead:
+            .readPosition, .signal, .listening, .stoppedListening, .markedRead, .roomNotice,
+            .inboxChanged:
             encode(requested: reply, &out)
         }
     }
@@ -121,6 +122,23 @@ extension ChatJSON {
         case .markedRead(let room, let position):
             begin("marked_read")
             ChatFields.position(position, in: room, &out)
+        case .roomNotice(let room, .changed(let description, let data, let isClosed, let actor)):
+            out.text(#"{"type":"room_changed","data":{"room_id":"#, room)
+            out.text(#","description":"#, description.unlessEmpty)
+            ChatFields.data(data, &out)
+            out.text(#","closed":"#, isClosed)
+            out.text(#","changed_by":"#, ifAny: actor)
+        case .roomNotice(let room, .users(let user, let role, let actor)):
+            out.text(#"{"type":"users_changed","data":{"room_id":"#, room)
+            out.text(#","username":"#, ifAny: user)
+            if user != nil { out.text(#","role":"#, role?.name) }
+            out.text(#","changed_by":"#, ifAny: actor)
+        case .inboxChanged(let notice):
+            begin("inbox_changed")
+            ChatFields.inbox(notice.rooms, &out)
+            out.text(#","removed":"#, notice.removed.map(\.description))
+            out.text(#","reload":"#, notice.needsReload)
+            out.text(#","username":"#, notice.user)
         case .signal(let signal):
             begin("signal")
             ChatFields.signal(signal, &out)
@@ -195,6 +213,7 @@ extension ChatJSON {
             out.text(#","private":"#, details.isPrivate)
             out.text(#","last_sequence_number":"#, History.numberInEpoch(of: details.lastSequence))
             ChatFields.restrictions(details, &out)
+            ChatFields.data(details.data, &out)
         }
         out.text(#","revision":"#, ifAny: reply.revision)
     }

@@ -41,7 +41,7 @@ extension ChatJSON {
         "delete_message_success", "message_edited", "message_deleted", "read_position", "signal",
         "listen_success", "unlisten_success", "watch_room_error", "history_error",
         "edit_message_error", "delete_message_error", "mark_read_error", "signal_error",
-        "listen_error", "marked_read",
+        "listen_error", "marked_read", "room_changed", "users_changed", "inbox_changed",
     ]
 
     /// Nil if a field is missing or invalid.
@@ -62,7 +62,7 @@ extension ChatJSON {
         case "edit_message_success", "delete_message_success":
             return receipt(reader).map { .changeDone(room: room, $0) }
         case "message_edited", "message_deleted":
-            return chatMessage(reader, isInData: true).map { .messageChanged(room: room, $0) }
+            return chatMessage(reader, in: "data").map { .messageChanged(room: room, $0) }
         case "read_position", "marked_read":
             guard let user, let read = sequence(reader, "read_sequence_number"),
                 let last = sequence(reader, "last_sequence_number")
@@ -75,6 +75,8 @@ extension ChatJSON {
             return .signal(
                 Signal(to: target, from: user, name: name, data: reader.nonNullText("data", "data"))
             )
+        case "room_changed", "users_changed": return .roomNotice(room: room, notice(type, reader))
+        case "inbox_changed": return inboxNotice(reader).map { .inboxChanged($0) }
         case "listen_success": return user.map { .listening(user: $0) }
         case "unlisten_success": return user.map { .stoppedListening(user: $0) }
         case "watch_room_error": return failed(.watch(room: room))
@@ -87,9 +89,42 @@ extension ChatJSON {
         }
     }
 
+    private static func notice(_ type: String, _ reader: JSONReader) -> RoomNotice {
+        let object = Object(reader: reader, key: "data")
+        let actor = object.string("changed_by")
+        guard type == "room_changed" else {
+            let role = object.string("role").flatMap { UserRole(name: $0) }
+            return .users(user: object.string("username"), role: role, by: actor)
+        }
+        return .changed(
+            description: object.string("description") ?? "", data: object.text("data"),
+            isClosed: object.bool("closed") ?? false, by: actor)
+    }
+
+    /// The rooms lack the time of their creation.
+    private static func inboxNotice(_ reader: JSONReader) -> InboxNotice? {
+        let entries = reader.map("data", "rooms") { () -> InboxEntry? in
+            guard let room = listedRoom(reader), case .node(let admin) = room.admin,
+                let details = room.details, let sortKey = reader.string("sort_key")
+            else { return nil }
+            let creation = RoomCreation(
+                id: room.id, name: room.name, creator: room.creator, description: room.description,
+                admin: admin, at: WallTime(milliseconds: 0))
+            return InboxEntry(
+                room: RoomInfo(creation: creation, memberCount: room.memberCount, details: details),
+                lastMessage: chatMessage(reader, in: "last_message"), sortKey: sortKey)
+        }
+        guard let entries, let user = reader.string("data", "username"),
+            let removed = reader.strings("data", "removed", limit: .max)
+        else { return nil }
+        var notice = InboxNotice(user: user, needsReload: reader.bool("data", "reload") ?? false)
+        (notice.rooms, notice.removed) = (entries, removed.compactMap { UniqueID($0) })
+        return notice
+    }
+
     private static func page(_ reader: JSONReader) -> HistoryPage? {
         guard
-            let messages = reader.map("data", "messages", { chatMessage(reader, isInData: false) }),
+            let messages = reader.map("data", "messages", { chatMessage(reader, in: nil) }),
             let hasMore = reader.bool("data", "has_more"),
             let first = sequence(reader, "history_from"),
             let last = sequence(reader, "last_sequence_number"),
@@ -109,9 +144,9 @@ extension ChatJSON {
             hasRemoteCopies: reader.bool("data", "remote_copies") ?? false)
     }
 
-    /// Decodes the message in `data`, or else the current element of an array.
-    static func chatMessage(_ reader: JSONReader, isInData: Bool) -> ChatMessage? {
-        let object = Object(reader: reader, isInData: isInData)
+    /// Decodes the message under a key, or else the current element of an array.
+    static func chatMessage(_ reader: JSONReader, in key: StaticString?) -> ChatMessage? {
+        let object = Object(reader: reader, key: key)
         guard let id = object.string("message_id").flatMap({ UniqueID($0) }),
             let user = object.string("username"), let content = object.string("content"),
             let sequence = object.sequence("sequence_number"), let at = object.time("timestamp")
@@ -123,42 +158,44 @@ extension ChatJSON {
         guard let revision = object.number("revision") else { return message }
         message.revision = revision
         message.editedAt = object.time("edited_at")
+        message.changedBy = object.string("changed_by")
         return message
     }
 
     /// Decodes the details of the room in `data`, or else of the current element of an array.
     static func details(_ reader: JSONReader, isInData: Bool) -> RoomDetails? {
-        let object = Object(reader: reader, isInData: isInData)
+        let object = Object(reader: reader, key: isInData ? "data" : nil)
         guard let isPrivate = object.bool("private"),
             let last = object.sequence("last_sequence_number")
         else { return nil }
         var details = RoomDetails(
             isPrivate: isPrivate, lastSequence: last, revision: object.number("revision") ?? 0,
             readSequence: object.sequence("read_sequence_number"))
+        details.data = object.text("data")
         details.isClosed = object.bool("closed") ?? false
         details.role = object.string("role").flatMap { UserRole(name: $0) } ?? .editor
         return details
     }
 
-    /// An object that occurs both as `data` and as an element of an array.
+    /// An object that occurs both under a key and as an element of an array.
     private struct Object {
         let reader: JSONReader
-        let isInData: Bool
+        let key: StaticString?
 
         func string(_ name: StaticString) -> String? {
-            isInData ? reader.string("data", name) : reader.string(name)
+            reader.string(key ?? name, key == nil ? nil : name)
         }
 
         func bool(_ name: StaticString) -> Bool? {
-            isInData ? reader.bool("data", name) : reader.bool(name)
+            reader.bool(key ?? name, key == nil ? nil : name)
         }
 
         func text(_ name: StaticString) -> [UInt8]? {
-            isInData ? reader.nonNullText("data", name) : reader.nonNullText(name)
+            reader.nonNullText(key ?? name, key == nil ? nil : name)
         }
 
         func number(_ name: StaticString) -> UInt64? {
-            (isInData ? reader.int64("data", name) : reader.int64(name)).flatMap(
+            reader.int64(key ?? name, key == nil ? nil : name).flatMap(
                 UInt64.init(exactly:))
         }
 

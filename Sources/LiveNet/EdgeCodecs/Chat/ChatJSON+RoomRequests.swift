@@ -31,7 +31,9 @@ extension ChatJSON {
         case "listen", "unlisten":
             let user = fields.required("username")
             let wantsPositions = type == "listen" && fields.flag("read_positions")
+            let wantsInbox = type == "listen" && fields.flag("inbox")
             if let message = fields.errorMessage { throw refusal(type, fields, message) }
+            if wantsInbox { return .listenWithInbox(user: user, withPositions: wantsPositions) }
             if wantsPositions { return .listenWithPositions(user: user) }
             return type == "listen" ? .listen(user: user) : .unlisten(user: user)
         default: return nil

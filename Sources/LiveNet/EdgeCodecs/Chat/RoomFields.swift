@@ -2,14 +2,15 @@
 enum RoomFields {
     private static let name = FieldType.reference.name
 
-    static let room = Field(
-        required: "room",
-        .parsed("the ID of a room", example: "3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f") {
-            text throws(HTTPProblem) in
-            if let id = UniqueID(text) { return id }
-            throw HTTPProblem(.roomNotFound).explained(
-                by: "This is not the ID of a room. GET /rooms?name= finds a room by name.")
-        } as FieldType<UniqueID>, "The ID of the room.")
+    static let room = Field(required: "room", idType, "The ID of the room.")
+    static let idType = FieldType<UniqueID>.parsed(
+        "the ID of a room", example: "3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"
+    ) {
+        text throws(HTTPProblem) in
+        if let id = UniqueID(text) { return id }
+        throw HTTPProblem(.roomNotFound).explained(
+            by: "This is not the ID of a room. GET /rooms?name= finds a room by name.")
+    }
     static let newUser = Field(required: "user", name, "The name of the user.")
     static let actingUser = Field(
         "username", .reference,
@@ -28,13 +29,25 @@ enum RoomFields {
         "The user who creates the room. It is required unless the token names one."
     ).requiredWithoutToken()
     static let description = Field(
-        "description",
+        "description", descriptionType, default: "", "What the room is for.")
+    static let newDescription = Field(
+        "description", descriptionType.null(means: ""), "The new description. Null removes it.")
+    private static let descriptionType: FieldType<String> =
         .string.bytes(0...TextRules.maximumDescription).map { text, raw throws(HTTPProblem) in
             guard TextRules.isDescription(text) else {
                 throw raw.invalid("has a control character")
             }
             return text
-        }, default: "", "What the room is for.")
+        }
+    /// An update must not seem to succeed in restricting or renaming a room.
+    static let unchangeable: [AnyField] = [
+        Field(
+            "room_name", .refused("A room keeps its name, because permissions depend on it."), ""),
+        Field("private", .refused("A room stays public or private."), ""),
+        Field("closed", .refused("POST /rooms/{room}/close closes a room."), ""),
+        Field("users", .refused("PUT and DELETE /rooms/{room}/users/{user} change them."), ""),
+        Field("roles", .refused("PUT /rooms/{room}/users/{user} changes a role."), ""),
+    ]
     static let isPrivate = Field(
         "private", .boolean, default: false, "Only the room's users and moderators may use it.")
     static let users = Field(
@@ -144,6 +157,9 @@ enum RoomFields {
     static let prefix = Field(
         "prefix", .string.bytes(0...TextRules.maximumName), default: "",
         "Lists only rooms whose names begin with this. It has no wildcards.")
+    static let isListedOnly = Field(
+        "listed", .boolean, default: false,
+        "Lists only the private rooms that have the user on their list, as a live inbox does.")
     static let inboxPosition = CommonFields.after(
         FieldType<String>.parsed(
             "the next of a page of an inbox", example: "5.7.3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"

@@ -31,6 +31,10 @@ enum RoomSchemas {
             "private": RoomFields.isPrivate.schema, "last_sequence_number": last, "epoch": epoch,
             "revision": revision, "closed": .boolean("Present while the room is closed.").optional,
             "role": role("The role of the acting user, unless it is `editor`.").optional,
+            "data": .any("The application's data.").optional,
+            "sort_key": .string(
+                "In an inbox: the rooms are in descending order of this ASCII string."
+            ).optional,
             "last_message": message("In an inbox: the latest message.").nullable.optional,
         ] + unread.optional, named: "Room")
     static let rooms: Schema.Properties = [
@@ -44,6 +48,7 @@ enum RoomSchemas {
             "timestamp": timestamp, "data": .any("The application's data.").optional,
             "revision": .integer("The room's revision at the message's last change.").optional,
             "edited_at": editedAt,
+            "changed_by": .string("Who edited or deleted it, if that was not its sender.").optional,
             "deleted": .boolean("Present if the message is deleted.").optional,
             "lost": .boolean("Present, with `deleted`, if it was lost to disk damage.").optional,
         ], named: "Message")

@@ -21,14 +21,24 @@ extension RouteRequest {
                     + "\"private\": true.")
         }
         let (name, users) = (self[RoomFields.roomName], self[RoomFields.users])
-        let command = RoomCommand.creation(
+        var command = RoomCommand.creation(
             description: self[RoomFields.description],
             users: self[RoomFields.isPrivate] ? users : nil,
             roles: self[RoomFields.roles].map { ($0.user, $0.role) }, by: self[RoomFields.creator])
+        command.data = self[RoomFields.data]
         try checkNoUserIsIgnored(unless: command.requester.user)
         // Only the number of names in both fields together is still unchecked.
         if let fault = command.fault(for: name) { throw .invalid("roles", fault) }
         return .room(name, command)
+    }
+
+    func roomUpdate() throws(HTTPProblem) -> ServiceMessage {
+        let update = RoomEdit(
+            description: self[RoomFields.newDescription], data: self[RoomFields.newData] ?? .keep)
+        guard update != RoomEdit() else {
+            throw .invalid("body", "An update needs \"description\", \"data\" or both.")
+        }
+        return try roomCommand(.update(update))
     }
 
     func messageEdit() throws(HTTPProblem) -> ServiceMessage {

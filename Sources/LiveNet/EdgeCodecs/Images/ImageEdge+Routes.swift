@@ -11,7 +11,9 @@ extension ImageEdge {
                     headers: ["Location": .string("The path of the image.")] + progress),
                 HTTPResponseSpec(404, "this cluster has no such room"),
                 HTTPResponseSpec(409, "the room is closed"), otherVersion,
-                HTTPResponseSpec(413, "the image is too large"), mismatch,
+                HTTPResponseSpec(
+                    413, "the image is too large, or larger than the token's `max_upload_size`"),
+                mismatch,
             ], handler: create),
         HTTPRoute(
             "image.progress", .head, "/images/{id}", "How far an upload has come",
@@ -36,10 +38,11 @@ extension ImageEdge {
         ) { .image($0.key, .remove) },
         HTTPRoute(
             "image.list", .get, "/images", "List the complete images, or the unfinished uploads",
-            query: [CommonFields.after, isUnfinished, owner], responses: [page]
+            query: [CommonFields.after, isUnfinished, owner, room], responses: [page]
         ) { request in
             let (isUnfinished, start) = (request[isUnfinished], request[CommonFields.after] ?? "")
             return request[owner].map { .images(of: $0, onlyUnfinished: isUnfinished, from: start) }
+                ?? request[room].map { .images(in: $0, onlyUnfinished: isUnfinished, from: start) }
                 ?? .images(isUnfinished ? .uploads : .list, start)
         },
     ]
@@ -159,6 +162,10 @@ extension ImageEdge {
         "owner", .reference,
         "Lists only the images of this caller, such as `web/ann`, including its unfinished uploads."
     )
+    private static let room = Field(
+        "room", RoomFields.idType,
+        "Lists only the attachments of the room with this ID, including unfinished uploads. Its moderators may do that."
+    ).excludes(owner)
 
     // MARK: Responses
 

@@ -35,7 +35,7 @@ public enum ImageEdge: ServiceEdge {
             .get, "images",
             query: [
                 "after": id.unlessEmpty, "unfinished": lookup.query == .uploads ? "true" : nil,
-                "owner": lookup.owner,
+                "owner": lookup.owner, "room": lookup.room?.description,
             ])
     }
 

@@ -60,7 +60,7 @@ extension QueueEdge {
     private static let events = Field(
         "events", .list(of: .choice(RoomChange.Kind.allCases, name: \.name), 1...1_024),
         default: SourceDefinition(rooms: "").events.map(\.name),
-        "The events that get a job. A job has `kind`, `source`, `room_id`, `room_name`, `username`, `sequence_number` and `revision`. "
+        "The events that get a job. A job has `kind`, `source`, `room_id`, `room_name`, `username`, `sequence_number` and `revision`, and `changed_by` if another user made the change. "
             + "A job for skipped events, a gap, also has `skipped` and `room_deleted`; its `sequence_number` is the first "
             + "message to read again, and its `revision` the one before the gap.")
 

@@ -90,7 +90,8 @@ public enum OpenAPI {
             return
                 "requestBody: {required: \(isRequired), content: {\(type): {schema: \(schema.text)\(example)}}}"
         }
-        let object = Schema.object(Schema.Properties(body.fields.map { ($0.name, schema(of: $0)) }))
+        let fields = body.fields.filter(\.isDocumented)
+        let object = Schema.object(Schema.Properties(fields.map { ($0.name, schema(of: $0)) }))
         return switch body {
         case .none: []
         case .ignored: ["x-ignores-body: true"]

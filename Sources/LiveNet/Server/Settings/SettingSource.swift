@@ -112,24 +112,31 @@ struct SettingSource {
         try number(variable, of: "a port", in: 1...65_535).map { UInt16($0) }
     }
 
-    /// A size: `512M`, `2 GB`, `1.5Gi`, `65536K` or a plain number of bytes.
     func size(
         _ variable: String, from minimum: Int, orZero: Bool = false, _ expected: String
     ) throws(SettingError) -> Int? {
         try value(variable, expected) { text in
-            let units: [Character: Int] = ["K": 10, "M": 20, "G": 30, "T": 40]
-            // 512MB, 512 MiB, 512Mi and 512M are the same.
-            var text = text.uppercased().filter { !$0.isWhitespace }[...]
-            if text.hasSuffix("B") { text.removeLast() }
-            if text.hasSuffix("I") { text.removeLast() }
-            let shift = text.last.flatMap { units[$0] }
-            // Helm writes a large number as 5.36870912e+08.
-            guard let count = Double(shift == nil ? text : text.dropLast()),
-                shift == nil || (0..<0x1p20).contains(count),
-                let bytes = Int(text)
-                    ?? Int(exactly: shift.map { (count * Double(1 << $0)).rounded(.up) } ?? count)
-            else { return nil }
+            guard let bytes = Int(size: text) else { return nil }
             return bytes >= minimum || orZero && bytes == 0 ? bytes : nil
         }
+    }
+}
+
+extension Int {
+    /// Parses a size: `512M`, `2 GB`, `1.5Gi`, `65536K` or a plain number of bytes.
+    package init?(size text: String) {
+        let units: [Character: Int] = ["K": 10, "M": 20, "G": 30, "T": 40]
+        // 512MB, 512 MiB, 512Mi and 512M are the same.
+        var text = text.uppercased().filter { !$0.isWhitespace }[...]
+        if text.hasSuffix("B") { text.removeLast() }
+        if text.hasSuffix("I") { text.removeLast() }
+        let shift = text.last.flatMap { units[$0] }
+        // Helm writes a large number as 5.36870912e+08.
+        guard let count = Double(shift == nil ? text : text.dropLast()),
+            shift == nil || (0..<0x1p20).contains(count),
+            let bytes = Int(text)
+                ?? Int(exactly: shift.map { (count * Double(1 << $0)).rounded(.up) } ?? count)
+        else { return nil }
+        self = bytes
     }
 }

@@ -236,7 +236,7 @@ extension Chat {
             case .guestLeft(let room, let host, let user, let reason):
                 clusters.push(.leave(room: room, user: user, reason: reason), to: host)
             case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .historyJumped,
-                .messageChanged, .userRemoved, .markedRead:
+                .messageChanged, .userRemoved, .markedRead, .notice, .inboxesChanged:
                 break
             }
         }
@@ -274,7 +274,8 @@ extension Chat {
             case .message(_, let message): return message.at
             case .member(_, let event, _): return event.at
             case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .guestLeft,
-                .historyJumped, .messageChanged, .userRemoved, .markedRead:
+                .historyJumped, .messageChanged, .userRemoved, .markedRead, .notice,
+                .inboxesChanged:
                 continue
             }
         }

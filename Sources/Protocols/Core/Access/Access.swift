@@ -15,6 +15,7 @@ public struct Access: Equatable, Sendable {
         let write: [Scope]
         let read: [Scope]
         let isReadOnly: Bool
+        let maxUploadSize: UInt64?
     }
 
     private let claims: [Claims]
@@ -33,6 +34,8 @@ public struct Access: Equatable, Sendable {
     public var read: [Scope] { claims[0].read }
     /// The caller cannot write as its user either, for example in private rooms that list the user.
     public var isReadOnly: Bool { claims[0].isReadOnly }
+    /// The length of the largest image that the caller may begin to upload.
+    public var maxUploadSize: UInt64? { claims[0].maxUploadSize }
 
     /// The tolerated clock skew.
     public static let leeway = Interval.seconds(60)
@@ -48,7 +51,8 @@ public struct Access: Equatable, Sendable {
 
     public init(
         issuer: String, user: String? = nil, issued: WallTime? = nil, expires: WallTime,
-        write: [Scope] = [], read: [Scope] = [], isReadOnly: Bool = false
+        write: [Scope] = [], read: [Scope] = [], isReadOnly: Bool = false,
+        maxUploadSize: UInt64? = nil
     ) {
         // A token may contain any number.
         let expires = min(max(expires, WallTime(milliseconds: 0)), Self.maxExpiry)
@@ -57,7 +61,8 @@ public struct Access: Equatable, Sendable {
             Claims(
                 caller: TextKey(caller), issuer: issuer, user: user, issued: issued,
                 expires: expires, write: isReadOnly ? [] : write,
-                read: isReadOnly ? read + write : read, isReadOnly: isReadOnly)
+                read: isReadOnly ? read + write : read, isReadOnly: isReadOnly,
+                maxUploadSize: maxUploadSize)
         ]
     }
 
@@ -162,33 +167,36 @@ extension Scope: CustomStringConvertible {
 
 extension Access: Wire {
     private static let readOnlyMarker = "read-only"
+    private static let uploadSizeMarker = "max-upload-size"
 
     /// Older recordings start with the issuer, which is never empty in them. So a leading empty
     /// string signals that `issued` follows. Without `issued`, a marker may take the issuer's place.
     public func write(to writer: inout ByteWriter) {
+        if let maxUploadSize {
+            writer.write(fields: "", WallTime?.none, Self.uploadSizeMarker, maxUploadSize)
+        }
         if isReadOnly { writer.write(fields: "", WallTime?.none, Self.readOnlyMarker) }
         if issued != nil || issuer.isEmpty { writer.write(fields: "", issued) }
         writer.write(fields: issuer, user, expires, write, read)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        try self.init(from: &reader, isReadOnly: false)
-    }
-
-    private init(from reader: inout ByteReader, isReadOnly: Bool) throws(DecodeError) {
+        var (issued, isReadOnly, maxUploadSize) = (WallTime?.none, false, UInt64?.none)
         var issuer: String = try reader.read()
-        var issued: WallTime?
-        if issuer.isEmpty {
-            issued = try reader.read()
-            issuer = try reader.read()
-            if issued == nil, issuer == Self.readOnlyMarker, !isReadOnly {
-                try self.init(from: &reader, isReadOnly: true)
-                return
+        while issuer.isEmpty {
+            (issued, issuer) = (try reader.read(), try reader.read())
+            guard issued == nil, !issuer.isEmpty else { break }
+            switch issuer {
+            case Self.uploadSizeMarker where !isReadOnly && maxUploadSize == nil:
+                maxUploadSize = try reader.number()
+            case Self.readOnlyMarker where !isReadOnly: isReadOnly = true
+            default: throw .malformed
             }
-            guard issued != nil || issuer.isEmpty else { throw .malformed }
+            issuer = try reader.read()
         }
         self.init(
             issuer: issuer, user: try reader.read(), issued: issued, expires: try reader.read(),
-            write: try reader.read(), read: try reader.read(), isReadOnly: isReadOnly)
+            write: try reader.read(), read: try reader.read(), isReadOnly: isReadOnly,
+            maxUploadSize: maxUploadSize)
     }
 }

@@ -28,6 +28,7 @@ public enum Limit: String, CaseIterable, Sendable {
     case listenedUsers = "listened_users"
     case signals
     case uploads
+    case uploadSize = "upload_size"
     case imageQuota = "image_quota"
 
     /// What clients and operators are told about a limit.
@@ -73,6 +74,7 @@ public enum Limit: String, CaseIterable, Sendable {
         case .listenedUsers: .listenedUsers
         case .signals: .signals
         case .uploads: .uploads
+        case .uploadSize: .uploadSize
         case .imageQuota: .imageQuota
         }
     }
@@ -176,6 +178,10 @@ extension Limit.Info {
     fileprivate static let uploads = Self(
         error: .overloaded, cause: "The caller has too many uploads in progress",
         remedy: "Reduce the caller's concurrent uploads, or spread them over the nodes.")
+    fileprivate static let uploadSize = Self(
+        error: .invalidRequest, cause: "The image is larger than the token's max_upload_size",
+        advice: "upload a smaller one",
+        remedy: "Shrink images before the upload, or raise max_upload_size in the caller's tokens.")
     fileprivate static let imageQuota = Self(
         error: .stateFull, setting: "IMAGE_QUOTA", cause: "The space for images is used up",
         advice: "delete images or ask the operator",

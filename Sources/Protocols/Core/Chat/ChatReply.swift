@@ -58,6 +58,9 @@ public enum ChatReply: Writable {
     case requestFailed(FailedRequest, RequestError)
     /// To the clients that listen for them: a user's read position has moved.
     case markedRead(room: UniqueID, ReadPosition)
+    /// To the clients that receive updates: the room itself has changed.
+    indirect case roomNotice(room: UniqueID, RoomNotice)
+    indirect case inboxChanged(InboxNotice)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -100,7 +103,29 @@ public enum ChatReply: Writable {
         case .stoppedListening(let user): writer.write(kind: 29, user)
         case .requestFailed(let request, let error): writer.write(kind: 30, request, error)
         case .markedRead(let room, let position): writer.write(kind: 31, room, position)
+        case .roomNotice(let room, let notice): writer.write(kind: 32, room, notice)
+        case .inboxChanged(let notice): writer.write(kind: 33, notice)
         }
+    }
+}
+
+/// What has changed among the private rooms that list a user.
+public struct InboxNotice: Writable {
+    public var user: String
+    /// Each replaces the client's copy.
+    public var rooms: [InboxEntry] = []
+    /// The rooms that no longer list the user, or are deleted.
+    public var removed: [UniqueID] = []
+    /// The client must read the whole inbox. The notice then has no rooms.
+    public var needsReload: Bool
+
+    public init(user: String, needsReload: Bool = false) {
+        self.user = user
+        self.needsReload = needsReload
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: user, rooms, removed, needsReload)
     }
 }
 

@@ -49,6 +49,8 @@ public enum ChatRequest: Wire {
     /// Like `createPrivateRoom`, with at least one role. Its user need not be among `users`.
     indirect case createRoomWithRoles(
         name: String, creator: String, description: String, users: [String], roles: [InitialRole])
+    /// Like `listen`, but the client also receives `ChatReply.inboxChanged`.
+    case listenWithInbox(user: String, withPositions: Bool)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -88,6 +90,8 @@ public enum ChatRequest: Wire {
         case .listenWithPositions(let user): writer.write(kind: 24, user)
         case .createRoomWithRoles(let name, let creator, let description, let users, let roles):
             writer.write(kind: 25, name, creator, description, users, roles)
+        case .listenWithInbox(let user, let withPositions):
+            writer.write(kind: 26, user, withPositions)
         }
     }
 
@@ -118,6 +122,7 @@ public enum ChatRequest: Wire {
         case 23: self = try reader.read(Self.sendAndMarkRead)
         case 24: self = try reader.read(Self.listenWithPositions)
         case 25: self = try reader.read(Self.createRoomWithRoles)
+        case 26: self = try reader.read(Self.listenWithInbox)
         default: throw .malformed
         }
     }
@@ -173,7 +178,8 @@ extension ChatRequest {
         case .markRead(let room, _, _): .chat(.requestFailed(.markRead(room: room), error))
         case .signal(let signal): .chat(.requestFailed(.signal(signal.target), error))
         case .postSignal: .serviceFailed(service: Chat.number, key: "", error)
-        case .listen(let user), .listenWithPositions(let user), .unlisten(let user):
+        case .listen(let user), .listenWithPositions(let user), .listenWithInbox(let user, _),
+            .unlisten(let user):
             .chat(.requestFailed(.listen(user: user), error))
         case .listRooms, .discoverRooms, .findRooms, .call: .failed(error)
         }

@@ -25,11 +25,8 @@ extension ReplicatedState {
     }
 
     func answer(_ query: ChatQuery, of key: String, work: inout Int) -> RoomAnswer {
-        let fallbackAdmin = self.fallbackAdmin
         var examined = 0
-        let answer = services.chat.answer(query, of: key, examined: &examined) { admin in
-            sessions.session(of: admin) == nil ? fallbackAdmin ?? admin : admin
-        }
+        let answer = services.chat.answer(query, of: key, examined: &examined) { admin(of: $0) }
         work += Work.operation + Work.examining(rooms: examined) + answer.itemWork
         return answer
     }
@@ -44,11 +41,16 @@ extension ReplicatedState {
 
     /// With a user, the summary includes the user's read position.
     public func summary(of room: UniqueID, for user: String? = nil) -> RoomSummary? {
-        rooms.table[room].map { summary($0, for: user, fallbackAdmin: fallbackAdmin) }
+        rooms.table[room].map { summary($0, for: user) }
     }
 
     /// The rooms hosted here, in order of creation.
     public var hostedRooms: [UniqueID] { rooms.positions.map(\.key.second) }
+
+    /// The node that now administers the rooms which a node has created.
+    package func admin(of creator: NodeID) -> NodeID {
+        sessions.session(of: creator) == nil ? fallbackAdmin ?? creator : creator
+    }
 
     /// The node that administers the rooms of absent nodes: the lowest ID with a session.
     package var fallbackAdmin: NodeID? {
@@ -56,16 +58,11 @@ extension ReplicatedState {
         return nil
     }
 
-    private func summary(
-        _ room: Room, for user: String? = nil, fallbackAdmin: NodeID?
-    ) -> RoomSummary {
-        // The node that created the room, or the fallback while that node has no session.
-        let admin =
-            sessions.session(of: room.admin) == nil ? fallbackAdmin ?? room.admin : room.admin
+    private func summary(_ room: Room, for user: String?) -> RoomSummary {
         var summary = RoomSummary(
             id: room.id, name: room.name, description: room.description, creator: room.creator,
             memberCount: room.memberCount,
-            admin: room.host.map { .cluster($0) } ?? .node(admin))
+            admin: room.host.map { .cluster($0) } ?? .node(admin(of: room.admin)))
         summary.details = room.details(for: user)
         return summary
     }

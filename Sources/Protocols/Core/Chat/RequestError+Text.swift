@@ -105,6 +105,7 @@ extension RequestError {
         case .deleteRoom?: "\(explanation)"
         case .create?: "Only a moderator may create a private room"
         case .addUser?, .removeUser?, .setRole?: "Only a moderator may change the users of a room"
+        case .update?: "Only a moderator may change the description or the data of a room"
         case .setClosed?: "Only a moderator may close or reopen a room"
         case .publish?, .markRead?, nil: "\(roomExplanation)"
         }

@@ -17,7 +17,7 @@ package struct RoomAuthorizer {
     /// What a request does in a room.
     package enum Use {
         case read, write
-        /// Changes the list of a private room, or closes or reopens a room.
+        /// Changes the list of a private room, or updates, closes or reopens a room.
         case moderate
     }
 
@@ -95,7 +95,7 @@ package struct RoomAuthorizer {
             return decideCreation(of: key, by: user, isPrivate: users != nil)
         case .markRead: use = isReadOnly ? .write : .read
         case .deleteRoom, .publish, .edit, .deleteMessage: use = .write
-        case .addUser, .removeUser, .setRole, .setClosed: use = .moderate
+        case .addUser, .removeUser, .setRole, .setClosed, .update: use = .moderate
         }
         return decide(use, of: UniqueID(key), as: user, in: rooms)
     }
@@ -169,7 +169,7 @@ extension NodeCore {
         resolved.requester =
             authorizer(of: connection).decide(command, for: key, in: state.rooms).requester
         resolved.marksRead = command.marksRead
-        resolved.roles = command.roles
+        (resolved.roles, resolved.data) = (command.roles, command.data)
         resolved.origin.at = wallTime
         resolved.origin.node = configuration.id
         switch command.action {
@@ -177,7 +177,8 @@ extension NodeCore {
         case .deleteRoom:
             resolved.origin.id = UniqueID(drawing: &prng)
             resolved.origin.peers = configuration.federation.peers
-        case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed: break
+        case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed, .update:
+            break
         }
         return resolved
     }
@@ -196,7 +197,8 @@ extension NodeCore {
         case .rooms(let name, let paging, _):
             query.subject = .rooms(name: name, paging, authorizer.visibility(as: user))
         case .inbox(let prefix, let paging, _):
-            query.subject = .inbox(prefix: prefix, paging, authorizer.visibility(as: user))
+            let visibility = query.isListedOnly ? RoomVisibility() : authorizer.visibility(as: user)
+            query.subject = .inbox(prefix: prefix, paging, visibility)
         case .room, .history, .members, .users, .signal, .message, .changes: break
         }
         query.requester = authorizer.decide(query, for: message.key, in: state.rooms).requester

@@ -33,14 +33,22 @@ package struct ImagePermissions {
     /// an image to a room.
     package mutating func permission(for message: ServiceMessage, general: Permission) -> Permission
     {
-        guard let id = general.name else { return general }
+        guard let id = general.name else {
+            guard !access.allows(general), message.isQuery,
+                let room = (try? ImageLookup(decoding: message.body))?.room
+            else { return general }
+            return moderation(of: room, isWrite: false)
+        }
         let hasOwnImages = access.allows(Self.ownImages)
         if let new = message.command(to: Images.self)?.newImage {
             let upload = hasOwnImages && !access.allows(general) ? Self.ownImages : general
             guard let room = new.room, access.allows(upload) else { return upload }
             return permission(toAttachTo: room)
         }
-        guard !access.allows(general), message.isQuery || hasOwnImages else { return general }
+        let mayModerate = access.write.contains { $0.kind == ChatRequest.moderationScope }
+        guard !access.allows(general), message.isQuery || hasOwnImages || mayModerate else {
+            return general
+        }
         let image = images[id]
         guard isCaughtUp || image != nil && image?.room == nil else {
             hasUnknownRoom = true
@@ -48,8 +56,18 @@ package struct ImagePermissions {
         }
         if let image, let room = image.room {
             if message.isQuery { return permission(to: .read, in: room) ?? general }
-            let mayDelete = !image.isComplete || mayDeleteOwn(in: room)
+            if case let moderation = moderation(of: room, isWrite: true), access.allows(moderation)
+            {
+                return moderation
+            }
+            let mayDelete = hasOwnImages && (!image.isComplete || mayDeleteOwn(in: room))
             return image.isOwned(by: access.callerKey) && mayDelete ? Self.ownImages : general
+        }
+        // A moderator who repeats a deletion may learn that the image is gone.
+        if image == nil, !message.isQuery, !hasOwnImages,
+            let scope = access.write.first(where: { $0.kind == ChatRequest.moderationScope })
+        {
+            return Permission(scope.kind, scope.name, isWrite: true)
         }
         if message.isQuery, access.allows(Self.byID) { return Self.byID }
         // The caller may learn that there is no such image.
@@ -59,9 +77,14 @@ package struct ImagePermissions {
 
     private mutating func permission(toAttachTo room: UniqueID) -> Permission {
         if isCaughtUp, let granted = permission(to: .write, in: room) { return granted }
+        if !isCaughtUp { hasUnknownRoom = true }
+        return moderation(of: room, isWrite: true)
+    }
+
+    private mutating func moderation(of room: UniqueID, isWrite: Bool) -> Permission {
         let name = rooms.table.read(room) { $0.name }
-        if !isCaughtUp || name == nil { hasUnknownRoom = true }
-        return Permission(ChatRequest.moderationScope, name, isWrite: true)
+        if name == nil { hasUnknownRoom = true }
+        return Permission(ChatRequest.moderationScope, name, isWrite: isWrite)
     }
 
     /// A permission of the caller with which it may read the room or post in it; nil if it may not.
@@ -79,9 +102,8 @@ package struct ImagePermissions {
 
     /// The rule for a user's own messages.
     private func mayDeleteOwn(in room: UniqueID) -> Bool {
-        guard permission(to: .write, in: room) != nil else { return false }
-        return decide(.write, in: room).requester.role == .moderator
-            || rooms.table.read(room) { $0.role(of: access.user) } == .editor
+        permission(to: .write, in: room) != nil
+            && rooms.table.read(room) { $0.role(of: access.user) } == .editor
     }
 
     private func decide(_ use: RoomAuthorizer.Use, in room: UniqueID) -> RoomAuthorizer.Decision {

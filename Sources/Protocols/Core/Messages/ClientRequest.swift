@@ -110,6 +110,10 @@ extension ServerMessage {
             160 + message.payloadBytes
         case .chat(.history(_, let page)): page.messages.reduce(200) { $0 + 200 + $1.payloadBytes }
         case .chat(.signal(let signal)): 140 + (signal.data?.count ?? 0)
+        case .chat(.roomNotice(_, .changed(let description, let data, _, _))):
+            140 + description.utf8.count + (data?.count ?? 0)
+        case .chat(.inboxChanged(let notice)):
+            notice.rooms.reduce(100 + 40 * notice.removed.count) { $0 + $1.byteCount / 2 }
         case .chat(.roomsList(let rooms)), .chat(.roomsPage(let rooms, _)),
             .chat(.globalRoomsList(let rooms, _)):
             60 + rooms.count * 160

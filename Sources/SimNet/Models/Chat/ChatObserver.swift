@@ -20,6 +20,7 @@ struct ChatObserver: Sendable {
 
     private var clients = PerConnection(Client())
     private var positions = PositionObserver()
+    private(set) var inboxes = InboxObserver()
     private var replies = ReplyObserver()
     private var requested = RequestedCommands()
     /// The last entry that any node had applied when each signal was first sent.
@@ -28,6 +29,7 @@ struct ChatObserver: Sendable {
     mutating func restarted(_ id: NodeID) {
         clients.removeAll(of: id)
         positions.restarted(id)
+        inboxes.restarted(id)
         replies.restarted(id)
     }
 
@@ -47,6 +49,7 @@ struct ChatObserver: Sendable {
         var count = try positions.check(step, event, effects) { [clients] in
             clients[step.id, $0].token
         }
+        count += try inboxes.check(step, event, effects)
         try replies.check(step, event, effects) { [clients] in clients[step.id, $0].token }
         for position in effects.indices {
             switch effects[position] {
@@ -112,7 +115,7 @@ struct ChatObserver: Sendable {
         guard step.snapshot == nil else { return }
         switch reply {
         case .memberJoined(let room, _, _, _), .memberLeft(let room, _, _, _, _),
-            .deletionBegun(let room, _, _), .roomDeleted(let room, _):
+            .deletionBegun(let room, _, _), .roomDeleted(let room, _), .roomNotice(let room, _):
             let all = step.model.number(of: room).map {
                 step.model.records[$0].events(in: step.entries)
             }
@@ -188,7 +191,7 @@ extension ChatReply {
     fileprivate var disclosedRoom: UniqueID? {
         switch self {
         case .newMessage(let room, _), .messageChanged(let room, _),
-            .memberJoined(let room, _, _, _):
+            .memberJoined(let room, _, _, _), .roomNotice(let room, _):
             room
         case .signal(let signal): if case .room(let room) = signal.target { room } else { nil }
         default: nil

@@ -21,7 +21,7 @@ enum ChatRules {
                 error(in: request.basic, isCursor: isCursor) == nil
                 && (users + roles.map(\.user)).allSatisfy(isName)
         case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user),
-            .listenWithPositions(let user):
+            .listenWithPositions(let user), .listenWithInbox(let user, _):
             isValid = isName(user)
         case .markRead(_, let user, _): isValid = user.map(isName) != false
         // These refer to a user who must already exist, so only the length matters.
@@ -95,7 +95,7 @@ extension ChatRequest {
     /// The request without its data, its list of users, or its interest in updates and positions.
     var basic: ChatRequest {
         switch self {
-        case .listenWithPositions(let user): .listen(user: user)
+        case .listenWithPositions(let user), .listenWithInbox(let user, _): .listen(user: user)
         case .sendMessageWithData(let room, let user, let content, let id, _),
             .sendAndMarkRead(let room, let user, let content, let id, _):
             .sendMessage(room: room, user: user, content: content, clientMessageID: id)
@@ -119,7 +119,8 @@ extension ChatRequest {
             .sendAndMarkRead(let room, _, _, _, _):
             room
         case .listRooms, .discoverRooms, .findRooms, .createRoom, .createPrivateRoom, .call,
-            .createRoomWithRoles, .signal, .postSignal, .listen, .unlisten, .listenWithPositions:
+            .createRoomWithRoles, .signal, .postSignal, .listen, .unlisten, .listenWithPositions,
+            .listenWithInbox:
             nil
         }
     }
@@ -148,6 +149,7 @@ extension ChatRequest {
             13
         case .sendAndMarkRead, .listenWithPositions: 17
         case .createRoomWithRoles: 18
+        case .listenWithInbox: 21
         default: 0
         }
     }

@@ -82,7 +82,10 @@ extension ChatStep {
             return read { .history(changes(after: revision.inFirstEpoch, limit, in: $0)) }
         case .inbox(let prefix, let paging, _):
             guard case .inbox(let entries, let next) = answer else { return false }
-            let all = inbox(prefix, of: user, token)
+            let all = inbox(prefix, of: user, token, isListedOnly: query.isListedOnly)
+            guard zip(all, all.dropFirst()).allSatisfy({ $0.sortKey > $1.sortKey }) else {
+                return false
+            }
             guard paging.after == nil else {
                 // Where a later page begins depends on what has happened since the previous one.
                 let rest = all.drop { $0 != entries.first }
@@ -128,19 +131,27 @@ extension ChatStep {
             revision: room.revision)
     }
 
-    private func inbox(_ prefix: String, of user: String?, _ token: Access?) -> [InboxEntry] {
+    private func inbox(_ prefix: String, of user: String?, _ token: Access?, isListedOnly: Bool)
+        -> [InboxEntry]
+    {
         func activity(_ room: RoomRecord.State) -> (Int64, LogIndex, UniqueID) {
             (room.history.lastStamp?.nanoseconds ?? -1, room.createdIndex, room.creation.id)
         }
         let rooms = model.rooms(at: after).filter {
             $0.host == nil && $0.creation.name.utf8.starts(with: prefix.utf8)
-                && isListed($0, as: user, token)
+                && (isListedOnly ? $0.lists(user) : isListed($0, as: user, token))
         }
         return rooms.sorted { activity($0) > activity($1) }.map {
-            InboxEntry(
-                room: info($0, for: user ?? token?.user),
-                lastMessage: message($0.history.last, in: $0))
+            inboxEntry($0, for: user ?? token?.user)
         }
+    }
+
+    func inboxEntry(_ room: RoomRecord.State, for user: String?) -> InboxEntry {
+        let position = InboxPosition(
+            room.creation.id, room.createdIndex, lastMessageAt: room.history.lastStamp)
+        return InboxEntry(
+            room: info(room, for: user), lastMessage: message(room.history.last, in: room),
+            sortKey: position.sortKey)
     }
 
     private func info(_ room: RoomRecord.State, for user: String?) -> RoomInfo {

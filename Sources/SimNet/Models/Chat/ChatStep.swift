@@ -139,6 +139,7 @@ extension ModelChecker {
         switch event {
         case .wallClock(let time): chat.walls[id] = time
         case .request, .disconnected, .access: isRelevant = true
+        case .tick where chat.observer.inboxes.awaitsNotice(from: id): isRelevant = true
         case .tick, .backlog, .drain, .peer(_, .signal): isRelevant = isRelevant || usesChatViews
         default: break
         }

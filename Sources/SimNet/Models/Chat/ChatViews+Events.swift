@@ -189,6 +189,8 @@ extension ChatViews {
             return view.batch.count > 0 ? .optional : .required
         case .messageChanged(_, let message):
             return need(ofChange: message, at: event.index, view, step)
+        case .roomNotice:
+            return step.snapshot != nil ? .optional : view.isFollower ? .required : .forbidden
         case .memberJoined(_, let user, _, _), .memberLeft(_, let user, _, _, _):
             guard let room = record.state(at: event.index), room.hasSeat(id) || view.watcher != nil
             else { return .optional }
@@ -408,7 +410,8 @@ extension ChatReply {
         switch self {
         case .newMessage(let room, _), .memberJoined(let room, _, _, _),
             .memberLeft(let room, _, _, _, _), .deletionBegun(let room, _, _),
-            .roomDeleted(let room, _), .messageChanged(let room, _), .watchEnded(let room):
+            .roomDeleted(let room, _), .messageChanged(let room, _), .watchEnded(let room),
+            .roomNotice(let room, _):
             room
         default: nil
         }

@@ -62,7 +62,7 @@ extension ChatViews {
             guard reply == .unwatched(room: room) else { return false }
             endWatch(position, of: room)
             return true
-        case .listen(let user), .listenWithPositions(let user):
+        case .listen(let user), .listenWithPositions(let user), .listenWithInbox(let user, _):
             guard reply == .listening(user: user) else { return false }
             connections[position].listened.append(TextKey(user))
             return true

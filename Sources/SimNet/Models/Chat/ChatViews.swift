@@ -200,7 +200,8 @@ struct ChatViews: Sendable {
         case .send(let peer, .signal(let signal, let index)):
             try onSignalSent(signal, after: index, to: peer, effects, step)
         // `ChatObserver` judges these.
-        case .deliver(_, .chat(.markedRead)): return 0
+        case .deliver(_, .chat(.markedRead)), .deliver(_, .chat(.inboxChanged)): return 0
+        case .deliver(_, .chat(.roomNotice)) where step.snapshot != nil: return 0
         case .deliver(let ids, .chat(.signal(let signal))):
             try onSignalDelivered(signal, to: ids, step)
         case .reply(let id, .failed(let error)):

@@ -85,10 +85,11 @@ struct HistoryModel: Sendable {
         var message = Message(
             encodedBytes: head + 1, changedBytes: 96 + content + (new.data?.count ?? 0))
         if version.supports(.editsInBlocks) {
-            // A marker, the revision, the content, and the optional data and time.
+            // A marker, the revision, the content, and the optional data, time and user.
             let revision = Self.encodedSize(Int(new.revision)) - Int(new.revision)
             let optional =
                 (new.data.map { Self.encodedSize($0.count) } ?? 0) + (new.isDeleted ? 0 : 8)
+                + (new.changedBy.map { Self.encodedSize($0.utf8.count) } ?? 0)
             message = Message(
                 encodedBytes: head + 4 + revision + Self.encodedSize(content) + optional,
                 isIndexed: true)

@@ -22,6 +22,7 @@ extension RoomModel {
         _ command: RoomCommand, for key: String, caller: String?
     ) throws(RoomFailure) -> RoomAnswer {
         let (user, origin) = (command.requester.user ?? "", command.origin)
+        let actor = command.requester.user ?? caller ?? "[moderator]"
         func room() throws(RoomFailure) -> Int {
             guard let number = UniqueID(key).flatMap(find) else { throw .roomNotFound }
             if let failure = self[number].failure(for: command.requester) { throw failure }
@@ -32,7 +33,7 @@ extension RoomModel {
             let creation = RoomCreation(
                 id: origin.id, name: key, creator: user, description: description,
                 admin: origin.node, at: origin.at)
-            return try create(creation, users: users, command.roles, by: command.requester, caller)
+            return try create(creation, users: users, command, caller)
         case .deleteRoom: try deleteRoom(room(), command)
         case .publish(let content, let data, let id):
             let number = try room()
@@ -42,39 +43,61 @@ extension RoomModel {
             (new.data, new.marksRead) = (data, command.marksRead)
             let message = try add(new, to: number)
             return .published(id: message.id, sequence: message.sequence, at: message.at)
-        case .edit(let sequence, let edit): return try change(sequence, in: room(), edit, command)
-        case .deleteMessage(let sequence): return try change(sequence, in: room(), nil, command)
+        case .edit(let sequence, let edit):
+            return try change(sequence, in: room(), edit, command, actor)
+        case .deleteMessage(let sequence):
+            return try change(sequence, in: room(), nil, command, actor)
         case .markRead(let sequence): return try markRead(sequence, in: room(), by: user)
-        case .addUser(let name): try setListed(true, TextKey(name), in: room(), command)
-        case .removeUser(let name): try setListed(false, TextKey(name), in: room(), command)
-        case .setRole(let name, let role):
+        case .addUser(let name):
             let number = try room()
-            let isChanged = self[number].lists(name) && self[number].role(of: name) != role
-            try setListed(true, TextKey(name), in: number, command)
-            if isChanged { report(.users, in: number, user: name) }
-            self[number].roles[TextKey(name)] = role == .editor ? nil : role
+            try setRole(self[number].role(of: name), of: name, in: number, command, actor)
+        case .removeUser(let name): try setRole(nil, of: name, in: room(), command, actor)
+        case .setRole(let name, let role): try setRole(role, of: name, in: room(), command, actor)
         case .setClosed(let isClosed):
-            let number = try room()
-            guard command.requester.role == .moderator else { throw .unauthorized }
-            self[number].isClosed = isClosed
+            try update(room(), as: isClosed ? .roomClosed : .roomReopened, command, actor) {
+                $0.isClosed = isClosed
+            }
+        case .update(let new):
+            try update(room(), as: .roomUpdated, command, actor) {
+                if let description = new.description { $0.creation.description = description }
+                if case .set(let data) = new.data { $0.data = data }
+            }
         }
         return .done
     }
 
     // MARK: Rooms
 
+    private mutating func update(
+        _ number: Int, as kind: RoomChange.Kind, _ command: RoomCommand, _ actor: String,
+        _ change: (inout RoomRecord.State) -> Void
+    ) throws(RoomFailure) {
+        guard command.requester.role == .moderator else { throw .unauthorized }
+        func notice(_ room: RoomRecord.State) -> RoomNotice {
+            .changed(
+                description: room.creation.description, data: room.data, isClosed: room.isClosed,
+                by: actor)
+        }
+        let old = notice(self[number])
+        change(&self[number])
+        guard case let new = notice(self[number]), new != old else { return }
+        notify(number, .roomNotice(room: records[number].id, new))
+        if version >= 21 { report(kind, in: number, user: actor) }
+    }
+
     private mutating func create(
-        _ creation: RoomCreation, users: [String]?, _ roles: [InitialRole],
-        by requester: RoomRequester, _ caller: String?
+        _ creation: RoomCreation, users: [String]?, _ command: RoomCommand, _ caller: String?
     ) throws(RoomFailure) -> RoomAnswer {
         guard room(named: creation.name, at: index) == nil else {
-            throw .nameTaken(room: room(named: creation.name, visibleTo: requester, at: index))
+            throw .nameTaken(
+                room: room(named: creation.name, visibleTo: command.requester, at: index))
         }
         var room = RoomRecord.State(
             index: index, creation: creation, createdIndex: index, owner: caller)
+        room.data = command.data
         if users != nil { room.users = [] }
         for user in users ?? [] { room.list(TextKey(user)) }
-        for initial in roles where initial.role != .editor {
+        for initial in command.roles where initial.role != .editor {
             room.roles[TextKey(initial.user)] = initial.role
         }
         insert(room)
@@ -105,7 +128,8 @@ extension RoomModel {
 
     /// Edits a message, or deletes it if `edit` is nil.
     private mutating func change(
-        _ sequence: UInt64, in number: Int, _ edit: MessageEdit?, _ command: RoomCommand
+        _ sequence: UInt64, in number: Int, _ edit: MessageEdit?, _ command: RoomCommand,
+        _ actor: String
     ) throws(RoomFailure) -> RoomAnswer {
         if edit != nil, self[number].isClosed { throw .invalidState }
         try requireEditor(command.requester, in: number)
@@ -124,12 +148,18 @@ extension RoomModel {
             } else {
                 (new.content, new.data, new.editedAt, new.isDeleted) = ("[deleted]", nil, nil, true)
             }
+            let keepsContent = edit != nil && edit?.content == nil
+            if version >= 21 {
+                new.changedBy =
+                    !actor.hasSameBytes(old.user) ? actor : keepsContent ? old.changedBy : nil
+            }
             self[number].revision = new.revision
             self[number].history.replace(with: new, version: version, limits)
             records[number].revisions.append(new)
             replaced.append(old)
             report(
-                edit == nil ? .deleted : .edited, in: number, user: old.user, sequence: old.sequence
+                edit == nil ? .deleted : .edited, in: number, user: old.user,
+                sequence: old.sequence, by: actor
             )
             notify(number, .messageChanged(room: records[number].id, new))
         }
@@ -160,17 +190,24 @@ extension RoomModel {
         }
     }
 
-    private mutating func setListed(
-        _ isListed: Bool, _ user: TextKey, in number: Int, _ command: RoomCommand
+    /// Nil removes the user.
+    private mutating func setRole(
+        _ role: UserRole?, of name: String, in number: Int, _ command: RoomCommand, _ actor: String
     ) throws(RoomFailure) {
         guard command.requester.role == .moderator else { throw .unauthorized }
         guard self[number].isPrivate else { throw .invalidState }
-        guard self[number].lists(user.text) != isListed else { return }
-        report(.users, in: number, user: user.text)
-        if isListed { return self[number].list(user) }
+        guard role != (self[number].lists(name) ? self[number].role(of: name) : nil) else { return }
+        let user = TextKey(name)
+        report(.users, in: number, user: name, by: actor)
+        defer {
+            notify(
+                number,
+                .roomNotice(room: records[number].id, .users(user: name, role: role, by: actor)))
+        }
+        self[number].roles[user] = role == .editor ? nil : role
+        if role != nil { return self[number].list(user) }
         self[number].users?.removeAll { $0 == user }
         self[number].readPositions[user] = nil
-        self[number].roles[user] = nil
         let (id, at) = (records[number].id, command.origin.at)
         let removal = RoomRecord.Removal(
             user: user, clients: self[number].seats.filter { $0.user == user }.map(\.client))

@@ -67,6 +67,7 @@ extension RoomModel {
             return "the members \(room.members.map { ($0.key.text, $0.value) }) instead of "
                 + "\(model.members.map(\.text)) with the seats \(model.seats.map(\.user.text))"
         }
+        if let found = Self.differs("the data", room.data, model.data) { return found }
         return Self.differs("the creation", creation, model.creation)
             ?? Self.differs("the creation index", room.creationIndex, model.createdIndex)
             ?? Self.differs("the host", room.host, model.host)
@@ -123,7 +124,7 @@ extension RoomModel {
         for user in self[number].users ?? [] { bytes += 96 + user.text.utf8.count }
         for user in self[number].roles.keys { bytes += 48 + user.text.utf8.count }
         for user in self[number].readPositions.keys { bytes += 48 + user.text.utf8.count }
-        bytes += self[number].history.indexBytes
+        bytes += self[number].history.indexBytes + (self[number].data?.count ?? 0)
         return bytes + self[number].history.byteCount + records[number].messageIDs.byteCount
     }
 

@@ -210,14 +210,16 @@ struct RoomModel: Sendable {
 
     /// `sequence` is that of the message, if the event is about one.
     mutating func report(
-        _ kind: RoomChange.Kind, in number: Int, user: String, sequence: UInt64? = nil
+        _ kind: RoomChange.Kind, in number: Int, user: String, sequence: UInt64? = nil,
+        by actor: String? = nil
     ) {
         guard isFollowed || kind == .roomDeleted, case let room = self[number], room.host == nil
         else { return }
-        reported.append(
-            RoomChange(
-                kind: kind, room: room.creation.id, roomName: room.creation.name, user: user,
-                sequence: sequence ?? room.history.last, revision: room.revision))
+        var change = RoomChange(
+            kind: kind, room: room.creation.id, roomName: room.creation.name, user: user,
+            sequence: sequence ?? room.history.last, revision: room.revision)
+        if version >= 21, actor?.hasSameBytes(user) == false { change.changedBy = actor }
+        reported.append(change)
     }
 
     // MARK: Rooms

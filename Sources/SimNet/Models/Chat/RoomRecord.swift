@@ -18,7 +18,9 @@ struct RoomRecord: Sendable {
     struct State: Sendable {
         var index: LogIndex
         var exists = true
-        let creation: RoomCreation
+        /// With the current description.
+        var creation: RoomCreation
+        var data: [UInt8]?
         let createdIndex: LogIndex
         /// The cluster that hosts the room, if it is a mirror.
         var host: ClusterName?
@@ -76,7 +78,7 @@ struct RoomRecord: Sendable {
             var details = RoomDetails(
                 isPrivate: isPrivate, lastSequence: history.last, revision: revision,
                 readSequence: user.map { readPositions[TextKey($0)] ?? 0 })
-            (details.isClosed, details.role) = (isClosed, role(of: user))
+            (details.isClosed, details.role, details.data) = (isClosed, role(of: user), data)
             return details
         }
 

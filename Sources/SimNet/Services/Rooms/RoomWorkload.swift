@@ -76,9 +76,10 @@ struct RoomWorkload: ServiceWorkload {
         let restricted = users != nil && prng.chance(1, in: 3) ? options.keys + [tag] : []
         let roles = restricted.filter { _ in prng.chance(1, in: 2) }
             .map { (user: $0, role: prng.pick(UserRole.allCases)) }
-        let command = ServiceMessage.room(
-            "\(tag) \(prng.below(2))",
-            .creation(description: prng.pick(["", "d"]), users: users, roles: roles, by: tag))
+        var creation = RoomCommand.creation(
+            description: prng.pick(["", "d"]), users: users, roles: roles, by: tag)
+        if prng.chance(1, in: 4) { creation.data = options.message(name) }
+        let command = ServiceMessage.room("\(tag) \(prng.below(2))", creation)
         return prng.chance(1, in: 2) ? command : ServiceMessage(Batch([command], key: name))
     }
 
@@ -174,6 +175,8 @@ struct RoomWorkload: ServiceWorkload {
         case 7: action = .edit(sequence: sequence, MessageEdit(data: .set(data)))
         case 8, 9: action = .deleteMessage(sequence: sequence)
         case 10: (action, acting) = (.markRead(sequence: sequence), user)
+        case 11 where prng.chance(2, in: 3):
+            action = .update(prng.pick([RoomEdit(description: text), RoomEdit(data: .set(data))]))
         case 14, 15:
             action = .setRole(user, prng.pick(UserRole.allCases))
             if prng.chance(3, in: 4) { acting = nil }
@@ -223,7 +226,9 @@ struct RoomWorkload: ServiceWorkload {
         case 10..<13:
             let page = Paging(after: prng.pick([nil, inboxCursor]), limit: prng.pick([1, 2, 50]))
             let inbox = ChatQuery.Subject.inbox(prefix: prng.pick(["", "", tag, "r"]), page)
-            return .room("", query: ChatQuery(inbox, by: user ?? tag))
+            var query = ChatQuery(inbox, by: user ?? tag)
+            query.isListedOnly = prng.chance(1, in: 3)
+            return .room("", query: query)
         default:
             let target: Signal.Target =
                 prng.chance(1, in: 2) ? .room(room.creation.id) : .user(prng.pick(options.keys))

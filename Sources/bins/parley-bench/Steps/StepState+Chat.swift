@@ -43,6 +43,7 @@ extension StepState {
                             roles: users.map { InitialRole(user: $0, role: .reader) })),
                     .ask("add") { command(room, .addUser("u\($0 * 997)x")) },
                     .ask("set a role") { command(room, .setRole("u\($0 * 997)", .reader)) },
+                    .ask("update") { command(room, .update(RoomEdit(description: "d\($0)"))) },
                     .ask("close") { command(room, .setClosed($0 % 2 == 0)) },
                     .ask("list") { _ in query(room, .users(Paging())) },
                     .ask("delete the room", frees: true) { _ in command(room, .deleteRoom) },
@@ -83,6 +84,7 @@ extension StepState {
             .ask("signal as a query", fails: true) { _ in ServiceMessage(signal) },
             .chat("listen", .listen(user: "ann")),
             .chat("listen for positions", .listenWithPositions(user: "ann")),
+            .chat("listen for the inbox", .listenWithInbox(user: "ann", withPositions: false)),
             .chat("unlisten", .unlisten(user: "ann")),
             .ask("publish") { _ in publish(room) },
             .ask("publish and mark") { _ in

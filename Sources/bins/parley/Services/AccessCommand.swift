@@ -9,7 +9,7 @@ enum AccessCommand {
     static let usage = """
         usage: parley access key NAME
                parley access token --user NAME [--write ENTRY] [--read ENTRY] --for TIME [--issuer NAME]
-                                   [--read-only]
+                                   [--read-only] [--max-upload-size SIZE]
                parley access show [TOKEN]
                parley access revoke NAME [--issued-before-now]
                parley access allow NAME
@@ -27,6 +27,7 @@ enum AccessCommand {
           --read ENTRY     what it may only read; can be repeated
           --read-only      also forbid what any user may do otherwise: writing in private rooms
                            that list the user, marking messages as read, and signaling other users
+          --max-upload-size SIZE   the largest image that it may upload: 500K, 10M
           --for TIME       how long it is valid: 45m, 12h, 30d
           --issuer NAME    the backend whose key signs it (default parley)
           --issued-before-now   revoke only existing tokens, and those without an iat claim
@@ -174,6 +175,7 @@ enum AccessCommand {
             for (right, entries) in [("write", access.write), ("read", access.read)] {
                 for entry in entries { Output.line("  \(right) \(entry)") }
             }
+            if let size = access.maxUploadSize { Output.line("  uploads of up to \(size) bytes") }
             if access.isReadOnly {
                 Output.line("  read-only")
             } else if let user = access.user {
@@ -195,6 +197,7 @@ enum AccessCommand {
         private var read: [Scope] = []
         private var write: [Scope] = []
         private var isReadOnly = false
+        private var maxUploadSize: Int?
         private var lifetime: Interval?
 
         /// Parses one option. Returns false if it is unknown.
@@ -208,6 +211,12 @@ enum AccessCommand {
             case "--write":
                 write.append(try Self.scope(arguments.value(of: argument), of: argument))
             case "--read-only": isReadOnly = true
+            case "--max-upload-size":
+                let text = try arguments.value(of: argument)
+                guard let size = Int(size: text), size >= 0 else {
+                    throw UsageError("\(argument) \(text): expected a size, such as 500K or 10M")
+                }
+                maxUploadSize = size
             case "--for": lifetime = try Self.duration(arguments.value(of: argument))
             default: return false
             }
@@ -231,7 +240,7 @@ enum AccessCommand {
             let expiry = WallTime(milliseconds: WallTime.now.milliseconds + lifetime.milliseconds)
             return AccessKeys.token(
                 issuer: issuer, user: user, read: read, write: write, isReadOnly: isReadOnly,
-                issued: .now, expires: expiry,
+                maxUploadSize: maxUploadSize, issued: .now, expires: expiry,
                 cluster: key)
         }
 

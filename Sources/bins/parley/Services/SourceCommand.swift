@@ -16,7 +16,8 @@ enum SourceCommand {
         delete   delete a source; the jobs that it has sent stay
 
           --rooms PREFIX      the rooms whose names begin with this; '' for all
-          --events LIST       some of message,edited,deleted,users,room_created,room_deleted (default all)
+          --events LIST       some of message,edited,deleted,users,room_created,room_deleted (the default)
+                              and room_updated,room_closed,room_reopened
           --limit N           skip events while the queue has this many jobs (default 1000000)
         \(JobOptions.usageWithoutGroup)
 

@@ -198,7 +198,7 @@ struct Route: Sendable {
             headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], takesKey: false, isShareable: false),
         "image.list": Route(
             method: "GET", path: "/images",
-            query: ["after", "unfinished", "owner", "consistency"],
+            query: ["after", "unfinished", "owner", "room", "consistency"],
             headers: [], takesKey: false, isShareable: false),
         "image.progress": Route(
             method: "HEAD", path: "/images/{id}",
@@ -256,6 +256,10 @@ struct Route: Sendable {
             method: "GET", path: "/rooms/{room}",
             query: ["username"],
             headers: [], takesKey: false, isShareable: false),
+        "room.update": Route(
+            method: "PATCH", path: "/rooms/{room}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true, isShareable: false),
         "room.delete": Route(
             method: "DELETE", path: "/rooms/{room}",
             query: ["username"],
@@ -322,7 +326,7 @@ struct Route: Sendable {
             headers: [], takesKey: false, isShareable: false),
         "user.inbox": Route(
             method: "GET", path: "/users/{user}/inbox",
-            query: ["prefix", "after", "limit", "consistency"],
+            query: ["prefix", "listed", "after", "limit", "consistency"],
             headers: [], takesKey: false, isShareable: false),
         "node.backup": Route(
             method: "GET", path: "/backup",

@@ -119,5 +119,8 @@ extension ChatSession.Notification {
 
 extension ChatMessage {
     /// The content, with a mark if it was edited.
-    public var displayText: String { editedAt == nil ? content : content + " (edited)" }
+    public var displayText: String {
+        editedAt == nil
+            ? content : content + (changedBy.map { " (edited by \($0))" } ?? " (edited)")
+    }
 }

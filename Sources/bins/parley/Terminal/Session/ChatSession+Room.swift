@@ -135,7 +135,7 @@ extension ChatSession {
             notify(.roomDeleted(name))
         case .roomsList, .roomsPage, .answer, .watching, .unwatched, .watchEnded, .history,
             .changeDone, .readPosition, .signal, .listening, .stoppedListening, .requestFailed,
-            .markedRead:
+            .markedRead, .roomNotice, .inboxChanged:
             break
         }
     }

@@ -1,0 +1,136 @@
+/// Keeps each listener's inbox as a client would, from the notices alone. It must soon equal a fresh
+/// query, and may never learn of a room that does not list its user.
+struct InboxObserver: Sendable {
+    private struct Listener: Sendable {
+        let connection: ConnectionID
+        let user: TextKey
+        /// False until its first notice, and after a request that may end the notices.
+        var isCurrent = false
+        var rooms = SortedMap<UniqueID, InboxEntry>()
+        /// The rooms whose entries are out of date: since when, and for how many of the node's ticks.
+        var stale = SortedMap<UniqueID, (since: Instant, ticks: Int)>()
+    }
+
+    private var nodes = PerNode([Listener]())
+
+    /// Both must pass, because a paused node has no ticks, and a busy one has many at once.
+    private static let maxDelay = (time: Interval.seconds(1), ticks: 20)
+
+    mutating func restarted(_ id: NodeID) { nodes[id] = [] }
+
+    /// True if the node's ticks matter.
+    func awaitsNotice(from id: NodeID) -> Bool { nodes[id].contains { !$0.stale.isEmpty } }
+
+    /// Returns the number of comparisons.
+    mutating func check(
+        _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect]
+    ) throws(Violation) -> Int {
+        var (listeners, count, isTick) = (nodes[step.id], 0, false)
+        defer { nodes[step.id] = listeners }
+        func position(_ id: ConnectionID, _ user: String) -> Int? {
+            listeners.firstIndex { $0.connection == id && $0.user == TextKey(user) }
+        }
+        switch event {
+        case .tick: isTick = true
+        case .disconnected(let id): listeners.removeAll { $0.connection == id }
+        case .request(let id, .chat(.listenWithInbox(let user, _))) where position(id, user) == nil:
+            listeners.append(Listener(connection: id, user: TextKey(user)))
+        default: break
+        }
+        for effect in effects where !listeners.isEmpty || effect.inboxNotice != nil {
+            switch effect {
+            case .close(let id, _): listeners.removeAll { $0.connection == id }
+            // If the request was for the inbox, a notice to reload follows.
+            case .reply(let id, .chat(.listening(let user))),
+                .reply(let id, .chat(.stoppedListening(let user))):
+                guard let known = position(id, user) else { continue }
+                listeners[known] = Listener(connection: id, user: TextKey(user))
+            default:
+                guard let (ids, notice) = effect.inboxNotice else { continue }
+                for id in ids {
+                    guard let known = position(id, notice.user),
+                        listeners[known].isCurrent || notice.needsReload
+                    else { throw step.violation("tells \(id), which does not listen, \(notice)") }
+                    try apply(notice, to: &listeners[known], step)
+                    count += 1
+                }
+            }
+        }
+        for index in listeners.indices where listeners[index].isCurrent {
+            if step.before != step.after { findStaleRooms(of: &listeners[index], step) }
+            if isTick { try requireProgress(of: &listeners[index], step) }
+        }
+        return count
+    }
+
+    private func apply(
+        _ notice: InboxNotice, to listener: inout Listener, _ step: ChatStep
+    ) throws(Violation) {
+        if notice.needsReload {
+            listener = Listener(
+                connection: listener.connection, user: listener.user, isCurrent: true)
+            for record in step.model.records {
+                listener.rooms[record.id] = step.listedEntry(record.id, of: notice.user)
+            }
+        }
+        let changes =
+            notice.rooms.map { ($0.room.creation.id, $0) }
+            + notice.removed.map { ($0, InboxEntry?.none) }
+        for (id, entry) in changes {
+            let fresh = step.listedEntry(id, of: notice.user)
+            try step.require(
+                entry?.withoutPresence == fresh,
+                "tells \(listener.connection) \(entry as Any) of room \(id) instead of \(fresh as Any)"
+            )
+            (listener.rooms[id], listener.stale[id]) = (fresh, nil)
+        }
+    }
+
+    private func findStaleRooms(of listener: inout Listener, _ step: ChatStep) {
+        for record in step.model.records
+        where record.states[0].isPrivate && record.changes(in: step.entries).count > 1 {
+            let isStale =
+                listener.rooms[record.id] != step.listedEntry(record.id, of: listener.user.text)
+            listener.stale[record.id] = isStale ? listener.stale[record.id] ?? (step.now, 0) : nil
+        }
+    }
+
+    private func requireProgress(of listener: inout Listener, _ step: ChatStep) throws(Violation) {
+        for (id, (since, ticks)) in listener.stale {
+            try step.require(
+                step.now - since < Self.maxDelay.time || ticks < Self.maxDelay.ticks,
+                "leaves \(listener.connection) with \(listener.rooms[id] as Any) of room \(id) in "
+                    + "its inbox, instead of \(step.listedEntry(id, of: listener.user.text) as Any)"
+            )
+            listener.stale[id] = (since, ticks + 1)
+        }
+    }
+}
+
+extension ChatStep {
+    /// Nil unless the room lists the user.
+    fileprivate func listedEntry(_ id: UniqueID, of user: String) -> InboxEntry? {
+        model.room(id, at: after).flatMap {
+            $0.lists(user) ? inboxEntry($0, for: user).withoutPresence : nil
+        }
+    }
+}
+
+extension InboxEntry {
+    /// Who is online, and which node administers the room, cause no notice.
+    fileprivate var withoutPresence: InboxEntry {
+        var entry = self
+        (entry.room.memberCount, entry.room.creation.admin) = (0, NodeID(0))
+        return entry
+    }
+}
+
+extension NodeEffect {
+    fileprivate var inboxNotice: (receivers: [ConnectionID], notice: InboxNotice)? {
+        if case .deliver(let ids, .chat(.inboxChanged(let notice))) = self {
+            (ids, notice)
+        } else {
+            nil
+        }
+    }
+}
