@@ -13,6 +13,7 @@ struct DirectoryContents {
     private var hasPrivateRooms: Bool { version >= 13 }
     private var hasSources: Bool { version >= 17 }
     private var hasInitialRoles: Bool { version >= 18 }
+    private var hasRoomUpdates: Bool { version >= 21 }
 
     private static let lines = 60
 
@@ -58,6 +59,14 @@ struct DirectoryContents {
         if hasJobs { try writeJobs(to: "late", at: node) }
         if hasPrivateRooms { try writePrivateRoom("late", at: node) }
         if hasSources { try writeTicket("late-ticket", at: node) }
+        if withSnapshot { try writeCheckpoint(at: node) }
+    }
+
+    /// A checkpoint has the digest of the earlier entries. So a later release stops if it replays
+    /// them with other results or events, as it would beside this one during an update.
+    private func writeCheckpoint(at node: NodeProcess) throws {
+        for _ in 0..<1_100 { _ = try sendRequest("POST", node, "/cache/filler", #"{"data": 1}"#) }
+        _ = try sendRequest("DELETE", node, "/cache/filler")
     }
 
     /// Writes until the node takes a snapshot. The values are identical, so the archive compresses
@@ -155,6 +164,7 @@ struct DirectoryContents {
         try put("POST", "/bulk", #"{"operations": [\#(publish), \#(publish), \#(publish)]}"#)
         try put("PATCH", "\(room)/messages/1", #"{"content": "edited"}"#)
         try put("DELETE", "\(room)/messages/2")
+        if hasRoomUpdates { try put("PATCH", room, #"{"description": "new", "data": 7}"#) }
         try put("PUT", "\(room)/read", #"{"username": "ann", "sequence_number": 2}"#)
     }
 
@@ -277,6 +287,8 @@ struct DirectoryContents {
         let isComplete =
             messages.map { $0["content"] as? String } == ["edited", "[deleted]", "first"]
             && messages.map { $0["data"] as? [String: String] } == [["a": "é"], nil, ["a": "é"]]
+            && (messages[0]["changed_by"] != nil) == hasRoomUpdates
+            && (room["data"] as? Int == 7) == hasRoomUpdates
         return isComplete ? [] : ["messages of \(name): \(messages)"]
     }
 

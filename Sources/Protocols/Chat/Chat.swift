@@ -169,7 +169,10 @@ extension AppliedEntry {
     }
 
     /// Emits an event to the chat agent of every node.
-    mutating func emit(_ roomEvent: RoomEvent) { effects.append(.chat(roomEvent)) }
+    mutating func emit(_ roomEvent: RoomEvent) {
+        if let feature = roomEvent.feature, !version.supports(feature) { return }
+        effects.append(.chat(roomEvent))
+    }
 }
 
 extension Outcome {

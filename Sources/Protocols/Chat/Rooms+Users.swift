@@ -95,7 +95,7 @@ extension Rooms {
             if number > room.readPositions[user] ?? 0 { room.setReadPosition(number, of: user) }
             return room.readPosition(of: name)
         }
-        if let position, position.readSequence != known, entry.version.supports(.readEvents) {
+        if let position, position.readSequence != known {
             entry.emit(.markedRead(room: id, position))
         }
         return position

@@ -3,9 +3,11 @@
 // One message may concern thousands of listeners, so notices are paced: each is followed by a pause
 // of about twenty times the node's work for it. Until a user's turn, further changes join its notice.
 extension ChatAgent {
-    private static let pausePerConnection = Interval.microseconds(500)
+    private static let pausePerNotice = Interval.microseconds(500)
     private static let pausePerKilobyte = Interval.microseconds(25)
     private static let pausePerExaminedUser = Interval.microseconds(2)
+    /// Unlike the messages of a busy room, notices do not share a write.
+    private static let workPerWrite = 10
     /// Notices go out together until their pauses add up to this.
     private static let maxPause = Interval.milliseconds(10)
 
@@ -50,8 +52,11 @@ extension ChatAgent {
             guard !listener.connections.isEmpty else { continue }
             let (notice, bytes) = notice(to: user, listener, &node)
             node.deliver(.inboxChanged(notice), to: listener.connections)
-            let each = Self.pausePerConnection + Self.pausePerKilobyte * Int64(bytes >> 10)
-            pause = pause + each * Int64(listener.connections.count)
+            pause = pause + Self.pausePerNotice + Self.pausePerKilobyte * Int64(bytes >> 10)
+            // A user with thousands of connections pays for them, instead of delaying all others.
+            let copies = (listener.connections.count - 1) * (Self.workPerWrite + bytes >> 11)
+            node.charge(copies, to: listener.connections[0])
+            pause = pause + .microseconds(Int64(2 * copies))
         }
         inboxes.resumeAt = node.now + pause
     }
@@ -62,7 +67,8 @@ extension ChatAgent {
     ) -> (InboxNotice, bytes: Int) {
         let reload = (InboxNotice(user: user.text, needsReload: true), 0)
         guard !listener.needsReload else { return reload }
-        let maxBytes = max(1, min(node.configuration.limits.clientBacklog / 32, 128 << 10))
+        let budget = min(node.configuration.limits.clientBacklog / 32, 128 << 10)
+        let maxBytes = max(1, budget / listener.connections.count)
         var (notice, bytes) = (InboxNotice(user: user.text), 0)
         for id in listener.rooms {
             guard bytes < maxBytes else {

@@ -80,9 +80,9 @@ extension RoomModel {
         }
         let old = notice(self[number])
         change(&self[number])
-        guard case let new = notice(self[number]), new != old else { return }
+        guard case let new = notice(self[number]), new != old, version >= 21 else { return }
         notify(number, .roomNotice(room: records[number].id, new))
-        if version >= 21 { report(kind, in: number, user: actor) }
+        report(kind, in: number, user: actor)
     }
 
     private mutating func create(
@@ -199,11 +199,8 @@ extension RoomModel {
         guard role != (self[number].lists(name) ? self[number].role(of: name) : nil) else { return }
         let user = TextKey(name)
         report(.users, in: number, user: name, by: actor)
-        defer {
-            notify(
-                number,
-                .roomNotice(room: records[number].id, .users(user: name, role: role, by: actor)))
-        }
+        let notice = RoomNotice.users(user: name, role: role, by: actor)
+        defer { if version >= 21 { notify(number, .roomNotice(room: records[number].id, notice)) } }
         self[number].roles[user] = role == .editor ? nil : role
         if role != nil { return self[number].list(user) }
         self[number].users?.removeAll { $0 == user }
