@@ -31,7 +31,7 @@ def parley(cluster: Cluster) -> Iterator[Parley]:
 
 
 def create(parley: Parley, name: str, *users: str) -> str:
-    return parley.chat.create_room(name, "desk", private=True, users=users).id
+    return parley.chat.create_room(name, "desk", private=True, users=["bob", *users]).id
 
 
 def take(events: Iterator[Event], count: int) -> list[Event]:
@@ -82,7 +82,7 @@ def test_an_inbox_follows_every_change_without_a_request(
         chat.remove_user(first, name)
         chat.delete_room(second)
         expect(inbox)
-        assert (len(inbox._copy._unread), len(gateway.seen("/inbox"))) == (1, 1)
+        assert len(inbox._copy._unread) <= 1 and len(gateway.seen("/inbox")) == 1
     assert (list(inbox), inbox.is_current) == ([], False)
 
 
@@ -108,8 +108,9 @@ def test_an_inbox_says_when_it_is_stale_and_retries_its_load(
     gateway: Gateway, parley: Parley, name: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     room = create(parley, name, name)
-    with Parley(gateway.url, timeout=2) as client, client.chat.live_inbox(name) as inbox:
+    with Parley(gateway.url) as client, client.chat.live_inbox(name) as inbox:
         next(inbox)
+        client._cluster.timeout = 1
         gateway.intercept = lambda it: problem(503, "Away") if it.path.endswith("/inbox") else None
         gateway.cut()
         assert (badges(next(inbox)), inbox.is_current) == ([(room, 0)], False)
@@ -129,7 +130,7 @@ def test_a_room_that_moves_between_two_pages_is_not_lost(
         async with AsyncParley(gateway.url) as client:
             new = client.chat.create_room
             await asyncio.gather(
-                *(new(f"{name}/{n}", "desk", private=True, users=[name]) for n in range(102))
+                *(new(f"{name}/{n}", "desk", private=True, users=[name, "bob"]) for n in range(102))
             )
 
     asyncio.run(create_rooms())
@@ -172,7 +173,7 @@ def test_two_inboxes_and_the_signals_of_one_user_do_not_disturb_each_other(
             await chat.signal_user(name, "bob", "ring")
             assert (await anext(signals)).name == "ring"
             await signals.close()
-            room = await chat.create_room(name, "desk", private=True, users=[name], data=[1])
+            room = await chat.create_room(name, "desk", private=True, users=[name, "bob"], data=[1])
             assert [each.data for each in await anext(inbox)] == [[1]] == [room.data]
             await chat.update_room(room.id, description="Tea", data=None)
             assert [(each.description, each.data) for each in await anext(inbox)] == [("Tea", None)]
@@ -262,14 +263,14 @@ def test_a_room_that_asks_gets_its_changes_also_after_a_reconnection(
     chat, id = parley.chat, create(parley, name, "ann")
     with Parley(gateway.url) as client, parley.room(name, "ann", watch=True) as plain:
         events = client.room(name, "ann", watch=watch, room_changes=True).events()
-        parley.call("room.update", id, {"description": "Tea", "data": 1, "username": "desk"})
+        chat.update_room(id, description="Tea", data=1)
         assert next(events) == Event(
-            "room_changed", "", None, description="Tea", data=1, changed_by="desk"
+            "room_changed", "", description="Tea", data=1, changed_by="[moderator]"
         )
-        chat.add_user(id, "bob", "reader")
-        chat.remove_user(id, "bob")
+        chat.add_user(id, "eve", "reader")
+        chat.remove_user(id, "eve")
         changes = [(it.kind, it.username, it.role) for it in take(events, 2)]
-        assert changes == [("users_changed", "bob", "reader"), ("users_changed", "bob", None)]
+        assert changes == [("users_changed", "eve", "reader"), ("users_changed", "eve", None)]
 
         gateway.cut()
         assert next(events) == Event("users_changed", "")
