@@ -67,7 +67,6 @@ function roomMethods(client) {
       const { prefix, listed, limit, after, ...options } = client.check("chat.inbox", given);
       const parameters = { prefix, listed: listed || undefined, limit, after };
       const page = await request(client, "user.inbox", user, parameters, options);
-      if (page.ignored?.includes("listed")) throw unsupported("listed", client.nodes.current);
       return { rooms: page.rooms.map(toRoomInfo), next: page.next ?? undefined };
     },
 
@@ -196,7 +195,7 @@ function signalMethods(client) {
 
     /**
      * @param {string} user
-     * @param {import("./index.js").SignalsOptions<Json>} [options]
+     * @param {CallOptions} [options]
      */
     signals: (user, options) => new Signals(client, user, options),
   };

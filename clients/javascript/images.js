@@ -4,7 +4,6 @@ import { checkUnicode, kindOf, spelling, warnOnce } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
 import { AttemptError, ParleyError } from "./errors.js";
 import { camelCase, pages } from "./jobs.js";
-import { unsupported } from "./messages.js";
 import { build } from "./request.js";
 import { blobSource, isStream, openStream } from "./streams.js";
 
@@ -176,7 +175,6 @@ export async function* listImages(client, given) {
   }
   const parameters = { owner, room, signal, timeout };
   for await (const page of pages(client, "image.list", undefined, parameters)) {
-    if (page.ignored?.includes("room")) throw unsupported("images by room", client.nodes.current);
     yield* page.images.map(camelCase);
   }
 }

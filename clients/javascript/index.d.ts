@@ -139,6 +139,8 @@ export class Parley {
   ): Promise<void>;
 
   /** Joins a room in the background, and creates it if it does not exist; or only watches it. */
+  room(name: string, options: RoomOptions & { roomChanges?: false }): Room;
+  room(name: string, options: RoomOptions & { roomChanges: boolean }): RoomWithChanges;
   room(name: string, options: RoomOptions): Room;
   /** Includes other clusters. With `stale`, a node without a leader may use its local state. */
   rooms(options?: UserOptions & { stale?: boolean }): Promise<RoomInfo[]>;
@@ -153,10 +155,10 @@ export class Parley {
   downloadFile(id: string, options?: CallOptions): Promise<DownloadedFile>;
   /** For `URL.createObjectURL`, which shows an image without a token in its URL. */
   downloadBlob(id: string, options?: CallOptions): Promise<Blob>;
-  /** The images and unfinished uploads of an `owner`, such as "web/ann". */
-  images(options: CallOptions & { owner: string }): AsyncIterable<ImageInfo>;
   /** The attachments and unfinished uploads of a room, by its ID. Needs `read moderate:NAME`. */
   images(options: CallOptions & { room: string }): AsyncIterable<ImageInfo>;
+  /** The images and unfinished uploads of an `owner`, such as "web/ann". */
+  images(options: CallOptions & { owner: string }): AsyncIterable<ImageInfo>;
   /** Succeeds even if the image does not exist. */
   deleteImage(id: string, options?: CallOptions): Promise<void>;
 
@@ -593,9 +595,12 @@ export type RoomEvent =
   | { kind: "message"; message: Message }
   | { kind: "edited" | "deleted"; message: Message }
   | { kind: "joined" | "left"; username: string }
-  | Signal
-  | RoomChanged
-  | UsersChanged;
+  | Signal;
+
+/** A room that was opened with `roomChanges`. */
+export interface RoomWithChanges extends Omit<Room, "events"> {
+  events(): AsyncIterableIterator<RoomEvent | RoomChanged | UsersChanged>;
+}
 
 /**
  * With `roomChanges`: the current values after an update, a close or a reopen. After a
@@ -633,13 +638,6 @@ export interface ReadEvent extends ReadPosition {
   kind: "read";
   username: string;
   roomId: string;
-}
-
-export interface SignalsOptions<Event = Signal> extends CallOptions {
-  /** Also yield the moves of the user's read positions. */
-  readPositions?: boolean;
-  /** Called after `state` has changed. When it is "joined" again, reload what the events update. */
-  onChange?: (signals: Signals<Event>) => void;
 }
 
 /** Iterate to receive the signals to a user. Leaving the loop closes it. */
@@ -772,7 +770,8 @@ export interface LiveInbox extends AsyncIterable<LiveInbox> {
 
 /** What is undefined stays as it is. At least one of the two is required. */
 export interface UpdateRoomOptions extends UserOptions {
-  description?: string;
+  /** Null or "" removes it. */
+  description?: string | null;
   /** Replaces the room's data. Null removes it. */
   data?: unknown;
 }
@@ -873,9 +872,21 @@ export interface Chat {
     data?: unknown,
     options?: CallOptions,
   ): Promise<void>;
-  /** Listens on the WebSocket of the rooms. The option `signal` closes the stream. */
-  signals(user: string, options?: SignalsOptions & { readPositions?: false }): Signals;
-  signals(user: string, options: SignalsOptions<Signal | ReadEvent>): Signals<Signal | ReadEvent>;
+  /**
+   * Listens on the WebSocket of the rooms. The option `signal` closes the stream. `onChange` is
+   * called after `state` has changed; when that is "joined" again, reload what the events update.
+   */
+  signals(
+    user: string,
+    options?: CallOptions & { readPositions?: false; onChange?: (signals: Signals) => void },
+  ): Signals;
+  signals(
+    user: string,
+    options: CallOptions & {
+      readPositions?: boolean;
+      onChange?: (signals: Signals<Signal | ReadEvent>) => void;
+    },
+  ): Signals<Signal | ReadEvent>;
 }
 
 /** A web stream, a Node.js stream, or an async generator. `upload` reads and closes it. */

@@ -33,7 +33,7 @@ export class Room {
   #expectedId;
   #client;
   #options;
-  /** @type {Feed<import("./index.js").RoomEvent>} */
+  /** @type {Feed<Json>} The options determine the kinds of its events. */
   #feed;
   /** @type {Promise<unknown>} */
   #lastSend = Promise.resolve();

@@ -14,7 +14,9 @@ export class Signals {
   /**
    * @param {import("./client.js").Client} client
    * @param {string} username
-   * @param {import("./index.js").SignalsOptions<import("./index.js").Json>} [given]
+   * @param {import("./index.js").CallOptions & {
+   *   readPositions?: boolean, onChange?: (signals: Signals) => void
+   * }} [given]
    */
   constructor(client, username, given) {
     if (typeof username !== "string") throw new TypeError("chat.signals needs a user.");

@@ -55,6 +55,7 @@ def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
             "pause": cluster.pause,
             "resume": cluster.resume,
             "key": lambda backend: backend_key(cluster, backend),
+            "token": cluster.token,
             "lose": lambda marker, hang=False: proxy.lose(marker.encode(), hang),
             "lost": lambda: proxy.lost,
             "connections": lambda: proxy.connections,
@@ -77,7 +78,7 @@ def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
 
 
 SHARED = cases("arguments.js", "bulks.js", "calls.js", "chat.js", "leases.js", "rooms.js")
-SHARED += cases("streams.js")
+SHARED += cases("inbox.js", "streams.js")
 
 
 @pytest.mark.parametrize(("file", "name"), SHARED)

@@ -1,9 +1,8 @@
 // Edits, signals, private rooms and the shared WebSocket, on healthy nodes.
 
 import assert from "node:assert/strict";
-import { connect as dial, createServer } from "node:net";
 import {
-  connect, control, fails, mockNode, name, proxy, receive, reply, until, urls,
+  connect, control, fails, mockNode, name, proxy, receive, reply, rewritingProxy, until, urls,
 } from "./tools.js";
 
 /** @typedef {import("./tools.js").Json} Json */
@@ -23,21 +22,6 @@ async function events(room, count) {
     lines.push([kind, message?.sequence ?? username, message?.content ?? name].join(" ").trim());
   }
   return lines;
-}
-
-/**
- * Returns the address of a proxy that changes what the first node sends.
- * @param {(bytes: string) => string} rewrite
- */
-async function rewritingProxy(rewrite) {
-  const server = createServer((/** @type {Json} */ client) => {
-    const node = dial(Number(new URL(urls[0]).port), "127.0.0.1").setEncoding("latin1");
-    client.on("error", () => node.destroy()).pipe(node);
-    node.on("close", () => client.destroy()).on("error", () => {});
-    node.on("data", (/** @type {string} */ bytes) => client.write(rewrite(bytes), "latin1"));
-  });
-  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve).unref());
-  return `127.0.0.1:${server.address().port}`;
 }
 
 export async function allRoomsShareOneSocket() {
@@ -169,6 +153,11 @@ export async function anOlderNodeRefusesOnlyWhatIsNew() {
   await fails(room.send("one", { data: 1 }), "ParleyError", /support data/);
   await fails(room.signal("typing"), "ParleyError", /support signals/);
   assert.equal(await room.send("one"), 1);
+
+  const text = JSON.stringify({ type: "listen_success", data: { ignored: ["inbox"] } });
+  const frame = String.fromCharCode(0x81, text.length) + text;
+  const deaf = await rewritingProxy((bytes) => bytes.includes("listen_success") ? frame : bytes);
+  await fails(connect(deaf).chat.liveInbox(name).ready(), "ParleyError", /support liveInbox/);
 }
 
 export async function aRetriedEditDoesNotOverwriteALaterOne() {

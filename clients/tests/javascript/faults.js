@@ -7,7 +7,9 @@ import { readFile } from "node:fs/promises";
 import { connect as dial } from "node:net";
 import process from "node:process";
 import { createServer } from "node:tls";
-import { aborted, connect, fails, receive, logged, name, control, until, urls } from "./tools.js";
+import {
+  aborted, connect, control, fails, logged, name, receive, summary, until, urls,
+} from "./tools.js";
 
 export async function workContinuesWhenItsNodeIsPausedOrKilled() {
   const parley = connect(undefined, { timeout: 9 });
@@ -57,6 +59,36 @@ export async function leasesExpireAndWorkersRecoverAfterAnOutage() {
   await until(() => jobs > 0);
   await parley.close();
   await working;
+}
+
+export async function aLiveInboxIsRightAfterItsNodeDiesAndEndsWithItsToken() {
+  const backend = connect(urls[2]);
+  const [a, b] = await Promise.all(["a", "b"].map(async (suffix) => {
+    const options = { private: true, users: ["ben", "test"] };
+    return (await backend.chat.createRoom(`${name}/${suffix}`, options)).id;
+  }));
+  const token = await control("token", "--user", "ben", "--read", "room*:");
+  const { chat } = connect(undefined, { token });
+  assert.equal((await fails(chat.liveInbox("ann").ready(), "ParleyError")).status, 403);
+  /** @type {boolean[]} */
+  const states = [];
+  const inbox = chat.liveInbox("ben", { onChange: ({ isCurrent }) => states.push(isCurrent) });
+  await inbox.ready();
+
+  // The node hangs first, so that the notices of these changes die with it.
+  await control("pause", 1);
+  await Promise.all([backend.chat.publish(a, "test", "one"), backend.chat.deleteRoom(b)]);
+  await control("kill", 1);
+  await until(() => summary(inbox) === "a 1" && inbox.isCurrent);
+  assert.deepEqual(states.slice(0, 3), [true, false, true]);
+  await backend.chat.publish(a, "test", "two");
+  await until(() => inbox.unreadCount === 2);
+
+  await backend.call("access.revoke", "parley/ben");
+  const loop = async () => {
+    for await (const _ of inbox);
+  };
+  assert.deepEqual([(await fails(loop(), "ParleyError")).status, inbox.isCurrent], [401, false]);
 }
 
 export async function gapsAreReported() {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
+import { connect as dial, createServer as createTcpServer } from "node:net";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -83,6 +84,33 @@ export async function receive(room, count) {
   const messages = [];
   while (messages.length < count) messages.push((await iterator.next()).value);
   return messages;
+}
+
+/**
+ * The rooms of an inbox with their unread counts, such as "a 1, b 0", without `${name}/`.
+ * @param {import("../../javascript/index.js").LiveInbox} inbox
+ */
+export function summary({ rooms }) {
+  return rooms.map((room) => `${room.name.replace(`${name}/`, "")} ${room.unreadCount}`).join(", ");
+}
+
+/**
+ * Returns the address of a proxy that changes or delays what the first node sends.
+ * @param {(bytes: string) => string | Promise<string>} rewrite
+ */
+export async function rewritingProxy(rewrite) {
+  const server = createTcpServer(async (/** @type {Json} */ client) => {
+    const node = dial(Number(new URL(urls[0]).port), "127.0.0.1").setEncoding("latin1");
+    client.on("error", () => node.destroy()).on("close", () => node.destroy()).pipe(node);
+    try {
+      for await (const bytes of node) client.write(await rewrite(bytes), "latin1");
+    } catch {
+      // Either side has closed the connection.
+    }
+    client.destroy();
+  });
+  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve).unref());
+  return `127.0.0.1:${server.address().port}`;
 }
 
 /**

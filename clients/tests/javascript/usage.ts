@@ -29,6 +29,9 @@ export async function program(file: File, signal: AbortSignal): Promise<unknown[
   for await (const event of parley.room("tea", { watch: true }).events()) {
     if (event.kind === "edited") await parley.chat.deleteMessage("id", event.message.sequence);
   }
+  for await (const event of parley.room("tea", { watch: true, roomChanges: true }).events()) {
+    if (event.kind === "room_changed" && event.closed) break;
+  }
   await parley.sources.set("index", "chat", "ticket/", { events: ["message"] });
   await parley.work("index", async (job) => {
     const options = { key: job.change?.roomId, replace: true, at: new Date() };
@@ -37,6 +40,10 @@ export async function program(file: File, signal: AbortSignal): Promise<unknown[
   for await (const { name } of parley.chat.signals("ann")) if (name) break;
   for await (const event of parley.chat.signals("ann", { readPositions: true })) {
     if (event.kind === "read") await parley.upload(file, { room: event.roomId });
+  }
+  for await (const { rooms, unreadCount } of parley.chat.liveInbox("ann", { prefix: "ticket/" })) {
+    await parley.chat.updateRoom(rooms[0].id, { data: { unreadCount } });
+    for await (const { id } of parley.images({ room: rooms[0].id })) await parley.deleteImage(id);
   }
   const ids: string[] = await parley.sendMany("photos", [{ file: "a" }], { priority: 9 });
   (await parley.cache.getMany<number>(ids)).get("a")?.toFixed();
