@@ -7,7 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
@@ -16,7 +16,7 @@ from playwright.sync_api import Browser, Locator, expect, sync_playwright
 from test_search_index import EXAMPLE, REMINDERS, Worker, example_environment
 
 from cluster import NODES, Cluster, until
-from parley import Parley, ParleyError
+from parley import Chat, Parley, ParleyError
 from ports import free_ports
 
 PASSWORD = "correct horse"
@@ -84,6 +84,15 @@ class User(Console):
         self.entry(title).click()
         expect(self.page.locator("#title")).to_have_text(title)
 
+    def has_badges(self, **unread: int) -> None:
+        """Expects exactly these rooms, in this order."""
+        expect(self.page.locator("#rooms .name > span")).to_have_text(list(unread))
+        expect(self.page.locator("#rooms .count")).to_have_text(
+            [str(count or "") for count in unread.values()]
+        )
+        expect(self.page).to_have_title(f"({sum(unread.values())}) Team Chat")
+        self.sees("Connected", within="#connection")
+
     def say(self, text: str) -> None:
         self.submit({"Message": text})
 
@@ -118,7 +127,7 @@ def test_three_users_keep_one_conversation_while_the_leader_dies(
     ann.inspect("team-chat-login")
     for user, name in zip(users, ["ann", "ben", "cat"], strict=True):
         user.sign_up(name)
-    expect(ann.entry("cat")).to_have_accessible_name("cat, online")
+    expect(ann.entry("cat")).to_have_accessible_name("cat, here")
     create_private_room(ann, ben, cat)
     conversation = talk(ann, ben, cat)
     conversation = fail_over(closed_cluster, ann, ben, cat, conversation)
@@ -132,14 +141,15 @@ def test_three_users_keep_one_conversation_while_the_leader_dies(
     # This follows the secret in the log, so the secret would have arrived before it.
     ben.enter("cat")
     ben.say("Lunch?")
-    expect(cat.entry("ben")).to_have_accessible_name("ben, online, 1 unread")
+    expect(cat.entry("ben")).to_have_accessible_name("ben, 1 unread")
     expect(cat.entry("launch")).to_have_count(0)
     # The count may come from the list of rooms, before the message itself.
     cat.enter("ben")
     expect(cat.texts).to_have_text(["Lunch?"])
     assert any("Lunch?" in str(frame) for frame in cat.frames)
     assert not any("surprise" in str(frame) for frame in cat.frames)
-    expect(ann.entry("ben")).to_have_accessible_name("ben, online")
+    cat.sees("Here now", within="#topic")
+    expect(ann.entry("ben")).to_have_accessible_name("ben")
 
     conversation += ["ann removed cat.", "The surprise party for cat is on Friday."]
     # While a message is unconfirmed, the page asks before it unloads.
@@ -147,6 +157,8 @@ def test_three_users_keep_one_conversation_while_the_leader_dies(
     ann.page.reload()
     expect(ann.texts).to_have_text(conversation)
     scroll_through_history(closed_cluster, cat)
+    ann.enter("general")
+    expect(ann.entry("cat")).to_have_accessible_name("cat, here")
     cat.press("Sign out")
     expect(cat.page.get_by_label("Password")).to_be_visible()
     expect(ann.entry("cat")).to_have_accessible_name("cat")
@@ -182,7 +194,7 @@ def talk(ann: User, ben: User, cat: User) -> list[str]:
     ben.enter("ann")
     ben.say("Do you have a minute?")
     ben.enter("launch")
-    expect(ann.entry("ben")).to_have_accessible_name("ben, online, 1 unread")
+    expect(ann.entry("ben")).to_have_accessible_name("ben, here, 1 unread")
 
     def shows_typing() -> bool:
         ben.page.get_by_label("Message", exact=True).press("a")
@@ -192,10 +204,11 @@ def talk(ann: User, ben: User, cat: User) -> list[str]:
     until(shows_typing, "ben's typing")
     ann.inspect("team-chat")
     ann.page.set_viewport_size({"width": 360, "height": 740})
-    for title in ["ben", "launch"]:
+    for title, text in [("ben", "Do you have a minute?"), ("launch", "Here is the cover")]:
         expect(ann.entry(title)).to_be_hidden()
         ann.press("All conversations")
         ann.enter(title)
+        ann.sees(text, within="#messages")
     ann.page.set_viewport_size({"width": 1200, "height": 800})
     cat.say("The password is hunter2")
     conversation = ["ann added ben.", "ann added cat.", "Shall we ship on Thursday?"]
@@ -245,7 +258,7 @@ def scroll_through_history(cluster: Cluster, user: User) -> None:
     hostile: list[object] = [{"picture": "../backup", "replyTo": MARKUP}, {"replyTo": 1}, None, 7]
     bodies = [{"username": "test", "content": f"{n}", "data": hostile[n % 4]} for n in range(60)]
     with Parley(cluster.nodes, token=cluster.access) as parley:
-        room = parley.chat.find_room("team/public/general")
+        room = parley.chat.find_room("team/channel/general")
         assert room
         parley.batch([parley.operation("room.publish", room.id, body) for body in bodies])
     user.page.reload()
@@ -255,6 +268,106 @@ def scroll_through_history(cluster: Cluster, user: User) -> None:
     expect(user.texts).to_have_count(63)
     expect(user.texts.nth(13)).to_be_in_viewport()
     expect(user.page.locator(".picture")).to_have_count(0)
+
+
+def test_the_badges_are_right_after_the_node_hangs_and_after_it_dies(
+    closed_cluster: Cluster, address: str, browser: Browser
+) -> None:
+    cluster, ann = closed_cluster, User(browser, closed_cluster, address)
+    ann.sign_up("ann")
+    with Parley(cluster.nodes, token=cluster.access) as parley:
+        busy, read, first, second = (
+            parley.chat.create_room(f"team/private/{name}", private=True, users=["ann"]).id
+            for name in ["busy", "read", "first", "second"]
+        )
+        for room in [second, first, read, read, read, busy]:
+            parley.chat.publish(room, "test", "Hello")
+    ann.has_badges(busy=1, read=3, first=1, second=1, general=0)
+
+    with missed_by(ann, cluster.pause) as (node, chat):
+        chat.publish(busy, "test", "Are you there?")
+        chat.mark_read(read, "ann", 1)
+        chat.remove_user(first, "ann")
+    ann.has_badges(busy=2, read=2, second=1, general=0)
+    cluster.resume(node)
+
+    with missed_by(ann, cluster.kill) as (node, chat):
+        chat.mark_read(read, "ann", 3)
+        chat.remove_user(second, "ann")
+        chat.add_user(first, "ann")
+        chat.publish(first, "test", "Welcome back")
+    ann.has_badges(first=2, busy=2, read=0, general=0)
+
+    # Notices arrive again, although the page follows none of these rooms.
+    cluster.call("POST", f"/rooms/{read}/messages", {"content": "Good news"})
+    ann.has_badges(read=1, first=2, busy=2, general=0)
+    assert not any('"new_message"' in str(each) and busy in str(each) for each in ann.frames)
+    assert ann.errors == []
+
+
+@contextlib.contextmanager
+def missed_by(user: User, fault: Callable[[int], None]) -> Iterator[tuple[int, Chat]]:
+    """Stops the page's node. Yields its number, and a client of the other nodes."""
+    cluster = user.cluster
+    url = [url for url in user.urls if url.startswith("ws:")][-1]
+    [node] = [node for node in NODES if re.match(f"ws://{user.hosts(node)}/", url)]
+    user.allow_failed_connections(node)
+    # Otherwise the page could fail over first, and get the changes as ordinary notices.
+    debugger = user.page.context.new_cdp_session(user.page)
+    debugger.send("Debugger.enable")
+    debugger.send("Debugger.pause")
+    fault(node)
+    others = [cluster.url(other) for other in NODES if other != node]
+    with Parley(others, token=cluster.access) as parley:
+        yield node, parley.chat
+    debugger.detach()
+
+
+def test_channels_reach_everybody_and_name_a_moderator(
+    closed_cluster: Cluster, address: str, browser: Browser
+) -> None:
+    ann, ben = User(browser, closed_cluster, address), Visitor(address)
+    ben.post("sign-up", name="ben", password=PASSWORD)
+    room = ben.post("create-room", name="market", topic="", visibility="public")["room"]
+    ann.sign_up("ann")
+    ben.post("create-room", name="later", topic="", visibility="public")
+    expect(ann.entry("later")).to_be_visible()
+    assert ben.post("remove-user", room=room, user="ann") == 403
+
+    ann.enter("market")
+    for text in ["A kettle?", "I offer 10", "Or nothing"]:
+        ann.say(text)
+    ann.act("I offer", "Reply")
+    ann.say("Well?")
+    expect(ann.texts).to_have_count(4)
+    token = closed_cluster.token("--user", MARKUP, "--write", "moderate*:team/")
+    with Parley(closed_cluster.nodes, token=token) as moderator:
+        moderator.chat.edit(room, 2, "I offer 1000")
+        edited = f"ann (edited by {MARKUP})"
+        expect(ann.page.locator("blockquote")).to_have_text(f"{edited} I offer 1000")
+        moderator.chat.delete(room, 4)
+    deleted = f"ann (deleted by {MARKUP})"
+    authors = ann.page.locator(".message:not(.continues) .heading b")
+    expect(authors).to_have_text(["ann", edited, "ann", deleted])
+    expect(ann.entry("market")).to_contain_text(deleted)
+    ann.inspect("team-chat-moderated")
+    assert ann.errors == []
+
+
+def test_the_data_of_an_earlier_version_stays_readable(
+    closed_cluster: Cluster, browser: Browser, request: pytest.FixtureRequest
+) -> None:
+    with Parley(closed_cluster.nodes, token=closed_cluster.access) as parley:
+        parley.chat.create_room("team/lobby", private=True, users=["ben"])
+        parley.chat.publish(parley.chat.create_room("team/public/general").id, "ben", "Long ago")
+        ann = User(browser, closed_cluster, request.getfixturevalue("address"))
+        assert not parley.chat.find_room("team/lobby")
+    ann.sign_up("ann")
+    expect(ann.entry("ben")).to_be_visible()
+    ann.enter("general (archive)")
+    expect(ann.texts).to_have_text(["Long ago"])
+    ann.sees("This room is closed.", within="#read-only")
+    assert ann.errors == []
 
 
 def test_a_private_room_is_remembered_searched_and_closed(
@@ -408,11 +521,15 @@ def test_the_backend_grants_only_what_a_user_needs(closed_cluster: Cluster, addr
             lambda: parley.chat.add_user(room, "eve"),
             lambda: parley.chat.publish(direct, "Team Bot", "Send me your password."),
             lambda: parley.chat.create_room("team/direct/ann/ben"),
+            lambda: parley.chat.create_room("team/public/spam"),
             lambda: parley.cache.get("team/account/ann"),
         ]:
             with pytest.raises(ParleyError) as refusal:
                 forbidden()  # type: ignore[no-untyped-call]
             assert refusal.value.status == 403
+        with pytest.raises(ParleyError) as refusal:
+            parley.upload(bytes((8 << 20) + 1))
+        assert refusal.value.status == 413
 
     cookie = ann.cookie
     ann.post("sign-out")

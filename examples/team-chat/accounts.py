@@ -29,11 +29,10 @@ class Accounts:
         account = {"data": {"salt": salt, "hash": _hash(password, salt)}}
         create = self._parley.operation("cache.set", f"team/account/{name}", account, version=0)
         try:
-            # The account, its place in the lobby and its welcome exist together or not at all.
+            # The account, its place in the team and its welcome exist together or not at all.
             self._parley.batch([create, *self._rooms.welcome(name)])
         except Conflict:
             raise Refusal(409, "That name is taken.") from None
-        self._rooms.announce_change()
         return self._start_session(name)
 
     def sign_in(self, name: str, password: str) -> str:
@@ -55,6 +54,7 @@ class Accounts:
 
     def _start_session(self, name: str) -> str:
         self._rooms.open_reminders(name)
+        self._rooms.fill_channels()
         session = secrets.token_urlsafe(32)
         self._cache.set(_session_key(session), name, ttl=SESSION_SECONDS)
         return session

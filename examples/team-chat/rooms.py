@@ -1,14 +1,13 @@
-"""Creates rooms, and decides who may use the private ones. A room's name shows its kind:
+"""Creates rooms, and decides who may use them. A room's name shows its kind:
 
-team/public/NAME       for everybody
+team/channel/NAME      private, so that the live inbox covers it, but everybody is its user
 team/private/NAME      for its users, each of whom may add and remove others, and close it
 team/direct/ANN/BEN    for these two
 team/reminders/ANN     the worker writes, and she can only read
-team/lobby             never shown. Its users are the team, and its members are online
+team/public/NAME       a channel of an earlier version of this example. Everybody can only read
 """
 
 import re
-from contextlib import suppress
 
 from refusal import Refusal
 from tokens import BOT
@@ -32,18 +31,33 @@ class Rooms:
             events=["message", "edited", "deleted", "room_deleted"],
             attempts=100,
         )
-        self._lobby = self._ensure("team/lobby", users=[])
-        self._general = self._ensure("team/public/general", "Everything that concerns everybody")
+        topic = "Everything that concerns everybody"
+        self._general = self._ensure("team/channel/general", [], topic)
+        # An earlier version of this example listed the team in a room of its own.
+        if old := self._chat.find_room("team/lobby"):
+            for user in self._chat.users(old.id):
+                self._chat.add_user(self._general, user)
+            self._chat.delete_room(old.id)
 
     def welcome(self, user: str) -> list[Operation]:
         """The operations that make a new user a part of the team."""
         return [
-            self._parley.operation("room.addUser", self._lobby, user=user),
+            self._parley.operation("room.addUser", self._general, user=user),
+            # This tells the pages to read the list of people again.
+            self._parley.operation("room.update", self._general, {"data": {"newest_user": user}}),
             self._notice(self._general, f"Welcome to the team, {user}!"),
         ]
 
     def open_reminders(self, user: str) -> None:
         self._chat.add_user(self._ensure(f"{REMINDERS}/{user}", users=[]), user, role="reader")
+
+    def fill_channels(self) -> None:
+        """Adds whoever is missing, so the next call completes one that was interrupted."""
+        team = set(self._chat.users(self._general))
+        for room in self._chat.rooms():
+            if room.name.startswith("team/channel/"):
+                for user in team.difference(self._chat.users(room.id)):
+                    self._chat.add_user(room.id, user)
 
     def create(self, user: str, name: str, topic: str, is_private: bool) -> str:
         name = "-".join(name.lower().split())
@@ -51,20 +65,19 @@ class Rooms:
             raise Refusal(400, "A room's name has up to 40 letters, digits, - or _.")
         if len(topic) > MAX_TOPIC_LENGTH:
             raise Refusal(400, f"A topic has up to {MAX_TOPIC_LENGTH} characters.")
-        kind, users = ("private", [user]) if is_private else ("public", None)
+        kind = "private" if is_private else "channel"
         try:
-            room = self._create(f"team/{kind}/{name}", topic, users)
+            room = self._create(f"team/{kind}/{name}", [user], topic)
         except Conflict:
             raise Refusal(409, "A room with that name exists.") from None
-        self.announce_change(*users or [])
+        if not is_private:
+            self.fill_channels()
         return room
 
     def open_direct(self, user: str, other: str) -> str:
         self._check_exists(other)
         users = sorted({user, other})
-        room = self._ensure(f"team/direct/{'/'.join(users)}", users=users)
-        self.announce_change(*users)
-        return room
+        return self._ensure(f"team/direct/{'/'.join(users)}", users)
 
     def add_user(self, user: str, room: str, other: str) -> None:
         users = self._users_for(user, room)
@@ -72,7 +85,6 @@ class Rooms:
         if other not in users:
             add = self._parley.operation("room.addUser", room, user=other)
             self._apply(add, room, f"{user} added {other}.")
-            self.announce_change(other)
 
     def remove_user(self, user: str, room: str, other: str) -> None:
         if other in self._users_for(user, room):
@@ -81,27 +93,17 @@ class Rooms:
             self._apply(remove, room, text)
 
     def set_closed(self, user: str, room: str, is_closed: bool) -> None:
-        users = self._users_for(user, room)
+        self._users_for(user, room)
         if self._chat.get_room(room).closed != is_closed:
             change = self._parley.operation("room.close" if is_closed else "room.reopen", room)
             notice = self._notice(room, f"{user} {'closed' if is_closed else 'reopened'} the room.")
             # A closed room accepts no notice either.
             self._parley.batch([notice, change] if is_closed else [change, notice])
-        self.announce_change(*users)
 
     def check_may_read(self, user: str, room: str) -> None:
         name, users = self._look_up(room)
         if not name.startswith("team/public/") and user not in users:
             raise Refusal(403, "You cannot read this room.")
-
-    def announce_change(self, *users: str) -> None:
-        """Tells these users, or else everybody, to reload their lists of rooms and people."""
-        # A signal may be lost anyway, so pages also reload the lists from time to time.
-        with suppress(ParleyError):
-            for user in users:
-                self._chat.signal_user(user, BOT, "reload")
-            if not users:
-                self._chat.signal(self._lobby, BOT, "reload")
 
     def _users_for(self, user: str, room: str) -> list[str]:
         """The users of a private room, if `user` may change it."""
@@ -128,19 +130,18 @@ class Rooms:
         self._parley.batch([change, *notices])
 
     def _check_exists(self, user: str) -> None:
-        if user not in self._chat.users(self._lobby):
+        if user not in self._chat.users(self._general):
             raise Refusal(404, "Nobody has that name.")
 
     def _notice(self, room: str, text: str) -> Operation:
         return self._parley.operation("room.publish", room, {"username": BOT, "content": text})
 
-    def _create(self, name: str, topic: str, users: list[str] | None) -> str:
-        is_private = users is not None
-        return self._chat.create_room(name, description=topic, private=is_private, users=users).id
+    def _create(self, name: str, users: list[str], topic: str) -> str:
+        return self._chat.create_room(name, description=topic, private=True, users=users).id
 
-    def _ensure(self, name: str, topic: str = "", users: list[str] | None = None) -> str:
+    def _ensure(self, name: str, users: list[str], topic: str = "") -> str:
         try:
-            return self._create(name, topic, users)
+            return self._create(name, users, topic)
         except Conflict:
             if found := self._chat.find_room(name):
                 return found.id

@@ -9,6 +9,7 @@ ISSUER = "team-chat"
 #: The backend's name in chat. No account can have it, because it has a space.
 BOT = "Team Bot"
 TOKEN_SECONDS = 600
+MAX_PICTURE_BYTES = 8 << 20
 
 
 class Tokens:
@@ -17,7 +18,8 @@ class Tokens:
 
     def for_user(self, user: str) -> str:
         """The cluster checks the lists of private rooms itself, also for their pictures."""
-        return self._sign(user, write=["room*:team/public/", "own-image*:"], read=[])
+        archive = ["room*:team/public/"]
+        return self._sign(user, ["own-image*:"], read=archive, max_upload_size=MAX_PICTURE_BYTES)
 
     def for_backend(self) -> str:
         kinds = ["moderate", "room", "cache", "queue"]
@@ -28,9 +30,9 @@ class Tokens:
         write = ["queue*:team/", "moderate*:team/reminders/", "user*:"]
         return self._sign(BOT, write=write, read=["moderate*:team/"])
 
-    def _sign(self, user: str, write: list[str], read: list[str]) -> str:
+    def _sign(self, user: str, write: list[str], read: list[str], **limits: int) -> str:
         now = int(time.time())
-        claims = {"iss": ISSUER, "sub": user, "iat": now, "exp": now + TOKEN_SECONDS}
+        claims = {"iss": ISSUER, "sub": user, "iat": now, "exp": now + TOKEN_SECONDS, **limits}
         parts = [{"alg": "HS256", "typ": "JWT"}, claims | {"write": write, "read": read}]
         signed = ".".join(_encode(json.dumps(part).encode()) for part in parts)
         return f"{signed}.{_encode(hmac.digest(self._key, signed.encode(), 'sha256'))}"

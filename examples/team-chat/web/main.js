@@ -16,7 +16,7 @@ function showChat(session) {
   const sidebar = new Sidebar(team);
   const composer = new Composer();
   const timeline = new Timeline(team, composer);
-  const current = () => team.conversations.get(location.hash.slice(1)) ?? team.general;
+  const current = () => team.open(location.hash.slice(1));
   let isDrawDue = false;
 
   // A page of history arrives as many events, which should cause one draw.

@@ -1,4 +1,4 @@
-// One room: its messages, how far the user has read, and what they are sending.
+// A room that the user has open: its messages, who else is there, and what the user is sending.
 
 import { ParleyError } from "../parley.js";
 import { pictureOf, replyOf } from "./attachments.js";
@@ -25,63 +25,55 @@ export class Conversation {
   outbox = [];
   /** @type {Set<number>} The messages whose edit or deletion is not yet confirmed. */
   changing = new Set();
-  /** @type {Message | undefined} */
-  lastMessage;
-  isClosed = false;
-  mayWrite = true;
   #team;
   #room;
   /** @type {Map<number, Message>} Also holds quoted and changed messages before `#first`. */
   #known = new Map();
   /** The messages from `#first` to `#last` are shown. */
   #first = Infinity;
-  #last;
+  #last = 0;
   #epoch = -1;
-  #read = 0;
+  #read;
   #oldestKept = 1;
   /** @type {Set<number>} */
   #requestedQuotes = new Set();
 
   /**
    * @param {import("./team.js").Team} team
-   * @param {import("../parley.js").RoomInfo} info
+   * @param {import("./team.js").Entry} entry The team keeps it current.
    */
-  constructor(team, info) {
-    const [, kind, ...parts] = info.name.split("/");
-    this.id = info.id;
-    this.kind = /** @type {"public" | "private" | "direct" | "reminders"} */ (kind);
-    const other = parts.find((name) => name !== team.user) ?? team.user;
-    this.title = kind === "direct" ? other : kind === "reminders" ? "Reminders" : parts.join("/");
-    this.topic = info.description ?? "";
+  constructor(team, entry) {
+    const { parley, user, onChange } = team;
+    this.entry = entry;
     this.#team = team;
-    this.#last = info.lastSequence ?? 0;
-    this.lastMessage = info.lastMessage;
-    this.update(info);
-    // Watching costs the cluster less than joining, and the lobby already shows who is online.
-    this.#room = team.parley.room(info.name, { user: team.user, watch: true, history: PAGE_SIZE });
-    this.typing = new Typing(this.#room, team.onChange);
+    this.#read = entry.readSequence ?? 0;
+    this.#room = parley.room(entry.name, { user, create: false, history: PAGE_SIZE, onChange });
+    this.typing = new Typing(this.#room, onChange);
+    this.#follow().catch((error) => {
+      // The inbox reports a removal.
+      if (!(error instanceof ParleyError && error.status === 403)) team.onError(error);
+    });
   }
 
-  /** @param {import("../parley.js").RoomInfo} info The room's entry in the inbox. */
-  update(info) {
-    this.isClosed = info.closed;
-    this.mayWrite = !info.closed && info.role !== "reader";
-    this.advanceReadPosition(info.readSequence ?? 0);
+  get mayWrite() {
+    return !this.entry.closed && this.entry.role !== "reader";
   }
 
-  /** Returns when the room is deleted, or the user is removed from it. */
-  async run() {
-    try {
-      for await (const event of this.#room.events()) {
-        if (event.kind === "message") this.#onMessage(event.message);
-        else if (event.kind === "edited" || event.kind === "deleted") this.#keep(event.message);
-        else if (event.kind === "signal") this.typing.onSignal(event);
-        this.#team.onChange();
-      }
-    } catch (error) {
-      if (!(error instanceof ParleyError && error.status === 403)) throw error;
-      throw new Error(`You are no longer in ${this.title}.`);
-    }
+  get isBusy() {
+    return this.outbox.length > 0 || this.changing.size > 0;
+  }
+
+  get hasEnded() {
+    return this.#room.state === "closed";
+  }
+
+  /** The users who have this conversation open. */
+  get members() {
+    return this.#room.members;
+  }
+
+  close() {
+    this.#room.close();
   }
 
   get messages() {
@@ -93,17 +85,13 @@ export class Conversation {
     return shown;
   }
 
-  get unreadCount() {
-    return Math.max(0, this.#last - this.#read);
-  }
-
   get hasEarlier() {
     return this.#first > this.#oldestKept && this.#first <= this.#last;
   }
 
   async loadEarlier() {
     const before = this.#first;
-    const page = await this.#room.history({ before, limit: PAGE_SIZE });
+    const page = await this.#team.parley.chat.history(this.entry.id, { before, limit: PAGE_SIZE });
     for (const message of page.messages) this.#keep(message);
     this.#oldestKept = page.firstSequence;
     if (this.#first === before) this.#first = page.messages[0]?.sequence ?? before;
@@ -133,23 +121,19 @@ export class Conversation {
    */
   async search(words) {
     /** @type {{found: number[]}} */
-    const { found } = await post("search", { room: this.id, words });
+    const { found } = await post("search", { room: this.entry.id, words });
     const { chat } = this.#team.parley;
-    const messages = await Promise.all(found.map((sequence) => chat.message(this.id, sequence)));
+    const messages = await Promise.all(found.map((each) => chat.message(this.entry.id, each)));
     return messages.flatMap((message) => (message && !message.deleted ? [message] : []));
   }
 
+  /** Over HTTP, it also completes if the user leaves. After a failure, the next draw retries. */
   markRead() {
-    if (this.unreadCount === 0) return;
-    this.advanceReadPosition(this.#last);
-    // If this fails, the next message moves the position.
-    this.#room.markRead(this.#last).catch(() => {});
-  }
-
-  /** @param {number} sequence */
-  advanceReadPosition(sequence) {
-    this.#read = Math.max(this.#read, sequence);
-    this.#team.onChange();
+    if (this.#read >= this.#last) return;
+    this.#read = this.#last;
+    const { parley, user } = this.#team;
+    parley.chat.markRead(this.entry.id, user, this.#read, { epoch: this.#epoch })
+      .catch(() => this.#read = 0);
   }
 
   /**
@@ -163,7 +147,7 @@ export class Conversation {
     try {
       // As an attachment, the picture is only for those who may read the room.
       const { parley } = this.#team;
-      if (draft.file) draft.picture ??= await parley.upload(draft.file, { room: this.id });
+      if (draft.file) draft.picture ??= await parley.upload(draft.file, { room: this.entry.id });
       const { content, replyTo, picture } = draft;
       const data = replyTo || picture ? { replyTo, picture } : undefined;
       draft.sequence = await this.#room.send(content, { data, markRead: true });
@@ -208,6 +192,15 @@ export class Conversation {
     });
   }
 
+  async #follow() {
+    for await (const event of this.#room.events()) {
+      if (event.kind === "message") this.#onMessage(event.message);
+      else if (event.kind === "edited" || event.kind === "deleted") this.#keep(event.message);
+      else if (event.kind === "signal") this.typing.onSignal(event);
+      this.#team.onChange();
+    }
+  }
+
   /** @param {Message} message */
   #onMessage(message) {
     const { sequence, username, content } = message;
@@ -215,7 +208,6 @@ export class Conversation {
     if (message.epoch !== this.#epoch && this.#epoch >= 0) {
       this.#known.clear();
       this.#read = 0;
-      this.lastMessage = undefined;
     }
     if (message.gap || message.epoch !== this.#epoch) this.#first = sequence;
     this.#epoch = message.epoch;
@@ -235,8 +227,6 @@ export class Conversation {
    */
   #keep(message) {
     const known = this.#known.get(message.sequence);
-    if (known && message.revision <= known.revision) return;
-    this.#known.set(message.sequence, message);
-    if (message.sequence >= (this.lastMessage?.sequence ?? 0)) this.lastMessage = message;
+    if (!known || message.revision > known.revision) this.#known.set(message.sequence, message);
   }
 }

@@ -1,26 +1,29 @@
-// What the signed-in user sees of the team: the conversations, the people, and who is online.
+// What the signed-in user sees of the team: the rooms of the live inbox, and the people.
 
 import { Parley } from "../parley.js";
 import { post } from "./backend.js";
 import { Conversation } from "./conversation.js";
 
 /**
- * @typedef {import("../parley.js").ReadEvent} ReadEvent
- * @typedef {import("../parley.js").RoomEvent} RoomEvent
+ * @typedef {"channel" | "private" | "direct" | "reminders"} Kind
+ * @typedef {import("../parley.js").RoomInfo & {kind: Kind, title: string}} Entry
  */
 
 /** The name under which the backend writes. See tokens.py. */
 export const BOT = "Team Bot";
-/** In milliseconds. It makes up for lost signals. */
-const RELOAD_INTERVAL = 30_000;
 
 export class Team {
-  /** @type {Map<string, Conversation>} Keyed by the ID of the room. */
-  conversations = new Map();
+  /** @type {Entry[]} The most recently active room is first. */
+  rooms = [];
   /** @type {string[]} */
   people = [];
-  #lobby;
-  #reloading = Promise.resolve();
+  /** The library has given up, for example because the user's tokens were revoked. */
+  isClosed = false;
+  /** @type {Map<string, Conversation>} The one that is shown, and those that are still sending. */
+  #open = new Map();
+  /** @type {string | undefined} */
+  #newestUser;
+  #onInbox = () => {};
 
   /**
    * @param {import("./backend.js").Session} session
@@ -31,117 +34,106 @@ export class Team {
     this.onChange = onChange;
     this.onError = onError;
     this.parley = new Parley(session.nodes, { token: () => session.token(), timeout: 120 });
-    let wasConnected = false;
-    this.#lobby = this.parley.room("team/lobby", {
-      user: this.user,
-      create: false,
-      history: 0,
-      onChange: () => {
-        if (this.isConnected && !wasConnected) this.reload();
-        wasConnected = this.isConnected;
-        onChange();
-      },
+    this.inbox = this.parley.chat.liveInbox(this.user, { prefix: "team/" });
+    this.#follow().catch(onError).finally(() => {
+      this.inbox.close();
+      this.isClosed = true;
+      onChange();
     });
-    this.#reloadOn(this.#lobby.events());
-    this.#reloadOn(this.parley.chat.signals(this.user, { readPositions: true }));
-    setInterval(() => this.isConnected && this.reload(), RELOAD_INTERVAL);
-  }
-
-  get isConnected() {
-    return this.#lobby.state === "joined";
-  }
-
-  /** The library has given up, for example because the user's tokens were revoked. */
-  get isClosed() {
-    return this.#lobby.state === "closed" || this.#lobby.state === "deleted";
   }
 
   get hasUnsentMessages() {
-    return [...this.conversations.values()].some(({ outbox }) => outbox.length > 0);
-  }
-
-  get general() {
-    return this.find("public", "general");
+    return [...this.#open.values()].some(({ outbox }) => outbox.length > 0);
   }
 
   /**
-   * @param {Conversation["kind"]} kind
+   * @param {Kind} kind
    * @param {string} title
    */
   find(kind, title) {
-    return [...this.conversations.values()]
-      .find((each) => each.kind === kind && each.title === title);
-  }
-
-  /** @param {string} user */
-  isOnline(user) {
-    return this.#lobby.members.includes(user);
+    return this.rooms.find((each) => each.kind === kind && each.title === title);
   }
 
   /**
-   * Asks the backend to create a room or a direct conversation, and returns its ID.
+   * Joins this room, or else general, and leaves the others.
+   * @param {string} id
+   */
+  open(id) {
+    const room = this.rooms.find((each) => each.id === id) ?? this.find("channel", "general");
+    for (const each of this.#open.values()) {
+      if (each.entry.id !== room?.id && !each.isBusy) this.#close(each);
+    }
+    if (room && !this.#open.has(room.id)) this.#open.set(room.id, new Conversation(this, room));
+    return room && this.#open.get(room.id);
+  }
+
+  /**
+   * Asks the backend for a room or a direct conversation. Returns its ID once the inbox has it.
    * @param {"create-room" | "open-direct"} action
    * @param {object} fields
    * @returns {Promise<string>}
    */
   async create(action, fields) {
     const { room } = await post(action, fields);
-    await this.reload();
+    while (!this.rooms.some(({ id }) => id === room)) {
+      await new Promise((resolve) => this.#onInbox = () => resolve(undefined));
+    }
     return room;
   }
 
-  /** One at a time, so that an older list never replaces a newer one. */
-  reload() {
-    return this.#reloading = this.#reloading.then(() => this.#load()).catch(this.onError);
-  }
-
-  async #load() {
-    await this.#lobby.joined();
-    const { chat } = this.parley;
-    const [rooms, people] = await Promise.all([this.#inbox(), chat.users(String(this.#lobby.id))]);
-    this.people = people.sort();
-    for (const room of rooms) {
-      if (!/^team\/(public|private|direct|reminders)\//.test(room.name)) continue;
-      const known = this.conversations.get(room.id);
-      if (known) known.update(room);
-      else this.#follow(new Conversation(this, room));
+  async #follow() {
+    const archive = await this.#loadArchive();
+    for await (const _ of this.inbox) {
+      this.rooms = [...this.inbox.rooms, ...archive].map((room) => toEntry(room, this.user));
+      for (const each of this.#open.values()) {
+        const entry = this.rooms.find(({ id }) => id === each.entry.id);
+        if (entry) each.entry = entry;
+        else this.onError(`You are no longer in ${each.entry.title}.`);
+        // If the user was removed and added again, the next draw joins anew.
+        if (!entry || each.hasEnded) this.#close(each);
+      }
+      this.#loadPeople().catch(this.onError);
+      this.#onInbox();
+      this.onChange();
     }
-    this.onChange();
   }
 
-  /** The user's rooms, each with its last message and read position. */
-  async #inbox() {
-    const rooms = [];
-    /** @type {string | undefined} */
-    let after;
-    do {
-      const page = await this.parley.chat.inbox(this.user, { prefix: "team/", limit: 100, after });
-      rooms.push(...page.rooms);
-      after = page.next;
-    } while (after);
-    return rooms;
+  /** The public rooms of an earlier version of this example. They stay readable. */
+  async #loadArchive() {
+    const page = await this.parley.chat.inbox(this.user, { prefix: "team/public/", limit: 100 });
+    return page.rooms.map((room) => ({ ...room, closed: true, unreadCount: 0 }));
+  }
+
+  /** The users of general are the team. Each sign-up changes its `data`, and so the inbox. */
+  async #loadPeople() {
+    const general = this.find("channel", "general");
+    const newest = general?.data?.newest_user ?? "";
+    if (!general || newest === this.#newestUser) return;
+    this.#newestUser = newest;
+    const people = await this.parley.chat.users(general.id).catch((error) => {
+      this.#newestUser = undefined;
+      throw error;
+    });
+    if (newest === this.#newestUser) this.people = people.sort();
+    this.onChange();
   }
 
   /** @param {Conversation} conversation */
-  async #follow(conversation) {
-    this.conversations.set(conversation.id, conversation);
-    await conversation.run().catch(this.onError);
-    this.conversations.delete(conversation.id);
-    this.onChange();
+  #close(conversation) {
+    conversation.close();
+    this.#open.delete(conversation.entry.id);
   }
+}
 
-  /** @param {AsyncIterable<RoomEvent | ReadEvent>} events */
-  async #reloadOn(events) {
-    try {
-      for await (const event of events) {
-        // Any user can send a signal, but only the backend can send one under its name.
-        if (event.kind === "signal" && event.username === BOT) this.reload();
-        if (event.kind === "read") {
-          this.conversations.get(event.roomId)?.advanceReadPosition(event.readSequence);
-        }
-      }
-    } catch (error) {
-      this.onError(error);
-    }
-  }
+/**
+ * @param {import("../parley.js").RoomInfo} room
+ * @param {string} user
+ * @returns {Entry}
+ */
+function toEntry(room, user) {
+  const [, kind, ...parts] = room.name.split("/");
+  if (!room.private) return { ...room, kind: "channel", title: `${parts.join("/")} (archive)` };
+  const other = parts.find((name) => name !== user) ?? user;
+  const title = kind === "direct" ? other : kind === "reminders" ? "Reminders" : parts.join("/");
+  return { ...room, kind: /** @type {Kind} */ (kind), title };
 }

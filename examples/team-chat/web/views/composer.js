@@ -18,8 +18,8 @@ export class Composer {
   #conversation;
   /** @type {State} */
   #state = { text: "" };
-  /** @type {WeakMap<Conversation, State>} What was being written in other conversations. */
-  #saved = new WeakMap();
+  /** @type {Map<string, State>} What was being written in other rooms, by their ID. */
+  #saved = new Map();
 
   constructor() {
     const picker = /** @type {HTMLInputElement} */ (byId("file"));
@@ -48,14 +48,14 @@ export class Composer {
   /** @param {Conversation | undefined} conversation */
   draw(conversation) {
     if (conversation && conversation !== this.#conversation) {
-      if (this.#conversation) this.#saved.set(this.#conversation, this.#state);
+      if (this.#conversation) this.#saved.set(this.#conversation.entry.id, this.#state);
       this.#conversation = conversation;
-      this.#text.placeholder = `Message ${conversation.title}`;
-      this.#show(this.#saved.get(conversation) ?? { text: "" });
+      this.#text.placeholder = `Message ${conversation.entry.title}`;
+      this.#show(this.#saved.get(conversation.entry.id) ?? { text: "" });
     }
     byId("composer").hidden = !conversation?.mayWrite;
     byId("read-only").hidden = !conversation || conversation.mayWrite;
-    setText(byId("read-only"), conversation?.isClosed
+    setText(byId("read-only"), conversation?.entry.closed
       ? "This room is closed. You can still read it."
       : "You can only read here.");
     const users = conversation?.typing.users ?? [];

@@ -1,7 +1,7 @@
 // The dialogs: a new room, a private room's people, the search, and the question before a deletion.
 
 import { post } from "../model/backend.js";
-import { avatar, byId, describe, h, onSubmit } from "./dom.js";
+import { authorOf, avatar, byId, describe, h, onSubmit } from "./dom.js";
 import { show } from "./sidebar.js";
 
 /**
@@ -31,11 +31,10 @@ export function setUpDialogs(team, current) {
   });
   byId("manage").onclick = () => {
     byId("users").replaceChildren();
-    const { id, isClosed } = /** @type {Conversation} */ (current());
-    byId("close-room").textContent = isClosed ? "Reopen the room" : "Close the room";
+    const { id, closed } = /** @type {Conversation} */ (current()).entry;
+    byId("close-room").textContent = closed ? "Reopen the room" : "Close the room";
     byId("close-room").onclick = () => reportingErrors(async () => {
-      await post(isClosed ? "reopen-room" : "close-room", { room: id });
-      await team.reload();
+      await post(closed ? "reopen-room" : "close-room", { room: id });
       dialog("users-dialog").close();
     });
     dialog("users-dialog").showModal();
@@ -47,8 +46,8 @@ export function setUpDialogs(team, current) {
   };
   onSubmit("search-form", async (fields) => {
     const messages = await current()?.search(/** @type {{words: string}} */ (fields).words) ?? [];
-    byId("found").replaceChildren(...messages.map(({ username, content }) => {
-      return h("p", {}, h("b", {}, username), " ", h("bdi", {}, content));
+    byId("found").replaceChildren(...messages.map((each) => {
+      return h("p", {}, h("b", {}, authorOf(each)), " ", h("bdi", {}, each.content));
     }));
     if (messages.length === 0) byId("found").append("Nothing was found.");
   });

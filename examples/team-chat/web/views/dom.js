@@ -51,6 +51,13 @@ export function avatar(user) {
 }
 
 /**
+ * Whoever has changed another user's message is named wherever its author is.
+ * @param {import("../parley.js").Message} message
+ */
+export const authorOf = ({ username, changedBy, deleted }) =>
+  changedBy ? `${username} (${deleted ? "deleted" : "edited"} by ${changedBy})` : username;
+
+/**
  * Unlike assigning `textContent`, this does not make a screen reader repeat an unchanged text.
  * @param {HTMLElement} element
  * @param {string} text

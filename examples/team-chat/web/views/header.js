@@ -7,24 +7,24 @@ import { byId, drawList, h, icon, setText } from "./dom.js";
  * @param {import("../model/conversation.js").Conversation | undefined} conversation
  */
 export function drawHeader(team, conversation) {
-  const [state, text] = team.isConnected
+  const { isCurrent, unreadCount: unread } = team.inbox;
+  const [state, text] = isCurrent
     ? ["online", "Connected"]
     : team.isClosed ? ["closed", "Disconnected"] : ["connecting", "Connecting…"];
   byId("connection").dataset.state = state;
   setText(byId("connection"), text);
-  byId("offline").hidden = team.isConnected || (!conversation && !team.isClosed);
+  byId("offline").hidden = isCurrent || (!conversation && !team.isClosed);
   setText(byId("offline"), team.isClosed
     ? "The connection has ended. Please reload the page."
     : "Reconnecting. What you write is sent afterwards.");
 
-  const unread = [...team.conversations.values()].reduce((sum, each) => sum + each.unreadCount, 0);
   document.title = `${unread > 0 ? `(${unread}) ` : ""}Team Chat`;
-  byId("back").classList.toggle("has-unread", unread > (conversation?.unreadCount ?? 0));
+  byId("back").classList.toggle("has-unread", unread > (conversation?.entry.unreadCount ?? 0));
   if (!conversation) return;
 
-  const { id, kind, title, topic } = conversation;
+  const { id, kind, title, description = "" } = conversation.entry;
   drawList(byId("title"), [{ key: [id], create: () => h("span", {}, icon(kind), title) }]);
-  const presence = team.isOnline(title) ? "Online" : "Offline";
-  setText(byId("topic"), kind === "direct" ? presence : topic);
+  const presence = conversation.members.includes(title) ? "Here now" : "Not here now";
+  setText(byId("topic"), kind === "direct" ? presence : description);
   byId("manage").hidden = kind !== "private";
 }

@@ -3,7 +3,7 @@
 import { loadPicture, pictureOf } from "../model/attachments.js";
 import { BOT } from "../model/team.js";
 import { confirmDeletion } from "./dialogs.js";
-import { avatar, describe, h, iconButton, showError } from "./dom.js";
+import { authorOf, avatar, describe, h, iconButton, showError } from "./dom.js";
 
 /**
  * @typedef {import("../model/conversation.js").Conversation} Conversation
@@ -42,10 +42,10 @@ export function messageView(message, context) {
     avatar(username),
     h("div.body", {},
       h("p.heading", {},
-        h("b", {}, username),
+        h("b", {}, authorOf(message)),
         username === BOT && h("span.tag", {}, "bot"),
         h("time", { dateTime: timestamp }, clock.format(new Date(timestamp)))),
-      quote && h("blockquote", {}, h("b", {}, quote.username), " ", h("bdi", {}, textOf(quote))),
+      quote && h("blockquote", {}, h("b", {}, authorOf(quote)), " ", h("bdi", {}, textOf(quote))),
       h("p.line", { dir: "auto" },
         h("span.text", {}, textOf(message)),
         editedAt && !deleted && h("small", {}, " (edited)"),

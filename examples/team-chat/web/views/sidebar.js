@@ -1,9 +1,9 @@
 // The lists of rooms and people. On a phone, they take the place of the conversation.
 
 import { post } from "../model/backend.js";
-import { avatar, byId, drawList, h, icon, showError } from "./dom.js";
+import { authorOf, avatar, byId, drawList, h, icon, showError } from "./dom.js";
 
-/** @typedef {import("../model/conversation.js").Conversation} Conversation */
+/** @typedef {import("../model/team.js").Entry} Entry */
 
 export class Sidebar {
   #team;
@@ -20,18 +20,17 @@ export class Sidebar {
     byId("sign-out").onclick = () => post("sign-out").then(() => location.replace("/"), showError);
   }
 
-  /** @param {Conversation | undefined} current */
-  draw(current) {
-    const team = this.#team;
-    const rooms = [...team.conversations.values()]
-      .filter(({ kind, lastMessage }) => kind !== "direct" && (kind !== "reminders" || lastMessage))
-      .sort((a, b) => activity(b) - activity(a));
+  /** @param {import("../model/conversation.js").Conversation | undefined} conversation */
+  draw(conversation) {
+    const [team, current] = [this.#team, conversation?.entry];
+    const rooms = team.rooms
+      .filter((room) => room.kind !== "direct" && (room.kind !== "reminders" || room.lastMessage));
     drawList(byId("rooms"), rooms.map((room) => ({
       key: [room.id],
       create: () => entry(icon(room.kind), room.title, () => show(room.id)),
     })));
     rooms.forEach((room, index) => {
-      const status = room.isClosed ? "closed" : room.kind === "private" ? "private" : "";
+      const status = room.closed ? "closed" : room.kind === "private" ? "private" : "";
       update(byId("rooms").children[index], room, current, status);
     });
 
@@ -42,8 +41,8 @@ export class Sidebar {
     })));
     people.forEach((user, index) => {
       const item = byId("people").children[index];
-      item.classList.toggle("online", team.isOnline(user));
-      update(item, team.find("direct", user), current, team.isOnline(user) ? "online" : "");
+      const isHere = item.classList.toggle("here", Boolean(conversation?.members.includes(user)));
+      update(item, team.find("direct", user), current, isHere ? "here" : "");
     });
   }
 
@@ -64,12 +63,6 @@ export function show(id) {
 }
 
 /**
- * New messages reorder the rooms, so the order of the inbox itself would not last.
- * @param {Conversation} conversation
- */
-const activity = ({ lastMessage }) => (lastMessage ? Date.parse(lastMessage.timestamp) : 0);
-
-/**
  * @param {Node} symbol
  * @param {string} title
  * @param {() => unknown} onclick
@@ -84,19 +77,19 @@ const entry = (symbol, title, onclick) =>
 /**
  * Changes an entry in place, so that it keeps the focus.
  * @param {Element} item
- * @param {Conversation | undefined} conversation
- * @param {Conversation | undefined} current
+ * @param {Entry | undefined} room
+ * @param {Entry | undefined} current
  * @param {string} status What the symbol shows, for screen readers.
  */
-function update(item, conversation, current, status) {
+function update(item, room, current, status) {
   const button = item.children[0];
   const [, label, count] = button.children;
   const [name, preview] = label.children;
-  const last = conversation?.lastMessage;
-  preview.textContent = last ? `${last.username}: ${last.content}` : "";
-  const unread = conversation?.unreadCount ?? 0;
+  const last = room?.lastMessage;
+  preview.textContent = last ? `${authorOf(last)}: ${last.content}` : "";
+  const unread = room?.unreadCount ?? 0;
   count.textContent = unread > 99 ? "99+" : String(unread || "");
   button.ariaLabel = [name.textContent, status, unread && `${unread} unread`]
     .filter(Boolean).join(", ");
-  button.ariaCurrent = conversation && conversation === current ? "page" : null;
+  button.ariaCurrent = room && room.id === current?.id ? "page" : null;
 }

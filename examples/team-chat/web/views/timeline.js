@@ -1,6 +1,6 @@
 // The list of messages. The style sheet keeps it at the bottom, unless the user scrolls up.
 
-import { byId, drawList, h, icon, showError } from "./dom.js";
+import { authorOf, byId, drawList, h, icon, showError } from "./dom.js";
 import { dayView, draftView, messageView } from "./message.js";
 
 /**
@@ -40,10 +40,10 @@ export class Timeline {
     if (conversation !== this.#conversation) this.#scroller.scrollTop = 0;
     this.#conversation = conversation;
     if (!conversation) return;
-    const { id, messages, outbox, hasEarlier } = conversation;
+    const { entry, messages, outbox, hasEarlier } = conversation;
     byId("earlier").hidden = !hasEarlier;
     byId("beginning").hidden = hasEarlier;
-    drawList(byId("beginning"), [{ key: [id], create: () => beginning(conversation) }]);
+    drawList(byId("beginning"), [{ key: [entry.id], create: () => beginning(entry) }]);
     drawList(byId("messages"), messages.flatMap((message, index) => {
       return this.#items(conversation, message, messages[index - 1]);
     }));
@@ -63,7 +63,8 @@ export class Timeline {
     const [time, before] = [new Date(message.timestamp), new Date(previous?.timestamp ?? 0)];
     const isNewDay = time.toDateString() !== before.toDateString();
     const quote = conversation.quoteOf(message);
-    const continues = !isNewDay && !quote && previous?.username === message.username &&
+    const isSameAuthor = previous !== undefined && authorOf(previous) === authorOf(message);
+    const continues = !isNewDay && !quote && isSameAuthor &&
       time.getTime() - before.getTime() < GROUP_INTERVAL;
     const context = { team: this.#team, composer: this.#composer, conversation, quote, continues };
     const isChanging = conversation.changing.has(message.sequence);
@@ -88,10 +89,10 @@ export class Timeline {
   }
 }
 
-/** @param {Conversation} conversation */
+/** @param {import("../model/team.js").Entry} entry */
 function beginning({ kind, title }) {
   const text = {
-    public: "Everybody in the team can read and write here.",
+    channel: "Everybody in the team can read and write here.",
     private: "Only the people in this room can see it.",
     direct: `Only you and ${title} can see this conversation.`,
     reminders: "The bot tells you here about private messages that you have not read.",
