@@ -1,14 +1,15 @@
-// The list of rooms, and one room with its members and history.
+// The list of rooms, and one room with its history, attachments and users.
 
 import { Conflict } from "../javascript/index.js";
 import { confirmUser, statusOf, store, stored, tokenUser } from "./access.js";
 import { Conversation, visit } from "./conversation.js";
 import { element, h } from "./dom.js";
 import { number } from "./format.js";
-import { inboxCard, inboxView, roomLink } from "./inbox.js";
-import { discountRequest, hasChatRoutes, hasRoles, parley } from "./nodes.js";
+import { Attachments } from "./images.js";
+import { changedByBadge, inboxCard, inboxView, roomLink } from "./inbox.js";
+import { discountRequest, hasAttachmentLists, hasChatRoutes, hasRoles, parley } from "./nodes.js";
 import { action, confirmed, link, errorMessage, formValue } from "./page.js";
-import { badge, card, empty, field, listCard, nodeOption, table } from "./parts.js";
+import { badge, card, empty, field, listCard, longText, nodeOption, table } from "./parts.js";
 
 /**
  * @typedef {import("./page.js").Route} Route
@@ -110,7 +111,7 @@ function allRooms(route) {
         card("Open a room", "It is created if it does not exist", roomForm()),
         hasRoles() && inboxCard()),
       listCard("Rooms", route, page,
-        table(["Room", "Description", "Created by", "#Members"], page.items.map(row)),
+        table(["Room", "Description", "Created by", "#Online"], page.items.map(row)),
         empty("There are no rooms", "Open one above, or from a terminal:",
           `parley chat --user ann --room tea ${nodeOption()}`)),
     ],
@@ -121,14 +122,15 @@ function allRooms(route) {
  * @param {Route} route
  * @returns {import("./page.js").View<Conversation>}
  */
-function oneRoom({ name }) {
-  const conversation = new Conversation(name);
+function oneRoom(route) {
+  const conversation = new Conversation(route.name);
+  const attachments = new Attachments(route);
   /** @type {Map<string, Role> | undefined} Who may use the room, if it is private. */
   let roles;
-  /** @type {boolean | undefined} No event announces a change, so it is polled. */
-  let isClosed;
+  /** @type {RoomInfo | undefined} Polled, because older nodes announce no changes. */
+  let info;
   return {
-    title: name,
+    title: route.name,
     async load(signal) {
       await confirmUser(parley.node);
       if (signal.aborted) return conversation;
@@ -140,21 +142,26 @@ function oneRoom({ name }) {
       }
       if (state === "joined" && !conversation.mustJoin && hasRoles()) {
         discountRequest();
-        isClosed = (await parley.chat.getRoom(id, { signal, timeout: 4 })).closed;
+        info = await parley.chat.getRoom(id, { signal, timeout: 4 });
+        if (hasAttachmentLists()) await attachments.load(id, signal);
       }
       return conversation;
     },
-    draw: () => room(conversation, roles, isClosed),
-    close: () => conversation.leave(),
+    draw: () => room(conversation, roles, info, attachments),
+    close() {
+      conversation.leave();
+      attachments.close();
+    },
   };
 }
 
 /**
  * @param {Conversation} conversation
  * @param {Map<string, Role> | undefined} roles
- * @param {boolean | undefined} isClosed Undefined if that is not known.
+ * @param {RoomInfo | undefined} info
+ * @param {Attachments} attachments
  */
-function room(conversation, roles, isClosed) {
+function room(conversation, roles, info, attachments) {
   if (!conversation.room) {
     return card("Join this room", "It cannot be watched without joining", nameForm("Join"));
   }
@@ -164,25 +171,36 @@ function room(conversation, roles, isClosed) {
   const stateBadge = state === "joined"
     ? badge(conversation.mustJoin ? `joined as ${conversation.user}` : "watching", "good")
     : badge(state, state === "connecting" ? "warn" : "bad");
-  return h("div.room", {},
-    card("Messages",
-      h("div.buttons", {},
-        conversation.room.private && badge("private"),
-        h("span", { role: "status" }, stateBadge),
-        isClosed !== undefined && !hasEnded &&
-          h("button.small", { onclick: action(() => setClosed(id, !isClosed)) },
-            isClosed ? "Reopen the room" : "Close the room")),
-      log(conversation),
+  const messages = card("Messages",
+    h("div.buttons", {},
+      conversation.room.private && badge("private"),
+      h("span", { role: "status" }, stateBadge),
+      info && !hasEnded &&
+        h("button.small", { onclick: action(() => setClosed(id, !info.closed)) },
+          info.closed ? "Reopen the room" : "Close the room")),
+    // Each message has a button, which a keyboard would have to pass.
+    h("button.skip", { onclick: () => element("after-log").focus() }, "Skip the messages"),
+    log(conversation),
+    h("div", { id: "after-log", tabindex: -1 },
       hasEnded
         ? h("p.problem", { role: "alert" }, error ? errorMessage(error) : "The room was deleted.")
-        : isClosed
+        : info?.closed
         ? h("p.notice.warn", {}, h("b", {}, "This room is closed. "), "Nobody can write in it.")
-        : userName() ? composer(conversation) : nameForm("Write")),
+        : userName() ? composer(conversation) : nameForm("Write")));
+  return h("div.room", {},
+    h("div.view", {}, messages, !hasEnded && attachments.draw()),
     h("div.view", {},
-      people("Members", members),
-      roles && people("Allowed users", [...roles.keys()], roles),
+      info && about(info),
+      people("Online now", "Who has joined the room. Watchers do not appear.", members),
+      roles && people("Allowed users", "Who may use it, online or not.", [...roles.keys()], roles),
       roles && !hasEnded && hasRoles() && roleCard(id)));
 }
+
+/** @param {RoomInfo} room */
+const about = ({ description, data }) =>
+  (Boolean(description) || data !== undefined) && card("About", null,
+    description && h("p.description", { dir: "auto" }, description),
+    data !== undefined && longText(JSON.stringify(data, null, 2), "Data of the room"));
 
 /**
  * @param {string} id
@@ -254,18 +272,17 @@ function composer(conversation) {
 
 /**
  * @param {string} title
+ * @param {string} meaning
  * @param {readonly string[]} names
  * @param {Map<string, Role>} [roles]
  */
-const people = (title, names, roles) =>
+const people = (title, meaning, names, roles) =>
   card(title, number(names.length),
+    h("p.note", {}, meaning),
     h("ul.members", { "aria-label": title }, [...new Set(names)].slice(0, MEMBERS_SHOWN).map(
-      (name) => h("li", { key: name }, avatar(name), name, roleBadge(roles?.get(name))))),
+      (name) => h("li", { key: name }, avatar(name), name, roles && badge(roles.get(name) ?? "")))),
     names.length > MEMBERS_SHOWN &&
       h("p.note", {}, `and ${number(names.length - MEMBERS_SHOWN)} more`));
-
-/** @param {Role} role */
-const roleBadge = (role = "editor") => role !== "editor" && badge(role);
 
 /**
  * The style sheet keeps the log scrolled to the bottom, unless the user has scrolled up.
@@ -281,7 +298,7 @@ function log(conversation) {
         h("button.earlier", { onclick: action(() => conversation.loadEarlier()) },
           "Show earlier messages"),
       isNew && empty("No messages yet", "Write the first one."),
-      messages.map(describeOnce),
+      messages.map((message) => describeOnce(conversation, message)),
       conversation.unsent.map((line) => unsentLine(conversation, line))));
 }
 
@@ -293,25 +310,47 @@ const described = new WeakMap();
 
 /**
  * A busy room is redrawn every frame. `render` skips a description that it has already drawn.
+ * @param {Conversation} conversation
  * @param {Message} message
  */
-function describeOnce(message) {
-  if (!described.has(message)) described.set(message, describe(message));
+function describeOnce(conversation, message) {
+  if (!described.has(message)) described.set(message, describe(conversation, message));
   return described.get(message);
 }
 
-/** @param {Message} message */
-function describe({ id, username, content, data, timestamp, revision, deleted, gap }) {
+/**
+ * @param {Conversation} conversation
+ * @param {Message} message
+ */
+function describe({ room, mustJoin }, message) {
+  const { id, username, content, data, sequence, timestamp, revision, deleted, gap } = message;
   const time = new Date(timestamp);
   const format = time.toDateString() === new Date().toDateString() ? clock : calendar;
   const note = [
     // A federated cluster may send any string as the timestamp.
     h("time", {}, Number.isNaN(time.getTime()) ? timestamp : format.format(time)),
-    revision > 0 && !deleted && h("span.note", {}, " · edited"),
+    " ",
+    changedByBadge(message) || (revision > 0 && !deleted && h("span.note", {}, "· edited")),
   ];
+  const button = !deleted && !mustJoin && hasChatRoutes() && h("button.small.delete", {
+    onclick: action(() => deleteMessage(String(room?.id), message)),
+    "aria-label": `Delete message ${sequence}`,
+  }, "Delete");
   return h("div", { key: id, class: deleted && "deleted" },
     gap && h("p.gap", {}, "Messages before this one are no longer kept."),
-    messageView(username, note, deleted ? "This message was deleted." : content, data));
+    messageView(username, note, deleted ? "This message was deleted." : content, data, button));
+}
+
+/**
+ * @param {string} room
+ * @param {Message} message
+ */
+async function deleteMessage(room, { username, content, sequence, epoch }) {
+  const excerpt = content.replace(/^(.{100}).+/su, "$1…");
+  const text = `“${excerpt}” is removed for everybody. Attachments stay until you delete them.`;
+  if (!await confirmed(`Delete this message of ${username}?`, text, "Delete")) return;
+  const { remoteCopies } = await parley.chat.deleteMessage(room, sequence, { epoch });
+  return `Deleted the message.${remoteCopies ? " Other clusters may still have a copy." : ""}`;
 }
 
 /**
@@ -334,14 +373,16 @@ const unsentLine = (conversation, line) =>
  * @param {import("./dom.js").Content} note
  * @param {string} text
  * @param {unknown} [data]
+ * @param {import("./dom.js").Content} [button]
  */
-const messageView = (name, note, text, data) =>
+const messageView = (name, note, text, data, button) =>
   h("div.message", {},
     avatar(name),
     h("div", {},
       h("b", {}, h("bdi", {}, name)), " ", note,
       h("p", { dir: "auto" }, text),
-      data !== undefined && h("code.note", {}, JSON.stringify(data))));
+      data !== undefined && h("code.note", {}, JSON.stringify(data))),
+    button);
 
 /** @param {string} name */
 function avatar(name) {

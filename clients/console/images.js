@@ -1,6 +1,6 @@
-// Images: a gallery with uploads, and one image.
+// Images: a gallery with uploads, the attachments of a room, and one image.
 
-import { checkUnauthorized } from "./access.js";
+import { access, checkUnauthorized, statusOf } from "./access.js";
 import { element, h } from "./dom.js";
 import { bytes, shellQuote } from "./format.js";
 import { discountRequest, hasRoles, parley, read } from "./nodes.js";
@@ -15,6 +15,7 @@ import { Previews } from "./previews.js";
  *   error?: string}} Upload
  */
 
+const LIST = { id: "image.list", items: "images", key: "id", size: 24 };
 /** A download is buffered in the page's memory. */
 const MAX_DOWNLOAD_SIZE = 256 << 20;
 
@@ -26,6 +27,12 @@ let uploads = [];
 let uploadCount = 0;
 let lastUpload = Promise.resolve();
 
+/**
+ * A stale read would need the permission for all images, which a moderator may lack.
+ * @param {string} room
+ */
+const inRoom = (room) => ({ room, consistency: undefined });
+
 /** @param {Upload} upload */
 const isFinished = (upload) => upload.id !== undefined || upload.error !== undefined;
 
@@ -36,7 +43,8 @@ addEventListener("beforeunload", (event) => {
 /** @param {Route} route */
 export function imagesView(route) {
   const owner = route.query.get("owner") ?? "";
-  return route.name ? oneImage(route.name, owner) : gallery(route, owner);
+  const room = route.query.get("room") ?? "";
+  return route.name ? oneImage(route.name, owner, room) : gallery(route, owner);
 }
 
 /** Looks up the name of each room once. It is empty until then, and if the lookup fails. */
@@ -55,6 +63,20 @@ function roomNames() {
 }
 
 /**
+ * @param {Previews} previews
+ * @param {Picture} picture
+ * @param {Record<string, string>} filter That of the list which has the picture.
+ * @param {import("./dom.js").Content} [note]
+ */
+const pictureLink = (previews, picture, filter, note) =>
+  h("a", { href: link("images", picture.id, filter) },
+    previews.frame(picture, ""),
+    h("span.name", {}, picture.name || picture.id),
+    h("span.note", {}, bytes(picture.length)),
+    picture.owner && h("span.note.excerpt", {}, `by ${picture.owner}`),
+    note);
+
+/**
  * @param {Route} route
  * @param {string} owner Empty for the images of all.
  * @returns {import("./page.js").View<import("./parts.js").Page<Picture>>}
@@ -64,19 +86,14 @@ function gallery(route, owner) {
   const roomName = roomNames();
   /** @param {Picture} picture */
   const tile = (picture) =>
-    h("li", { key: picture.id }, h("a", { href: link("images", picture.id, { owner }) },
-      previews.frame(picture, ""),
-      h("span.name", {}, picture.name || picture.id),
-      h("span.note", {}, bytes(picture.length)),
-      picture.owner && h("span.note.excerpt", {}, `by ${picture.owner}`),
+    h("li", { key: picture.id }, pictureLink(previews, picture, { owner },
       picture.room_id &&
         h("span.note.excerpt", {}, `in ${roomName(picture.room_id) || picture.room_id}`)));
   return {
     title: "Images",
     load(signal) {
       previews.resume();
-      const list = { id: "image.list", items: "images", key: "id", size: 24 };
-      return readPage({ ...list, owner: owner || undefined }, route, signal);
+      return readPage({ ...LIST, owner: owner || undefined }, route, signal);
     },
     draw: (page) => [
       dropZone(),
@@ -92,6 +109,67 @@ function gallery(route, owner) {
     ],
     close: () => previews.close(),
   };
+}
+
+/** The attachments of one room, as a card in its view. */
+export class Attachments {
+  #route;
+  #previews = new Previews(400);
+  /** @type {import("./parts.js").Page<Picture> | undefined} */
+  #page;
+  #problem = "";
+  /** @type {string | undefined} It is not tried again, because the nodes log each refusal. */
+  #refusedToken;
+
+  /** @param {Route} route */
+  constructor(route) {
+    this.#route = route;
+  }
+
+  /**
+   * A failure affects only this card, because a token may read the room without moderating it.
+   * @param {string} room
+   * @param {AbortSignal} signal
+   */
+  async load(room, signal) {
+    const { token } = access;
+    if (token === this.#refusedToken) return;
+    this.#previews.resume();
+    try {
+      this.#page = await readPage({ ...LIST, ...inRoom(room) }, this.#route, signal);
+      this.#problem = "";
+    } catch (error) {
+      if (signal.aborted) return;
+      checkUnauthorized(error, token);
+      this.#problem = errorMessage(error);
+      if (statusOf(error) === 403) [this.#refusedToken, this.#page] = [token, undefined];
+    }
+  }
+
+  draw() {
+    const page = this.#page;
+    const pages = page && pager(this.#route, page);
+    /** @param {Picture} picture */
+    const tile = (picture) =>
+      h("li", { key: picture.id },
+        pictureLink(this.#previews, picture, { room: picture.room_id ?? "" }),
+        h("button.small.danger", {
+          onclick: action(() => remove(picture)),
+          "aria-label": `Delete the image ${picture.name || picture.id}`,
+        }, "Delete"));
+    return Boolean(page || this.#problem) && card("Attachments", null,
+      this.#problem && h("p.note", {}, `The attachments cannot be listed. ${this.#problem}`),
+      page && [
+        page.items.length > 0
+          ? h("ul.gallery", {}, page.items.map(tile))
+          : h("p.note", {}, pages ? "None on this page." : "This room has no attachments."),
+        pages,
+      ]);
+  }
+
+  close() {
+    this.#previews.close();
+  }
 }
 
 /** @param {string} owner */
@@ -192,21 +270,25 @@ function uploadList() {
 
 /**
  * @param {string} id
- * @param {string} owner Only the list of an owner has unfinished uploads.
+ * @param {string} owner Only the list of an owner or a room has unfinished uploads.
+ * @param {string} room A moderator may read no other list.
  * @returns {import("./page.js").View<Picture | null>}
  */
-function oneImage(id, owner) {
+function oneImage(id, owner, room) {
   const previews = new Previews(1600);
   const roomName = roomNames();
   /** @param {string} room */
   const roomLink = (room, name = roomName(room)) =>
     name ? h("a", { href: link("chat", name) }, name) : room;
+  const backToList = () => {
+    location.hash = room ? link("chat", roomName(room)) : link("images", "", { owner });
+  };
   return {
     title: "Image",
     async load(signal) {
       previews.resume();
       const { images: [first] } = await read("image.list", undefined, {
-        after: id, owner: owner || undefined, signal,
+        after: id, owner: owner || undefined, ...room && inRoom(room), signal,
       });
       if (first?.id !== id) return null;
       this.title = first.name || id;
@@ -222,7 +304,7 @@ function oneImage(id, owner) {
         h("div.buttons", {},
           picture.complete !== false && picture.length <= MAX_DOWNLOAD_SIZE &&
             h("button", { onclick: action(() => download(picture)) }, "Download"),
-          h("button.danger", { onclick: action(() => remove(picture, owner)) },
+          h("button.danger", { onclick: action(() => remove(picture, backToList)) },
             "Delete the image")),
         h("div.large", {}, previews.frame(picture, `Preview of ${picture.name || id}`)),
         picture.owner && h("p", {}, "Uploaded by ",
@@ -246,12 +328,12 @@ async function download({ id, name }) {
 
 /**
  * @param {Picture} picture
- * @param {string} owner The list to return to.
+ * @param {() => void} [onDeleted]
  */
-async function remove({ id, name }, owner) {
+async function remove({ id, name }, onDeleted) {
   if (!await confirmed(`Delete ${name || id}?`, "All nodes will remove it.", "Delete")) return;
   await parley.deleteImage(id);
   uploads = uploads.filter((each) => each.id !== id);
-  location.hash = link("images", "", { owner });
+  onDeleted?.();
   return `Deleted ${name || id}.`;
 }

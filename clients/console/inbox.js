@@ -15,6 +15,14 @@ export const roomLink = (room) => [
   room.closed && [" ", badge("closed", "warn")],
 ];
 
+/**
+ * A change by somebody else must not pass for the author's words.
+ * @param {import("../javascript/index.js").Message} message
+ */
+export const changedByBadge = ({ changedBy, deleted }) =>
+  changedBy !== undefined &&
+  h("span.badge.warn", {}, deleted ? "deleted by " : "edited by ", h("bdi", {}, changedBy));
+
 export function inboxCard() {
   const onsubmit = action((form) => {
     location.hash = link("chat", "", { inbox: formValue(form, "user") });
@@ -58,7 +66,8 @@ function row(room) {
       roomLink(room),
       room.role === "editor" ? "–" : badge(room.role),
       last
-        ? h("span.excerpt", {}, h("b", {}, h("bdi", {}, last.username)), " ", h("bdi", {}, text))
+        ? h("span.excerpt", {},
+          h("b", {}, h("bdi", {}, last.username)), " ", changedByBadge(last), h("bdi", {}, text))
         : "–",
       last ? localTime(last.timestamp) : "–",
       room.unreadCount ? badge(number(room.unreadCount), "accent") : "0",

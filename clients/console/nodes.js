@@ -120,6 +120,9 @@ export const hasChatRoutes = () => lowestVersion >= 13;
 /** False until all members know roles, closed rooms, inboxes and attachments. */
 export const hasRoles = () => lowestVersion >= 17;
 
+/** False until all members can list the attachments of a room. */
+export const hasAttachmentLists = () => lowestVersion >= 21;
+
 /** The lowest cluster version that the nodes reported when any of them last answered. */
 let lowestVersion = Infinity;
 

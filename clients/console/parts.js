@@ -92,16 +92,16 @@ export function longText(text, label) {
 /**
  * Reads the page of a sorted list that the route's `prefix` and `from` select.
  * @param {{id: string, items: string, key: string, name?: string, size?: number,
- *   owner?: string}} list
+ *   owner?: string, room?: string}} list
  *   The operation, the field of its answer that has the items, and the field that orders them.
  * @param {Route} route
  * @param {AbortSignal} signal
  * @returns {Promise<Page<any>>}
  */
-export async function readPage({ id, items, key, name, size = 50, owner }, { query }, signal) {
+export async function readPage({ id, items, key, name, size = 50, ...filter }, { query }, signal) {
   const prefix = query.get("prefix") ?? "";
   const after = query.get("from") || prefix || undefined;
-  const answer = await read(id, name, { after, owner, signal });
+  const answer = await read(id, name, { ...filter, after, signal });
   /** @type {Record<string, string>[]} */
   const found = answer[items].filter((/** @type {any} */ item) => item[key].startsWith(prefix));
   const next = found[size]?.[key] ?? answer.next ?? "";

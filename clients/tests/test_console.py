@@ -30,9 +30,10 @@ from console import (
     stats,
 )
 from playwright.sync_api import Browser, FilePayload, Locator, Route, expect, sync_playwright
-from test_attachments import begin, create_room
+from test_attachments import begin, create_room, user_token
 
 from cluster import NODES, Cluster, until
+from parley import Parley
 
 Opener = Callable[[Cluster], Console]
 
@@ -261,7 +262,7 @@ def test_a_private_room_with_edits_and_deletions(own_cluster: Cluster, new_conso
     console.row("board private").get_by_role("link").click()
     console.sees("watching", "my password", MARKUP)
     allowed = page.get_by_role("list", name="Allowed users").get_by_role("listitem")
-    expect(allowed).to_have_text(["ben", "cat"])
+    expect(allowed).to_have_text(["beneditor", "cateditor"])
     cluster.call("PATCH", f"{path}/messages/1", {"content": "Lunch at 12?"})
     cluster.call("DELETE", f"{path}/messages/2")
     texts = ["Lunch at 12?", "This message was deleted.", "Yes"]
@@ -380,10 +381,12 @@ def test_sources_and_keys(closed_cluster: Cluster, new_console: Opener) -> None:
     cluster, console = closed_cluster, new_console(closed_cluster)
     page, admin = console.page, cluster.token("--user", "admin", "--write", "*")
     source = f"/queue/index/sources/{quote(MARKUP, '')}"
-    creator = cluster.call("PUT", source, {"rooms": "ticket/", "limit": 1})["creator"]
+    events = ["room_created", "room_updated", "room_closed", "room_reopened"]
+    settings = {"rooms": "ticket/", "limit": 1, "events": events}
+    creator = cluster.call("PUT", source, settings)["creator"]
     console.open(admin)
     console.go("/queues/index")
-    expect(console.row(MARKUP)).to_contain_text("active")
+    expect(console.row(MARKUP)).to_contain_text(f"{', '.join(events)}active")
     for number in range(3):
         create_room(cluster, f"ticket/{number}")
     expect(console.row(MARKUP).locator(".number")).to_have_text(["1", "2", "2"])
@@ -429,7 +432,7 @@ def test_roles_closing_and_the_inbox(own_cluster: Cluster, new_console: Opener) 
     allowed = page.get_by_role("list", name="Allowed users").get_by_role("listitem")
     page.get_by_role("combobox").select_option("poster")
     console.submit({"User": MARKUP})
-    expect(allowed).to_have_text([f"{MARKUP}poster", "ann", "ben"])
+    expect(allowed).to_have_text([f"{MARKUP}poster", "anneditor", "beneditor"])
     page.get_by_label("User", exact=True).fill("ben")
     console.press("Remove", confirm="Remove")
     expect(allowed).to_have_count(2)
@@ -491,6 +494,55 @@ def test_attachments_and_owners(closed_cluster: Cluster, new_console: Opener) ->
     console.sees("Uploaded by parley/ann", f"Attached to the room {MARKUP}")
     expect(page.locator(".preview img")).to_have_count(1)
     console.inspect("attachment")
+
+
+def test_a_moderator_removes_a_message_and_a_photo(
+    closed_cluster: Cluster, new_console: Opener
+) -> None:
+    cluster, console = closed_cluster, new_console(closed_cluster)
+    page, tiles = console.page, console.page.locator(".gallery li")
+    room, ben = create_room(cluster, "deal/7", ["ann", "ben"]), user_token(cluster, "ben")
+    path = f"/rooms/{room}"
+    with Parley(cluster.nodes, token=cluster.token("--user", "ben", "--write", "*")) as parley:
+        parley.upload(png("navy"), name="bike.png", room=room)
+        for text in ["I offer 10", MARKUP]:
+            parley.chat.publish(room, "ben", text)
+    begin(cluster, ben, room, name="half.png", body=b"he")
+    begin(cluster, cluster.access, name="other.png")
+    cluster.call("PATCH", f"{path}/messages/1", {"content": "I offer 1000"})
+    cluster.call("PATCH", path, {"description": MARKUP, "data": {"listing": 7}})
+
+    # This token has no permission for images.
+    console.allowed.append(r"^Failed to load resource: .* status of 403 .*/cluster$")
+    rights = ["--write", "room*:deal/", "--write", "moderate*:deal/"]
+    console.open(cluster.token("--user", "mod", *rights))
+    console.go("/chat/deal%2F7")
+    expect(page.locator(".message").first).to_contain_text("edited by test")
+    expect(page.locator(".description")).to_have_text(MARKUP)
+    expect(page.get_by_label("Data of the room")).to_contain_text('"listing": 7')
+    expect(page.get_by_role("list", name="Allowed users").get_by_role("listitem")).to_have_count(2)
+    expect(page.get_by_role("list", name="Online now").get_by_role("listitem")).to_have_count(0)
+    expect(tiles).to_have_count(2)
+    bike = tiles.filter(has_text="bike.png")
+    bike.scroll_into_view_if_needed()
+    expect(bike.locator("img")).to_be_visible()
+    expect(bike).to_contain_text(re.compile("KiBby parley/ben"))
+    page.get_by_role("button", name="Skip the messages").press("Enter")
+    page.keyboard.press("Tab")
+    expect(page.get_by_label("Message", exact=True)).to_be_focused()
+
+    console.press("Delete message 1", confirm="Cancel")
+    console.press("Delete message 2", confirm="Delete")
+    expect(page.locator(".message p")).to_have_text(["I offer 1000", "This message was deleted."])
+    expect(page.locator(".message").last).to_contain_text("deleted by mod")
+    console.inspect("moderation")
+    tiles.filter(has_text="half.png").get_by_role("link").click()
+    console.sees("Attached to the room deal/7")
+    console.press("Delete the image", confirm="Delete")
+    expect(tiles).to_have_text([re.compile("bike.png")])
+    console.press("Delete the image bike.png", confirm="Delete")
+    console.sees("This room has no attachments")
+    assert [each["name"] for each in cluster.call("GET", "/images")["images"]] == ["other.png"]
 
 
 def test_keyboard_and_refresh(own_cluster: Cluster, new_console: Opener) -> None:
@@ -620,11 +672,14 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     assert len(forbidden) == len(set(forbidden))
     console.inspect("forbidden")
     console.go("/chat")
+    console.allowed.append(r"^Failed to load resource: .* status of 403 .*/images\?")
     expect(page.get_by_label("Your name")).to_have_value("zoë")
     console.submit({"Room": "tea"})
     console.submit({"Message": "before"})
-    console.sees("watching", "before")
+    console.sees("watching", "before", "The attachments cannot be listed", "moderate")
     expect(page.locator(".unsent")).to_have_count(0)
+    console.ticks(2)
+    assert len([url for _, url in responses if "/images?" in url]) == 1
 
     # A message typed while the token is revoked is sent with the next token.
     page.goto("about:blank")
