@@ -334,7 +334,7 @@ public enum ImageName {
 
     /// Replaces the characters that are special to a shell or a file system. Corrects the extension
     /// to match the content, if the format is known.
-    static func sanitized(_ name: String, startingWith start: [UInt8]) -> String {
+    package static func sanitized(_ name: String, startingWith start: [UInt8]) -> String {
         let replaced = name.utf8.suffix(100).map { byte -> UInt8 in
             switch byte {
             case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E: byte

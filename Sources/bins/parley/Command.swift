@@ -23,6 +23,8 @@ let parley = Program(
       blocks       verify stored history and jobs, and give up what is lost
       backup       save the cluster's state to a file
       restore      prepare a new cluster from a backup
+      export       write rooms, messages, images and jobs as JSON Lines and files
+      erase        revoke a user, and remove their messages, images and memberships
       completion   print a shell completion script
 
     Run parley COMMAND --help for details, or parley --version for the version and commit.
@@ -48,6 +50,8 @@ let parley = Program(
         .init("blocks", BlocksCommand.usage, run: BlocksCommand.run),
         .init("backup", BackupCommand.usage, run: BackupCommand.run),
         .init("restore", RestoreCommand.usage, run: RestoreCommand.run),
+        .init("export", ExportCommand.usage, run: ExportCommand.run),
+        .init("erase", EraseCommand.usage, run: EraseCommand.run),
         .init("completion", Completion.usage, run: Completion.run),
     ])
 

@@ -176,7 +176,7 @@ public func hmacSHA256(key: [UInt8], _ bytes: some Collection<UInt8>) -> [UInt8]
 
 /// URL-safe Base64, as in tokens: `-` and `_` for `+` and `/`, and no padding (RFC 4648, section
 /// 5).
-enum Base64URL {
+package enum Base64URL {
     static func encode(_ bytes: [UInt8]) -> String {
         let text = Base64.encode(bytes).utf8.compactMap { character -> UInt8? in
             switch character {
@@ -190,7 +190,7 @@ enum Base64URL {
     }
 
     /// Returns nil unless the input is the canonical encoding of its bytes.
-    static func decode(_ text: ArraySlice<UInt8>) -> [UInt8]? {
+    package static func decode(_ text: ArraySlice<UInt8>) -> [UInt8]? {
         let plain = text.map { character -> UInt8 in
             switch character {
             case UInt8(ascii: "-"): UInt8(ascii: "+")

@@ -13,7 +13,7 @@ enum Completion {
 
     private static let candidates: KeyValuePairs<String, String> = [
         "parley":
-            "up down chat room lock queue schedule source cache images status cluster access doctor blocks backup restore completion --help --version",
+            "up down chat room lock queue schedule source cache images status cluster access doctor blocks backup restore export erase completion --help --version",
         "lock": "run list", "schedule": "set list get delete", "cache": "get set increment delete",
         "queue": "send receive ack nack extend stats purge "
             + JobCommand.actions.joined(separator: " "),

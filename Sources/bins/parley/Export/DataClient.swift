@@ -1,0 +1,192 @@
+import Console
+import EdgeCodecs
+import Glibc
+import LiveNet
+import Protocols
+
+/// Why `parley export` or `parley erase` cannot go on.
+struct DataError: Error, CustomStringConvertible {
+    let description: String
+
+    init(_ text: String) { description = text }
+}
+
+/// Reads and deletes a cluster's data over its public routes, one page at a time.
+///
+/// All its requests are safe to repeat. Unlike `NodeClient`, it stays with the node that has last
+/// answered, so that a hung node costs one timeout, and not one for each of a million requests.
+final class DataClient {
+    private let options: NodeClient
+    /// The node in use, followed by those that have not been tried in this round.
+    private var candidates: [HTTPClient] = []
+
+    private static let temporaryStatuses = [429, 502, 503, 504]
+    private static let rangeBytes = 4 << 20
+    private static let bulkCount = 200
+
+    init(_ options: NodeClient) { self.options = options }
+
+    // MARK: Reading
+
+    /// Calls `body` for each page of a list. Returns false if the list does not exist, or no longer.
+    func pages(of path: String, _ body: (JSONObject) throws -> Void) throws -> Bool {
+        var target = path
+        while let page = try get(target) {
+            try body(page)
+            guard let next = page.string("next") else { return true }
+            target = "\(path)\(path.contains("?") ? "&" : "?")after=\(pathSegment(next))"
+        }
+        return false
+    }
+
+    /// Calls `body` for each item of a list that must exist.
+    func forEach(_ key: String, of path: String, _ body: (JSONObject) throws -> Void) throws {
+        guard try pages(of: path, { try $0.objects(key).forEach(body) }) else {
+            throw DataError("GET \(path): not found")
+        }
+    }
+
+    /// Calls `body` for each page of a room's messages, from the oldest up to the number `last`.
+    /// Returns false if the room is deleted.
+    func history(
+        of room: JSONObject, upTo last: Int? = nil, _ body: ([JSONObject]) throws -> Void
+    ) throws -> Bool {
+        guard last != 0 else { return true }
+        let path = room.roomPath + "/messages?limit=200" + (last.map { "&before=\($0 + 1)" } ?? "")
+        var after = "0"
+        while let page = try get("\(path)&after=\(after)") {
+            let messages = page.objects("messages")
+            try body(messages)
+            guard page.cell("has_more") == "true", let message = messages.last else { return true }
+            after = message.cell("sequence_number")
+        }
+        return false
+    }
+
+    /// Calls `body` for each user of a private room, with the user's role. Returns false if the room
+    /// is deleted.
+    func users(of room: JSONObject, _ body: (String, String) throws -> Void) throws -> Bool {
+        guard room.cell("private") == "true" else { return true }
+        return try pages(of: room.roomPath + "/users") { page in
+            let roles = page.object("roles")
+            for name in page.values("users") { try body(name, roles?.string(name) ?? "editor") }
+        }
+    }
+
+    /// Passes an image to `consume` in pieces. Returns false if it is deleted.
+    func download(_ image: JSONObject, _ consume: ([UInt8]) throws -> Void) throws -> Bool {
+        let length = Int(image.cell("length")) ?? 0
+        for start in stride(from: 0, to: length, by: Self.rangeBytes) {
+            let end = min(start + Self.rangeBytes, length)
+            let range: HTTPFields = ["Range": "bytes=\(start)-\(end - 1)"]
+            guard let bytes = try request("GET", image.imagePath, range) else { return false }
+            guard bytes.count == end - start else {
+                throw DataError(
+                    "GET \(image.imagePath): got \(bytes.count) bytes instead of \(end - start); "
+                        + "a proxy must pass on the header field Range")
+            }
+            try consume(bytes)
+        }
+        return true
+    }
+
+    /// Nil if there is no such thing.
+    func get(_ path: String) throws -> JSONObject? {
+        guard let page = try request("GET", path).map({ JSONObject($0) }) else { return nil }
+        // It would otherwise pass for the empty last page of a list.
+        guard !page.names.isEmpty else { throw DataError("GET \(path): the response is not JSON") }
+        return page
+    }
+
+    // MARK: Changing
+
+    func post(_ path: String, _ body: [UInt8] = []) throws -> JSONObject {
+        guard let answer = try request("POST", path, ["Content-Type": "application/json"], body)
+        else { throw DataError("POST \(path): not found") }
+        return JSONObject(answer)
+    }
+
+    /// Deletes in bulks. What is already gone counts as deleted.
+    func delete(_ paths: [String]) throws {
+        var pending = paths
+        var deadline = NodeClient.now + options.timeout
+        while !pending.isEmpty {
+            let sent = Array(pending.prefix(Self.bulkCount))
+            let bulk = JSONWriter.object {
+                $0.field("operations", objects: sent) { writer, path in
+                    writer.field("method", "DELETE")
+                    writer.field("path", path)
+                }
+            }
+            let responses = try post("/bulk", bulk).objects("responses")
+            guard responses.count == sent.count else {
+                throw DataError("POST /bulk: the response does not match the request")
+            }
+            var failed: [String] = []
+            for (path, response) in zip(sent, responses) {
+                let status = Int(response.cell("status")) ?? 0
+                guard ![200, 204, 404].contains(status) else {
+                    deadline = NodeClient.now + options.timeout
+                    continue
+                }
+                let reason = "DELETE \(path): \(response.object("body")?.cell("detail") ?? "")"
+                guard Self.temporaryStatuses.contains(status) else { throw DataError(reason) }
+                guard NodeClient.now < deadline else {
+                    throw HTTPClient.Failure.unavailable(reason)
+                }
+                failed.append(path)
+            }
+            pending = failed + pending.dropFirst(sent.count)
+            if !failed.isEmpty { usleep(200_000) }
+        }
+    }
+
+    // MARK: Failover
+
+    /// The body of the response; nil for 404. Gives up once `--timeout` has passed since the first
+    /// failure and every node has been tried.
+    private func request(
+        _ method: String, _ path: String, _ headers: HTTPFields = [:], _ body: [UInt8] = []
+    ) throws -> [UInt8]? {
+        var deadline: Instant?
+        while true {
+            if candidates.isEmpty {
+                candidates = try options.addresses().flatMap { server in
+                    let nodes = server.eachAddress()
+                    return nodes.isEmpty ? [server] : nodes
+                }
+            }
+            guard let node = candidates.first else { throw UsageError("no nodes are listed") }
+            var reason: String
+            do {
+                let response = try node.requestWithToken(
+                    method, path, headers, body, within: min(options.timeout, .seconds(10)))
+                if response.isFromNode(method: method, path: path) {
+                    if response.status.code < 300 { return response.body }
+                    if response.status == .notFound { return nil }
+                    reason = "\(method) \(path): \(response.detail)"
+                    guard Self.temporaryStatuses.contains(Int(response.status.code)) else {
+                        throw DataError(reason)
+                    }
+                } else {
+                    reason = response.notFromNodeMessage
+                }
+            } catch let failure as HTTPClient.Failure {
+                reason = failure.reason
+            }
+            candidates.removeFirst()
+            if candidates.isEmpty {
+                if let deadline, NodeClient.now > deadline {
+                    throw HTTPClient.Failure.unavailable("\(node.endpoint): \(reason)")
+                }
+                usleep(200_000)
+            }
+            deadline = deadline ?? NodeClient.now + options.timeout
+        }
+    }
+}
+
+extension JSONObject {
+    var roomPath: String { "/rooms/\(pathSegment(cell("room_id")))" }
+    var imagePath: String { "/images/\(pathSegment(cell("id")))" }
+}

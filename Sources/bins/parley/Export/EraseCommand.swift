@@ -1,0 +1,118 @@
+import Console
+import Glibc
+import Protocols
+
+/// `parley erase`: revokes a user, and removes the user's data.
+enum EraseCommand {
+    static let usage = """
+        usage: parley erase ISSUER/USER [--dry-run | --yes]
+
+        Revokes a user, such as web/ann, removes their messages, images and memberships for good, and
+        says what remains. It reads every room, and touches no job or value. It first shows what it
+        has found, and asks for confirmation. After an interruption, repeat the command.
+
+          --dry-run   only show what would be removed
+          --yes       do not ask; required without a terminal
+
+        The token must list write moderate*:, image*: and node*:. A dry run needs only read moderate*:
+        and image*:. --json prints the counts.
+
+        \(NodeClient.usage)
+        """
+
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
+        var user: UserName?
+        var (isDryRun, isConfirmed) = (false, false)
+        let nodes = try NodeClient(&arguments) { argument, _ throws(UsageError) in
+            switch argument {
+            case "--dry-run": isDryRun = true
+            case "--yes": isConfirmed = true
+            case _ where argument.hasPrefix("-") || user != nil: return false
+            default: user = try UserName(argument)
+            }
+            return true
+        }
+        guard let user else { throw UsageError("erase expects ISSUER/USER, such as web/ann") }
+        guard isDryRun || isConfirmed || isatty(STDIN_FILENO) == 1 else {
+            throw UsageError("there is no terminal to confirm on; pass --yes or --dry-run")
+        }
+        let cluster = DataClient(nodes)
+        _ = try cluster.get("/rooms?limit=1")
+        let token = try TokenCheck(nodes)
+        guard isDryRun || !token.callers.contains(where: user.owners.contains) else {
+            throw DataError("this command's own token belongs to \(user.caller); use another")
+        }
+        try token.require(
+            read: isDryRun ? ["moderate", "image"] : [],
+            write: isDryRun ? [] : ["moderate", "image", "node"])
+
+        if !isDryRun, !isConfirmed, try !confirm(user, in: cluster) {
+            throw DataError("nothing was changed")
+        }
+        let eraser = Eraser(user, in: cluster, isDryRun: isDryRun)
+        do { try eraser.run() } catch {
+            if !isDryRun { Output.error("parley: the erasure is unfinished; repeat the command") }
+            throw error
+        }
+        warn(about: eraser, user)
+        let result =
+            isDryRun
+            ? "Would revoke \(user.caller), and remove \(eraser.summary)."
+            : "Revoked \(user.caller), and removed \(eraser.summary)."
+        Output.line(nodes.isJSON ? json(of: eraser) : "\(result)\n\n\(remains(of: eraser, user))")
+        return 0
+    }
+
+    private static func confirm(_ user: UserName, in cluster: DataClient) throws -> Bool {
+        let preview = Eraser(user, in: cluster, isDryRun: true)
+        try preview.run()
+        warn(about: preview, user)
+        Output.error(
+            """
+            This revokes \(user.caller), and removes \(preview.summary) for good.
+            Chat names carry no issuer, so it affects everybody who chats as '\(user.name)'.
+            Type yes to continue:
+            """)
+        return readLine()?.split(whereSeparator: \.isWhitespace) == ["yes"]
+    }
+
+    private static func warn(about eraser: Eraser, _ user: UserName) {
+        if eraser.isUnknown {
+            Output.error(
+                "parley: nothing of \(user.caller) was found; check the spelling. "
+                    + "parley access allow lifts a mistaken revocation")
+        }
+        if let namesake = eraser.namesake {
+            Output.error(
+                "parley: \(Output.sanitized(namesake)) has the same name in chat, and keeps its "
+                    + "tokens and images; check the issuer")
+        }
+    }
+
+    private static func remains(of eraser: Eraser, _ user: UserName) -> String {
+        """
+        What remains:
+        - The name: in the revocation, as the author of \(Progress.count(eraser.authored, "deleted message")), \
+        as the creator of \(Progress.count(eraser.created, "room")),
+          in changed_by of \(Progress.count(eraser.changed, "message")), and with read positions in public rooms.
+        - What others wrote about the user, and the names, descriptions and data of rooms.
+        - All jobs, schedules, sources and values, and images that were uploaded without a token.
+        - Copies in backups, exports, clients and other clusters. The nodes' disks keep the removed
+          data until their next purge, which is due within 30 minutes of deleting a message.
+        - Access for '\(user.name)' of another issuer, who is the same user in chat, and for anybody if
+          the nodes require no tokens.
+        """
+    }
+
+    private static func json(of eraser: Eraser) -> String {
+        let bytes = JSONWriter.object {
+            $0.field("messages", eraser.messages)
+            $0.field("images", eraser.images)
+            $0.field("memberships", eraser.memberships)
+            $0.field("named_as_author", eraser.authored)
+            $0.field("named_as_creator", eraser.created)
+            $0.field("named_in_changed_by", eraser.changed)
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}

@@ -1,0 +1,86 @@
+import Console
+import EdgeCodecs
+import Protocols
+
+/// Finds a user's data and, except in a dry run, removes it. It writes only where it finds some.
+final class Eraser {
+    private let user: UserName
+    private let cluster: DataClient
+    private let isDryRun: Bool
+    private var progress = Progress()
+    private var roomsRead = 0
+
+    // What is removed.
+    private(set) var messages = 0
+    private(set) var images = 0
+    private(set) var memberships = 0
+
+    // What remains.
+    /// The user's messages, including those that were deleted before.
+    private(set) var authored = 0
+    /// Other users' messages that name the user in `changed_by`.
+    private(set) var changed = 0
+    private(set) var created = 0
+    /// An owner of images that has the same name at another issuer, which suggests a typo.
+    private(set) var namesake: String?
+
+    init(_ user: UserName, in cluster: DataClient, isDryRun: Bool) {
+        (self.user, self.cluster, self.isDryRun) = (user, cluster, isDryRun)
+    }
+
+    var isUnknown: Bool { authored + changed + created + images + memberships == 0 }
+
+    var summary: String {
+        "\(Progress.count(messages, "message")), \(Progress.count(images, "image")) and "
+            + Progress.count(memberships, "membership")
+    }
+
+    func run() throws {
+        // First, so that the user adds nothing to a room that has already been read.
+        if !isDryRun { _ = try cluster.post("/access/revoked/\(pathSegment(user.caller))") }
+        try cluster.forEach("rooms", of: "/rooms", erase(in:))
+        try user.forEachImage(in: cluster) { image in
+            try delete([image.imagePath])
+            images += 1
+            reportProgress()
+        }
+        try cluster.forEach("images", of: "/images") { image in
+            guard let owner = image.string("owner"), !user.owners.contains(owner),
+                user.matches((try? UserName(owner))?.name)
+            else { return }
+            namesake = owner
+        }
+    }
+
+    /// A room that is deleted meanwhile has nothing left to erase.
+    private func erase(in room: JSONObject) throws {
+        if user.matches(room.string("creator_id")) { created += 1 }
+        var isListed = false
+        _ = try cluster.users(of: room) { name, _ in isListed = isListed || user.matches(name) }
+        if isListed {
+            try delete(["\(room.roomPath)/users/\(pathSegment(user.name))"])
+            memberships += 1
+        }
+        _ = try cluster.history(of: room) { page in
+            let own = page.filter { user.matches($0.string("username")) }
+            let paths = own.filter { $0.cell("deleted") != "true" }
+                .map { "\(room.roomPath)/messages/\($0.cell("sequence_number"))" }
+            try delete(paths)
+            messages += paths.count
+            authored += own.count
+            changed += page.count { user.matches($0.string("changed_by")) }
+            reportProgress()
+        }
+        roomsRead += 1
+    }
+
+    private func delete(_ paths: [String]) throws {
+        if !isDryRun { try cluster.delete(paths) }
+    }
+
+    private func reportProgress() {
+        let verb = isDryRun ? "found" : "removed"
+        let text = { "Read \(Progress.count(self.roomsRead, "room")); \(verb) \(self.summary)" }
+        progress.report(text())
+    }
+}

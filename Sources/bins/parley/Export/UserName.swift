@@ -1,0 +1,40 @@
+import Console
+import EdgeCodecs
+
+/// A user as `ISSUER/USER`. Revocations and images carry both parts, but chat has only the second.
+struct UserName {
+    /// As it was given.
+    let caller: String
+    /// The name in chat.
+    let name: String
+    /// The names under which the user may own images.
+    let owners: [String]
+
+    init(_ text: String) throws(UsageError) {
+        let bytes = Array(text.utf8)
+        let slash = UInt8(ascii: "/")
+        var separator = bytes.firstIndex(of: slash) ?? 0
+        // A backend's name has no slash, but its users' names may. A provider's name is a URL.
+        let isURL = separator > 0 && bytes[(separator - 1)...].starts(with: "://".utf8)
+        if isURL { separator = bytes[(separator + 2)...].lastIndex(of: slash) ?? 0 }
+        guard separator > 0, separator < bytes.count - 1 else {
+            throw UsageError("'\(text)' is not ISSUER/USER, such as web/ann")
+        }
+        caller = text
+        name = String(decoding: bytes[(separator + 1)...], as: UTF8.self)
+        // The name of a provider may end with a slash, which a revocation may leave out.
+        let isDoubled = isURL && bytes[separator - 1] == slash
+        let issuer = String(decoding: bytes[..<(separator - (isDoubled ? 1 : 0))], as: UTF8.self)
+        owners = isURL ? ["\(issuer)/\(name)", "\(issuer)//\(name)"] : [text]
+    }
+
+    /// Compares bytes, as rooms do: canonically equivalent names are different users.
+    func matches(_ other: String?) -> Bool { other?.utf8.elementsEqual(name.utf8) ?? false }
+
+    /// Calls `body` for each of the user's images, including unfinished uploads.
+    func forEachImage(in cluster: DataClient, _ body: (JSONObject) throws -> Void) throws {
+        for owner in owners {
+            try cluster.forEach("images", of: "/images?owner=\(pathSegment(owner))", body)
+        }
+    }
+}
