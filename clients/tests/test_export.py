@@ -243,7 +243,10 @@ def test_an_unfinished_export_has_no_manifest(closed: Cluster, name: str, tmp_pa
     assert not list(tmp_path.glob("*unfinished*"))
 
 
-def test_what_is_deleted_meanwhile_is_left_out(closed: Cluster, name: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_narrow", [False, True])
+def test_what_is_deleted_meanwhile_is_left_out(
+    closed: Cluster, name: str, tmp_path: Path, is_narrow: bool
+) -> None:
     rooms = [create_room(closed, f"{name}/{number}", ["ann"]) for number in range(3)]
     for room in rooms:
         say(closed, room, "ann", *["hello"] * (201 if room == rooms[1] else 1))
@@ -254,10 +257,14 @@ def test_what_is_deleted_meanwhile_is_left_out(closed: Cluster, name: str, tmp_p
             closed.call("DELETE", f"/rooms/{rooms[1]}")
         if request.path == image:
             closed.call("DELETE", image)
+        if request.query.get("room") == rooms[2]:
+            closed.call("DELETE", f"/rooms/{rooms[2]}")
 
+    # Without `image*:`, a node answers 403 for what is gone.
+    token = closed.token("--read", f"moderate*:{name}") if is_narrow else closed.access
     with Gateway(closed.url(1)) as gateway:
         gateway.intercept = intercept
-        output = run(closed, "export", tmp_path, "--rooms", name, nodes=gateway.url)
+        output = run(closed, "export", tmp_path, "--rooms", name, nodes=gateway.url, token=token)
     assert "deleted meanwhile: 2" in output
     for table in ["rooms", "users", "messages"]:
         assert [each["room_id"] for each in lines(tmp_path, table)] == [rooms[0], rooms[2]]

@@ -29,7 +29,7 @@ final class DataClient {
     // MARK: Reading
 
     /// Calls `body` for each page of a list. Returns false if the list does not exist, or no longer.
-    func pages(of path: String, _ body: (JSONObject) throws -> Void) throws -> Bool {
+    private func pages(of path: String, _ body: (JSONObject) throws -> Void) throws -> Bool {
         var target = path
         while let page = try get(target) {
             try body(page)
@@ -73,13 +73,23 @@ final class DataClient {
         }
     }
 
+    /// Calls `body` for each attachment of a room, unless the room is deleted.
+    func images(of room: JSONObject, _ body: (JSONObject) throws -> Void) throws {
+        _ = try readAttachment(in: room) {
+            try pages(of: "/images?room=\(pathSegment(room.cell("room_id")))") {
+                try $0.objects("images").forEach(body)
+            }
+        }
+    }
+
     /// Passes an image to `consume` in pieces. Returns false if it is deleted.
     func download(_ image: JSONObject, _ consume: ([UInt8]) throws -> Void) throws -> Bool {
         let length = Int(image.cell("length")) ?? 0
         for start in stride(from: 0, to: length, by: Self.rangeBytes) {
             let end = min(start + Self.rangeBytes, length)
             let range: HTTPFields = ["Range": "bytes=\(start)-\(end - 1)"]
-            guard let bytes = try request("GET", image.imagePath, range) else { return false }
+            let bytes = try readAttachment(in: image) { try request("GET", image.imagePath, range) }
+            guard case let bytes?? = bytes else { return false }
             guard bytes.count == end - start else {
                 throw DataError(
                     "GET \(image.imagePath): got \(bytes.count) bytes instead of \(end - start); "
@@ -88,6 +98,22 @@ final class DataClient {
             try consume(bytes)
         }
         return true
+    }
+
+    /// Nil if the image or its room is deleted. A node tells that only to callers who may read all
+    /// images. The moderator of a room gets 403 instead, although it may still read the room.
+    private func readAttachment<Value>(in room: JSONObject, _ read: () throws -> Value) throws
+        -> Value?
+    {
+        do {
+            return try read()
+        } catch let refusal as AccessRefusal {
+            guard refusal.response.status.code == 403, room.string("room_id") != nil else {
+                throw refusal
+            }
+            _ = try get(room.roomPath)
+            return nil
+        }
     }
 
     /// Nil if there is no such thing.

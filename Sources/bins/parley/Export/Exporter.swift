@@ -116,10 +116,7 @@ final class Exporter {
             return try rooms.addLine(room.line(keeping: fields.contains))
         }
         try rooms.addLine(room.line { !Self.callerFields.contains($0) })
-        guard case .rooms = selection else { return }
-        _ = try cluster.pages(of: "/images?room=\(pathSegment(room.cell("room_id")))") {
-            try $0.objects("images").forEach(add(image:))
-        }
+        if case .rooms = selection { try cluster.images(of: room, add(image:)) }
     }
 
     private func addUsers(of room: JSONObject, only user: UserName?) throws -> Bool {
