@@ -669,7 +669,8 @@ export interface Message {
   deleted: boolean;
   /**
    * Who has edited or deleted it, unless that was its author: a user, the issuer of a token without
-   * a user, or "[moderator]". It stays until the author replaces the content or deletes it.
+   * a user, or "[moderator]". It stays until the author deletes the message, or replaces its
+   * content and any data in one edit.
    */
   changedBy?: string;
   /** True if messages before this one are missing. */
