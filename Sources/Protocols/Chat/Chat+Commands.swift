@@ -60,9 +60,9 @@ extension Chat {
             (submission.data, submission.marksRead) = (data, command.marksRead)
             return try publish(submission, &entry)
         case .edit(let sequence, let edit):
-            return try changeMessage(sequence, in: room, edit, by: actor, at: origin.at, &entry)
+            return try changeMessage(sequence, in: room, edit, command, &entry)
         case .deleteMessage(let sequence):
-            return try changeMessage(sequence, in: room, nil, by: actor, at: origin.at, &entry)
+            return try changeMessage(sequence, in: room, nil, command, &entry)
         case .markRead(let sequence):
             guard let position = rooms.markRead(sequence, in: room, by: user, &entry) else {
                 throw .roomNotFound
@@ -152,22 +152,23 @@ extension Chat {
 
     /// Edits a message, or deletes it if `edit` is nil.
     private mutating func changeMessage(
-        _ sequence: UInt64, in room: UniqueID, _ edit: MessageEdit?, by actor: String, at: WallTime,
+        _ sequence: UInt64, in room: UniqueID, _ edit: MessageEdit?, _ command: RoomCommand,
         _ entry: inout AppliedEntry
     ) throws(RoomFailure) -> RoomAnswer {
         let stored = rooms.table.read(room) { room in
             room.history[room.history.resolving(sequence)].map {
-                ($0, $0.isDeleted ? $0 : room.history.applying(edit, to: $0, at: at))
+                ($0, $0.isDeleted ? $0 : room.history.applying(edit, to: $0, at: command.origin.at))
             }
         }
         guard case (let old, var message)? = stored ?? nil else { throw .messageNotFound }
         entry.work += old.decodingWork
         if !old.isDeleted {
-            if entry.version.supports(.changeAuthors), TextKey(actor) != TextKey(old.user) {
-                message.changedBy = actor
-            } else if edit == nil || edit?.content != nil {
-                message.changedBy = nil
-            }
+            let isNamed =
+                entry.version.supports(.changeAuthors) && !command.requester.isUser(old.user)
+            let actor = isNamed ? command.actor(in: entry) : nil
+            let keepsPart =
+                edit.map { $0.content == nil || $0.data == .keep && old.data != nil } ?? false
+            message.changedBy = actor ?? (keepsPart ? old.changedBy : nil)
             let isInBlock = entry.version.supports(.editsInBlocks)
             if isInBlock {
                 guard edit == nil || History.fits(message) else { throw .invalidRequest }

@@ -27,8 +27,10 @@ public struct Chat: Service {
     public static func traits(of command: ChatCommand) -> CommandTraits {
         guard case .room(let command) = command else { return CommandTraits() }
         switch command.action {
-        case .create, .publish, .edit, .markRead, .addUser, .setRole, .update:
+        case .create, .publish, .edit, .markRead, .addUser, .setRole:
             return CommandTraits(since: command.since)
+        case .update(let edit):
+            return CommandTraits(growsState: !edit.onlyRemoves, since: command.since)
         case .deleteRoom, .deleteMessage, .removeUser, .setClosed:
             return CommandTraits(growsState: false, since: command.since)
         }

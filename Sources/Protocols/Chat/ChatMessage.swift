@@ -70,7 +70,7 @@ public struct ChatMessage: Equatable, Sendable {
     }
 
     /// Who has edited or deleted it, if that was not its author. It stays until the author replaces
-    /// the content, so that a change of the data cannot make another user's text the author's.
+    /// both content and data, so that no part of another user's edit can pass for the author's.
     public var changedBy: String? {
         get { details.changedBy }
         set { details.changedBy = newValue }

@@ -76,7 +76,7 @@ public enum RoomEvent: Writable {
     case markedRead(room: UniqueID, ReadPosition)
     /// A moderator has changed the room or its list.
     indirect case notice(room: UniqueID, RoomNotice)
-    /// A private room was created or deleted, or has lost messages to age or damage.
+    /// A private room was created or deleted, or may have lost its last message to age or damage.
     indirect case inboxesChanged(room: UniqueID, users: OrderedMap<TextKey, Nothing>)
 
     /// Replicas compare a digest of their events, so a new event of an existing command must wait

@@ -1,21 +1,19 @@
 // Reports changes to the other services.
 extension Rooms {
-    /// `sequence` is that of the message that the change is about, if any. `actor` made the change.
+    /// `sequence` is that of the message that the change is about, if any. `actor` made the change,
+    /// and is not `user`.
     @inline(__always)
     func report(
         _ kind: RoomChange.Kind, in id: UniqueID, user: String, sequence: UInt64? = nil,
         by actor: String? = nil, _ entry: inout AppliedEntry
     ) {
-        let namesActor = entry.version.supports(.changeAuthors)
         entry.report(kind) {
             table.read(id) { room in
                 var change = RoomChange(
                     kind: kind, room: id, roomName: room.name, user: user,
                     sequence: sequence ?? room.history.lastSequence, revision: room.history.revision
                 )
-                if namesActor, let actor, TextKey(actor) != TextKey(user) {
-                    change.changedBy = actor
-                }
+                change.changedBy = actor
                 return change
             }
         }

@@ -9,6 +9,9 @@ public struct RoomEdit: Wire {
         self.data = data
     }
 
+    /// Such an edit is possible while the cluster is full.
+    var onlyRemoves: Bool { description?.isEmpty != false && data.applied(to: nil) == nil }
+
     public func write(to writer: inout ByteWriter) {
         MessageEdit(content: description, data: data).write(to: &writer)
     }
@@ -73,7 +76,8 @@ extension Rooms {
         _ entry: inout AppliedEntry
     ) {
         entry.emit(.notice(room: id, .users(user: user, role: role, by: actor)))
-        report(.users, in: id, user: user, by: actor, &entry)
+        let isNamed = entry.version.supports(.changeAuthors) && TextKey(actor) != TextKey(user)
+        report(.users, in: id, user: user, by: isNamed ? actor : nil, &entry)
     }
 
     /// For a change that has no other event, or after which the room's list is gone.

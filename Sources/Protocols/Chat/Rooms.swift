@@ -295,7 +295,7 @@ public struct Rooms: Equatable, Sendable {
         for room in swept
         where change(room, { $0.history.expire(at: entry.stamp, age: limits.historyAge) }) == true {
             didDrop = true
-            notifyInboxes(of: room, &entry)
+            if table.read(room, { $0.history.count }) == 0 { notifyInboxes(of: room, &entry) }
         }
         return didDrop
     }

@@ -4,7 +4,7 @@
 // of about twenty times the node's work for it. Until a user's turn, further changes join its notice.
 extension ChatAgent {
     private static let pausePerNotice = Interval.microseconds(500)
-    private static let pausePerKilobyte = Interval.microseconds(25)
+    private static let pausePerKilobyte = Interval.microseconds(10)
     private static let pausePerExaminedUser = Interval.microseconds(2)
     /// Unlike the messages of a busy room, notices do not share a write.
     private static let workPerWrite = 10
@@ -49,29 +49,29 @@ extension ChatAgent {
         let examined = inboxes.expand(limit: node.configuration.state.itemsPerSlice)
         var pause = Self.pausePerExaminedUser * Int64(examined)
         while pause < Self.maxPause, let (user, listener) = inboxes.takeNext() {
-            guard !listener.connections.isEmpty else { continue }
-            let (notice, bytes) = notice(to: user, listener, &node)
-            node.deliver(.inboxChanged(notice), to: listener.connections)
-            pause = pause + Self.pausePerNotice + Self.pausePerKilobyte * Int64(bytes >> 10)
-            // A user with thousands of connections pays for them, instead of delaying all others.
-            let copies = (listener.connections.count - 1) * (Self.workPerWrite + bytes >> 11)
-            node.charge(copies, to: listener.connections[0])
-            pause = pause + .microseconds(Int64(2 * copies))
+            pause = pause + notify(user, listener, &node)
         }
         inboxes.resumeAt = node.now + pause
     }
 
-    /// The rooms that do not fit wait for the user's next turn.
-    private mutating func notice(
-        to user: TextKey, _ listener: InboxListeners.Listener, _ node: inout NodeCore
-    ) -> (InboxNotice, bytes: Int) {
-        let reload = (InboxNotice(user: user.text, needsReload: true), 0)
-        guard !listener.needsReload else { return reload }
+    /// Sends the entry whose last message was loaded, before that is evicted again.
+    package mutating func resumeNotice(
+        of room: UniqueID, to user: TextKey, isLoaded: Bool, _ node: inout NodeCore
+    ) {
+        let listener = InboxListeners.Listener(
+            connections: inboxes.connections(of: user), rooms: [room], needsReload: !isLoaded)
+        inboxes.resumeAt = max(inboxes.resumeAt, node.now) + notify(user, listener, &node)
+    }
+
+    /// Returns the pause that the notice deserves. Rooms that do not fit wait for the user's next turn.
+    private mutating func notify(
+        _ user: TextKey, _ listener: InboxListeners.Listener, _ node: inout NodeCore
+    ) -> Interval {
+        guard let first = listener.connections.first else { return .zero }
         let budget = min(node.configuration.limits.clientBacklog / 32, 128 << 10)
-        let maxBytes = max(1, budget / listener.connections.count)
-        var (notice, bytes) = (InboxNotice(user: user.text), 0)
-        for id in listener.rooms {
-            guard bytes < maxBytes else {
+        var (notice, bytes) = (InboxNotice(user: user.text, needsReload: listener.needsReload), 0)
+        for id in listener.rooms where !listener.needsReload {
+            guard bytes * listener.connections.count <= budget else {
                 inboxes.mark(id, for: user)
                 continue
             }
@@ -79,12 +79,23 @@ extension ChatAgent {
                 notice.removed.append(id)
                 continue
             }
-            // A query can wait for the disk, and its caller pays for that.
-            guard !room.history.isEvicted(room.history.lastSequence) else { return reload }
+            if room.history.isEvicted(room.history.lastSequence) {
+                let needed = node.state.rooms.blocks(of: id, holding: [room.history.lastSequence])
+                if node.awaits(needed, for: .inbox(id, user), caller: node.caller(of: first)) {
+                    continue
+                }
+            }
             let entry = room.inboxEntry(of: user.text, admin: node.state.admin(of: room.admin))
             notice.rooms.append(entry)
             bytes += entry.byteCount
         }
-        return (notice, bytes)
+        if notice.needsReload || !notice.rooms.isEmpty || !notice.removed.isEmpty {
+            node.deliver(.inboxChanged(notice), to: listener.connections)
+        }
+        // A user with thousands of connections pays for them, instead of delaying all others.
+        let copies = (listener.connections.count - 1) * (Self.workPerWrite + bytes >> 11)
+        node.charge(copies, to: first)
+        return Self.pausePerNotice + Self.pausePerKilobyte * Int64(bytes >> 10)
+            + .microseconds(Int64(2 * copies))
     }
 }

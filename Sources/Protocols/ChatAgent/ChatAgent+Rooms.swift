@@ -171,7 +171,9 @@ extension ChatAgent {
                 !fanOut.followers.connections(in: id).isEmpty
             else { continue }
             var notices: [RoomNotice] = []
-            if before.notice(by: nil) != room.notice(by: nil) { notices = [room.notice(by: nil)] }
+            if before.notice(by: nil).encoded() != room.notice(by: nil).encoded() {
+                notices = [room.notice(by: nil)]
+            }
             if before.users != room.users || before.roles != room.roles {
                 notices.append(.users(user: nil, role: nil, by: nil))
             }

@@ -9,14 +9,17 @@
 struct InboxListeners: Equatable, Sendable {
     typealias Users = OrderedMap<TextKey, Nothing>
 
+    /// The lanes alternate, so that a message for thousands does not delay the rooms of two.
+    enum Lane: Comparable { case smallRooms, largeRooms }
+
     struct Listener: Equatable, Sendable {
         /// Ascending. Empty only until its turn in `due`.
         var connections: [ConnectionID] = []
-        /// The rooms that have changed, ascending.
+        /// The rooms that have changed, the earliest first.
         var rooms: [UniqueID] = []
         var needsReload = false
-
-        var isDue: Bool { needsReload || !rooms.isEmpty }
+        /// Its place in `due`, if it has anything to be told.
+        var turn: Pair<Lane, UInt64>?
     }
 
     /// A room whose users are being marked.
@@ -27,9 +30,10 @@ struct InboxListeners: Equatable, Sendable {
     }
 
     private var listeners = OrderedMap<TextKey, Listener>()
-    /// The users whose listener is due, in the order in which that began.
-    private var due = OrderedMap<UInt64, TextKey>()
-    private var dueCount: UInt64 = 0
+    /// The users who have something to be told. In each lane, the first has waited longest.
+    private var due = OrderedMap<Pair<Lane, UInt64>, TextKey>()
+    private var turnCount: UInt64 = 0
+    private var nextLane = Lane.smallRooms
     /// With the users at the latest change, because a deleted room no longer has them.
     private var changedRooms = OrderedMap<UniqueID, Users>()
     private var expansion: Expansion?
@@ -40,10 +44,13 @@ struct InboxListeners: Equatable, Sendable {
 
     /// A user with more changed rooms is told to reload.
     private static let maxPendingRooms = 1_000
+    private static let maxSmallRoomUsers = 20
 
     var count: Int { listeners.count }
     var isEmpty: Bool { listeners.isEmpty }
     var hasWork: Bool { !due.isEmpty || !changedRooms.isEmpty || expansion != nil }
+
+    func connections(of user: TextKey) -> [ConnectionID] { listeners[user]?.connections ?? [] }
 
     mutating func setListening(_ isOn: Bool, as user: TextKey, _ connection: ConnectionID) {
         guard isOn || listeners.contains(user) else { return }
@@ -65,27 +72,30 @@ struct InboxListeners: Equatable, Sendable {
         if !listeners.isEmpty { changedRooms[room] = users }
     }
 
-    mutating func mark(_ room: UniqueID, for user: TextKey) {
-        update(user) { listener in
+    mutating func mark(_ room: UniqueID, for user: TextKey, in lane: Lane = .smallRooms) {
+        update(user, in: lane) { listener in
             if listener.rooms.count >= Self.maxPendingRooms { listener.needsReload = true }
-            if !listener.needsReload { listener.rooms.insertSorted(room) }
+            if !listener.needsReload, !listener.rooms.contains(room) { listener.rooms.append(room) }
         }
     }
 
     /// Anything may have changed.
     mutating func markAll() {
-        for user in listeners.map(\.key) { update(user) { $0.needsReload = true } }
+        for user in listeners.map(\.key) { update(user, in: .largeRooms) { $0.needsReload = true } }
     }
 
-    private mutating func update(_ user: TextKey, _ change: (inout Listener) -> Void) {
-        let becameDue = listeners.update(user) { listener in
-            let wasDue = listener.isDue
+    private mutating func update(_ user: TextKey, in lane: Lane, _ change: (inout Listener) -> Void)
+    {
+        let turn = Pair(lane, turnCount)
+        let replaced = listeners.update(user) { listener -> Pair<Lane, UInt64>? in
             change(&listener)
-            return !wasDue && listener.isDue
+            guard listener.turn.map({ lane < $0.first }) ?? true else { return nil }
+            return exchange(&listener.turn, with: turn) ?? turn
         }
-        guard becameDue == true else { return }
-        dueCount += 1
-        due[dueCount] = user
+        guard let replaced = replaced ?? nil else { return }
+        due[replaced] = nil
+        due[turn] = user
+        turnCount += 1
     }
 
     /// Marks the listeners of changed rooms. Returns how many users it has examined, up to `limit`.
@@ -102,7 +112,11 @@ struct InboxListeners: Equatable, Sendable {
                 current.next = users.removeLast()
                 expansion = current
             }
-            for user in users where current.users.contains(user) { mark(current.room, for: user) }
+            let lane: Lane =
+                current.users.count > Self.maxSmallRoomUsers ? .largeRooms : .smallRooms
+            for user in users where current.users.contains(user) {
+                mark(current.room, for: user, in: lane)
+            }
             count += max(users.count, 1)
         }
         return count
@@ -117,11 +131,13 @@ struct InboxListeners: Equatable, Sendable {
 
     // MARK: Notices
 
-    /// Takes the changes of the user who has waited longest.
+    /// Takes the changes of the user whose turn it is.
     mutating func takeNext() -> (user: TextKey, listener: Listener)? {
-        guard let user = due.popFirst()?.value,
+        var lane = due.elements(from: Pair(nextLane, 0))
+        guard let (turn, user) = lane.next() ?? due.first,
             let listener = listeners[user]
         else { return nil }
+        (due[turn], nextLane) = (nil, turn.first == .smallRooms ? .largeRooms : .smallRooms)
         listeners[user] =
             listener.connections.isEmpty ? nil : Listener(connections: listener.connections)
         return (user, listener)

@@ -30,6 +30,8 @@ extension Node {
             switch waiter {
             case .delivery(let room, let connection):
                 agents.first.resumeDelivery(of: room, to: connection, isLoaded: isLoaded, &core)
+            case .inbox(let room, let user):
+                agents.first.resumeNotice(of: room, to: user, isLoaded: isLoaded, &core)
             case .read(let number):
                 guard !isLoaded else { continue }
                 reportDamage(to: core.requests.reads[number]?.client)

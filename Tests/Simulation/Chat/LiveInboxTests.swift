@@ -64,12 +64,18 @@ struct LiveInboxTests {
         var net = NodeNet.newest(1) { $0.state.itemsPerSlice = 7 }
         let users = (0..<100).map { "u\($0)" }
         let room = try net.createRoom("all", users: users + (0..<50).map { "u\($0) is away" })
+        let small = try net.createRoom("pair", users: ["eve"])
         let clients = (users + ["eve"]).map { net.listen(as: $0) }
         net.runAtOnce([(publish("a"), "u0")], in: room, for: 20)
-        #expect((1..<50).contains(clients.count { net.events(1, $0).count == 3 }))
+        // A small room does not wait for it.
+        net.runAtOnce([(publish("b"), "eve")], in: small, for: 20)
+        #expect(net.events(1, clients[100]).last == "pair: b")
+        #expect((1..<90).contains(clients.count { net.events(1, $0).count == 3 }))
         _ = net.send(1, net.connectClient(1), .listRooms, for: 100)
         #expect(
-            clients.map { net.events(1, $0).dropFirst(2) } == users.map { _ in ["all: a"] } + [[]])
+            clients.map { net.events(1, $0).dropFirst(2) } == users.map { _ in ["all: a"] } + [
+                ["pair: b"]
+            ])
     }
 
     @Test(
@@ -121,7 +127,7 @@ struct LiveInboxTests {
     }
 
     @Test(
-        "another user's change is named until the author replaces the content",
+        "another user's change is named until the author replaces all of it",
         arguments: [20, 21] as [UInt32])
     func changedBy(version: UInt32) throws {
         var room = RoomDriver(version: version)
@@ -131,6 +137,7 @@ struct LiveInboxTests {
             (.edit(sequence: 1, MessageEdit(content: "I offer 1000")), nil),
             (.edit(sequence: 1, MessageEdit(data: .set([55]))), "ann"),
             (.edit(sequence: 1, MessageEdit(content: "I offer 10")), "ann"),
+            (.edit(sequence: 1, MessageEdit(content: "I offer 10", data: .set(nil))), "ann"),
             (.deleteMessage(sequence: 1), nil),
         ]
         for (action, user) in changes {
@@ -141,6 +148,6 @@ struct LiveInboxTests {
             try room.expectSnapshotRestores()
         }
         let moderator = version == 21 ? "[moderator]" : nil
-        #expect(names == [moderator, moderator, nil, moderator])
+        #expect(names == [moderator, moderator, moderator, nil, moderator])
     }
 }

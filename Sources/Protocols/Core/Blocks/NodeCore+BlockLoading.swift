@@ -8,6 +8,8 @@ package enum BlockWaiter: Comparable, Sendable {
     case command(UInt64)
     /// A client that is being sent a room's history.
     case delivery(UniqueID, ConnectionID)
+    /// The notice that tells a user of a room's last message.
+    case inbox(UniqueID, TextKey)
     /// The next message for another cluster.
     case outbox(ClusterName)
     /// The answer to another cluster's join.

@@ -116,7 +116,7 @@ extension ServerMessage {
             notice.rooms.reduce(100 + 40 * notice.removed.count) { $0 + $1.byteCount / 2 }
         case .chat(.roomsList(let rooms)), .chat(.roomsPage(let rooms, _)),
             .chat(.globalRoomsList(let rooms, _)):
-            60 + rooms.count * 160
+            rooms.reduce(60) { $0 + 160 + ($1.details?.data?.count ?? 0) }
         case .chat(.joined(let reply)), .chat(.watching(let reply)): 200 + reply.members.count * 12
         case .answered(let answer): 80 + answer.body.count
         default: 140

@@ -15,6 +15,8 @@ struct InboxObserver: Sendable {
 
     /// Both must pass, because a paused node has no ticks, and a busy one has many at once.
     private static let maxDelay = (time: Interval.seconds(1), ticks: 20)
+    /// For a last message on a disk that stalls, or in a block that must be repaired.
+    private static let maxDiskDelay = Interval.seconds(20)
 
     mutating func restarted(_ id: NodeID) { nodes[id] = [] }
 
@@ -97,8 +99,11 @@ struct InboxObserver: Sendable {
 
     private func requireProgress(of listener: inout Listener, _ step: ChatStep) throws(Violation) {
         for (id, (since, ticks)) in listener.stale {
+            let history = step.node.pointee.state.room(id)?.history
+            let isOnDisk = history.map { $0.isEvicted($0.lastSequence) } == true
             try step.require(
-                step.now - since < Self.maxDelay.time || ticks < Self.maxDelay.ticks,
+                step.now - since < (isOnDisk ? Self.maxDiskDelay : Self.maxDelay.time)
+                    || ticks < Self.maxDelay.ticks,
                 "leaves \(listener.connection) with \(listener.rooms[id] as Any) of room \(id) in "
                     + "its inbox, instead of \(step.listedEntry(id, of: listener.user.text) as Any)"
             )

@@ -148,18 +148,18 @@ extension RoomModel {
             } else {
                 (new.content, new.data, new.editedAt, new.isDeleted) = ("[deleted]", nil, nil, true)
             }
-            let keepsContent = edit != nil && edit?.content == nil
-            if version >= 21 {
-                new.changedBy =
-                    !actor.hasSameBytes(old.user) ? actor : keepsContent ? old.changedBy : nil
-            }
+            let isAuthor = command.requester.user?.hasSameBytes(old.user) == true
+            let other = version >= 21 && !isAuthor ? actor : nil
+            let isReplaced =
+                edit.map { $0.content != nil && ($0.data != .keep || old.data == nil) } ?? true
+            new.changedBy = other ?? (isReplaced ? nil : old.changedBy)
             self[number].revision = new.revision
             self[number].history.replace(with: new, version: version, limits)
             records[number].revisions.append(new)
             replaced.append(old)
             report(
                 edit == nil ? .deleted : .edited, in: number, user: old.user,
-                sequence: old.sequence, by: actor
+                sequence: old.sequence, by: other
             )
             notify(number, .messageChanged(room: records[number].id, new))
         }
@@ -198,7 +198,9 @@ extension RoomModel {
         guard self[number].isPrivate else { throw .invalidState }
         guard role != (self[number].lists(name) ? self[number].role(of: name) : nil) else { return }
         let user = TextKey(name)
-        report(.users, in: number, user: name, by: actor)
+        report(
+            .users, in: number, user: name,
+            by: version >= 21 && !actor.hasSameBytes(name) ? actor : nil)
         let notice = RoomNotice.users(user: name, role: role, by: actor)
         defer { if version >= 21 { notify(number, .roomNotice(room: records[number].id, notice)) } }
         self[number].roles[user] = role == .editor ? nil : role

@@ -218,7 +218,7 @@ struct RoomModel: Sendable {
         var change = RoomChange(
             kind: kind, room: room.creation.id, roomName: room.creation.name, user: user,
             sequence: sequence ?? room.history.last, revision: room.revision)
-        if version >= 21, actor?.hasSameBytes(user) == false { change.changedBy = actor }
+        change.changedBy = actor
         reported.append(change)
     }
 
