@@ -95,8 +95,9 @@ def test_an_export_loads_into_sqlite_and_equals_the_cluster(
     with Gateway(closed.url(1)) as gateway:
         assert "Read 0 rooms" in run(closed, "export", export, nodes=gateway.url)
         assert {request.method for request in gateway.requests} == {"GET"}
-    [commands] = [text for *_, text in blocks("docs/Export.md") if ".import" in text]
-    subprocess.run(["bash", "-ec", commands], cwd=tmp_path, check=True)
+    commands = "".join(text for *_, text in blocks("docs/Export.md") if "sqlite3" in text)
+    printed = subprocess.check_output(["bash", "-ec", commands], cwd=tmp_path, text=True)
+    assert f"../{name}|test|202" in printed.splitlines()
     database = sqlite3.connect(tmp_path / "parley.db")
     manifest = json.loads((export / "manifest.json").read_text())
 
@@ -252,13 +253,16 @@ def test_what_is_deleted_meanwhile_is_left_out(
         say(closed, room, "ann", *["hello"] * (201 if room == rooms[1] else 1))
     image = begin(closed, closed.access, rooms[0])[1]
 
-    def intercept(request: Request) -> None:
+    def intercept(request: Request) -> bytes | None:
         if request.query.get("after") == "200":
             closed.call("DELETE", f"/rooms/{rooms[1]}")
         if request.path == image:
             closed.call("DELETE", image)
         if request.query.get("room") == rooms[2]:
             closed.call("DELETE", f"/rooms/{rooms[2]}")
+            # As a federated node answers.
+            return problem(403, "Forbidden") if is_narrow else None
+        return None
 
     # Without `image*:`, a node answers 403 for what is gone.
     token = closed.token("--read", f"moderate*:{name}") if is_narrow else closed.access
