@@ -80,7 +80,7 @@ def run_scenario(
         *["endDuringRenewal", "termination", "closing", "lostJobLease", "sharedOutage", "streams"],
         *["messageChanges", "privateRooms", "sharedSocket", "bulks"],
         *["lostEdit", "unusualData", "fullSocket"],
-        *["moderation", "roomChanges", "unreadEvents", "liveInbox"],
+        *["moderation", "roomChanges", "liveInbox"],
     ],
 )
 def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:

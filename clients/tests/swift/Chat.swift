@@ -166,7 +166,7 @@ func moderation() async throws {
 }
 
 extension Parley.StreamEvents {
-    fileprivate func describeNext(_ count: Int) async throws -> [String] {
+    func describeNext(_ count: Int) async throws -> [String] {
         try await prefix(count).reduce(into: []) { lines, event in
             switch event {
             case .message(let message): lines.append(message.content)
@@ -211,21 +211,4 @@ func roomChanges() async throws {
     control("cut")
     try await backend.publish(id, user: "ann", "hello")
     expectEqual(try await room.events().describeNext(1), ["hello"])
-}
-
-func unreadEvents() async throws {
-    let parley = Parley()
-    let room = parley.room("s-unread", user: "ann")
-    let id = try await room.id
-    try await withThrowingDiscardingTaskGroup { group in
-        for _ in 0..<1_000 { group.addTask { try await parley.chat.publish(id, user: "ben", "x") } }
-    }
-    // Each response follows the earlier events, so the update finds the buffer full.
-    try await room.send("last but one")
-    try await parley.chat.updateRoom(id, description: "dropped")
-    try await room.send("last")
-    let lines = try await room.events(roomChanges: true, interruptions: true).describeNext(1_005)
-    expectEqual(
-        lines.suffix(5),
-        ["interrupted", "resumed", "room dropped null false", "last but one", "last"])
 }

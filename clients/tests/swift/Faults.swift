@@ -299,6 +299,12 @@ func tokens() async throws {
     expectEqual(try await reader.room("tokens", user: "test").take(1).map(\.content), ["hello"])
     await expectError(.other, "403") { try await reader.room("tokens", user: "test").send("no") }
 
+    let revoked = Parley(token: control("token", "--user", "gone", "--read", "room:a").string!)
+    let inbox = revoked.chat.liveInbox(user: "gone")
+    try await inbox.ready()
+    try await Parley().call("access.revoke", "parley/gone")
+    await expectError(.other, "401") { for try await _ in inbox {} }
+
     let proxy = control("proxy").string!
     let tokens = Collector<String>()
     let parley = Parley(

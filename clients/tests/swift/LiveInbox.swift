@@ -96,22 +96,26 @@ func inboxLoads() async throws {
 }
 
 func inboxFailover() async throws {
-    let parley = Parley()
+    // A reconnection needs a token, so it waits until the outdated inbox has been checked.
+    let steps = Collector<String>()
+    let parley = Parley(token: {
+        try await until { steps.all.last != "down" }
+        return ""
+    })
     let node = try await parley.call("node.health").node
     let kept = try await parley.chat.createRoom("kept", for: "ann")
     let left = try await parley.chat.createRoom("left", for: "ann")
     let inbox = parley.chat.liveInbox(user: "ann")
     try await inbox.ready()
-    var states = inbox.makeAsyncIterator()
-    expectEqual(try await states.next()?.rooms.count, 2)
+    steps.add("down")
 
     // The node hangs first, so that it sends no notice about these changes.
     let others = Parley(control("pause", .string(node)).string!).chat
-    let outdated = Task { try await inbox.first { !$0.isCurrent } }
     try await others.publish(kept, user: "desk", "one")
     try await others.removeUser(left, "ann")
     control("kill", .string(node))
-    expectEqual(try await outdated.value?.rooms.count, 2)
+    expectEqual(try await inbox.first { !$0.isCurrent }?.rooms.count, 2)
+    steps.add("checked")
     try await inbox.expect(["kept 1"])
     try await others.publish(kept, user: "desk", "two")
     try await inbox.expect(["kept 2"])

@@ -299,8 +299,16 @@ func chat() async throws {
 /// More messages than a room object keeps, while nobody iterates.
 func longHistory() async throws {
     let room = Parley().room("s-long", user: "ann")
-    for number in 1...1_050 { expectEqual(try await room.send("\(number)"), number) }
-    let received = try await room.take(1_050)
+    for number in 1...1_050 {
+        // The buffer is full by then, and drops the event.
+        if number == 1_020 { try await Parley().chat.updateRoom(room.id, description: "dropped") }
+        expectEqual(try await room.send("\(number)"), number)
+    }
+    var received = try await room.take(1_000)
+    expectEqual(
+        try await room.events(roomChanges: true, interruptions: true).describeNext(3),
+        ["interrupted", "resumed", "room dropped null false"])
+    received += try await room.take(50)
     expectEqual(received.map(\.content), (1...1_050).map { "\($0)" })
     check(!received.contains(where: \.gap))
 }

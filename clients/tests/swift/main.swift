@@ -16,7 +16,7 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "overtakenJob": overtakenJob,
     "lostEdit": lostEdit, "unusualData": unusualData, "fullSocket": fullSocket,
     "watcherAtOlderNode": watcherAtOlderNode, "moderation": moderation, "roomChanges": roomChanges,
-    "unreadEvents": unreadEvents, "liveInbox": liveInbox, "inboxLoads": inboxLoads,
+    "liveInbox": liveInbox, "inboxLoads": inboxLoads,
     "inboxFailover": inboxFailover,
 ]
 if CommandLine.arguments[1] == "driver" {
