@@ -160,9 +160,7 @@ extension Parley {
     public func images(room: String) -> Listing<ImageInfo> {
         Listing { [cluster] after in
             let request = try Request("image.list", nil, ["room": room, "after": after])
-            let page = try await cluster.perform(request).page("images", ImageInfo.init)
-            // An older node lists all images, which the caller might then delete.
-            return (page.elements.filter { $0.roomID == room.lowercased() }, page.next)
+            return try await cluster.perform(request).page("images", ImageInfo.init)
         }
     }
 
