@@ -1735,7 +1735,7 @@ paths:
         - name: room
           in: query
           required: false
-          description: "Lists only the attachments of the room with this ID, including unfinished uploads. Its moderators may do that."
+          description: "Lists only the attachments of the room with this ID, including unfinished uploads. Its moderators may do that, but not with a stale read."
           schema: {type: string, examples: ["3f2a9c1e-7b4d-4e8a-9f06-5c1d2b3a4e5f"], x-excludes: ["owner"]}
         - name: consistency
           in: query
@@ -1744,6 +1744,7 @@ paths:
           schema: {type: string, enum: ["linearizable","stale"], default: "linearizable"}
       responses:
         "200": {description: "one page, which may be empty although more follow", content: {"application/json": {schema: {type: object, required: [next], properties: {images: {description: "The images.", type: array, items: {type: object, required: [id, name, length, owner, room_id, complete], properties: {id: {description: "The ID of the image.", type: string}, name: {description: "The name of the file.", type: string}, length: {description: "The size of the image in bytes.", type: integer, format: int64, minimum: 0, maximum: 68719476736}, owner: {description: "The caller who uploaded it.", type: [string, "null"]}, room_id: {description: "The room to which it is attached.", type: [string, "null"]}, complete: {description: "All its bytes are stored.", type: boolean}}}}, uploads: {description: "With `unfinished`: the uploads.", type: array, items: {type: object, required: [id, name, length, owner, room_id, offset, nodes], properties: {id: {description: "The ID of the image.", type: string}, name: {description: "The name of the file.", type: string}, length: {description: "The size of the image in bytes.", type: integer, format: int64, minimum: 0, maximum: 68719476736}, owner: {description: "The caller who uploaded it.", type: [string, "null"]}, room_id: {description: "The room to which it is attached.", type: [string, "null"]}, offset: {description: "The number of bytes that are stored.", type: integer, format: int64}, nodes: {description: "The nodes that have them.", type: array, items: {type: string}}}}}, next: {description: "The `after` of the next page, or null on the last one.", type: [string, "null"]}}}}}}
+        "404": {description: "there is no such room", content: {"application/problem+json": {schema: {$ref: "#/components/schemas/Problem"}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}

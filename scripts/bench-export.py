@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Exports GB=2 of messages and attachments, loads them into SQLite, and compares them.
+"""Exports GIGABYTES=2 of messages and attachments, loads them into SQLite, and compares them.
 
 `make bench-node PART=export` runs this, with the arguments of bench_cluster.py, and exits with 1 if
 the export differs from the cluster or needs 150 MB of memory. Half of the data is messages of 1 KB,
@@ -30,7 +30,7 @@ from bench_cluster import (
     send_operation,
 )
 
-BYTES = int(float(os.environ.get("GB") or 2) * 1e9)
+BYTES = int(float(os.environ.get("GIGABYTES") or 2) * 1e9)
 MESSAGES, ROOMS = BYTES // 2 // 1_000, 100
 GOAL = 150e6
 GUIDE = Path(__file__).parents[1] / "docs/Export.md"

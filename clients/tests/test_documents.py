@@ -18,7 +18,7 @@ from cluster import PROGRAMS, ROOT
 
 #: A field of a JSON object with its value, also in a transcript that leaves parts out.
 FIELD = re.compile(r'"(\w+)":\s*(?:"([^"]*)"|([\w.]*))')
-PYTHON_GUIDES = ["Cache", "Chat", "Connections", "Locks", "Queues", "Schedules"]
+PYTHON_GUIDES = "Cache Chat Clients Connections Locks Queues Schedules WebSocket".split()
 
 
 @pytest.fixture(scope="module")

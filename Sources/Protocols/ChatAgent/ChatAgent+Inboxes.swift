@@ -3,13 +3,16 @@
 // One message may concern thousands of listeners, so notices are paced: each is followed by a pause
 // of about twenty times the node's work for it. Until a user's turn, further changes join its notice.
 extension ChatAgent {
-    private static let pausePerNotice = Interval.microseconds(500)
+    private static let pausePerNotice = Interval.milliseconds(1)
     private static let pausePerKilobyte = Interval.microseconds(10)
     private static let pausePerExaminedUser = Interval.microseconds(2)
     /// Unlike the messages of a busy room, notices do not share a write.
     private static let workPerWrite = 10
     /// Notices go out together until their pauses add up to this.
-    private static let maxPause = Interval.milliseconds(10)
+    private static let maxPause = Interval.milliseconds(25)
+
+    /// Any step may send notices. A busy node has enough of them, so it is spared a tick for each.
+    var inboxDeadline: Instant { inboxes.resumeAt + .milliseconds(5) }
 
     /// The client's first notice tells it to read the inbox, which covers all earlier changes.
     mutating func listenForInbox(
@@ -75,17 +78,21 @@ extension ChatAgent {
                 inboxes.mark(id, for: user)
                 continue
             }
-            guard let room = node.state.room(id), room.lists(user.text) else {
+            let admin = node.state.rooms.table.read(id) { $0.lists(user.text) ? $0.admin : nil }
+            guard let admin = (admin ?? nil).map({ node.state.admin(of: $0) }),
+                let entry = node.state.rooms.table.read(
+                    id, { $0.inboxEntry(of: user.text, admin: admin) })
+            else {
                 notice.removed.append(id)
                 continue
             }
-            if room.history.isEvicted(room.history.lastSequence) {
-                let needed = node.state.rooms.blocks(of: id, holding: [room.history.lastSequence])
+            if entry.lastMessage == nil {
+                let needed = node.state.rooms.blocks(
+                    of: id, holding: [entry.room.details.lastSequence])
                 if node.awaits(needed, for: .inbox(id, user), caller: node.caller(of: first)) {
                     continue
                 }
             }
-            let entry = room.inboxEntry(of: user.text, admin: node.state.admin(of: room.admin))
             notice.rooms.append(entry)
             bytes += entry.byteCount
         }

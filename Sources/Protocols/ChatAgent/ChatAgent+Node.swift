@@ -2,7 +2,7 @@
 extension ChatAgent: ServiceAgent {
     @inline(__always)
     public func deadline(_ node: NodeCore) -> Instant? {
-        inboxes.hasWork ? earliest(federation.wakeAt, inboxes.resumeAt) : federation.wakeAt
+        inboxes.hasWork ? earliest(federation.wakeAt, inboxDeadline) : federation.wakeAt
     }
 
     // MARK: Requests

@@ -4,7 +4,8 @@
 /// so any number of changes cost one entry, and a user who was removed meanwhile gets none.
 ///
 /// ```
-/// a message in room 7 ──► changedRooms ──► Listener.rooms of ann and ben ──► two notices
+/// a message for two users ───────────────────► Listener.rooms ──► due ──► a notice for each user
+/// a message for thousands ──► largeRooms ──┘
 /// ```
 struct InboxListeners: Equatable, Sendable {
     typealias Users = OrderedMap<TextKey, Nothing>
@@ -22,7 +23,7 @@ struct InboxListeners: Equatable, Sendable {
         var turn: Pair<Lane, UInt64>?
     }
 
-    /// A room whose users are being marked.
+    /// A large room whose users are being marked.
     private struct Expansion: Equatable, Sendable {
         let room: UniqueID
         let users: Users
@@ -34,8 +35,8 @@ struct InboxListeners: Equatable, Sendable {
     private var due = OrderedMap<Pair<Lane, UInt64>, TextKey>()
     private var turnCount: UInt64 = 0
     private var nextLane = Lane.smallRooms
-    /// With the users at the latest change, because a deleted room no longer has them.
-    private var changedRooms = OrderedMap<UniqueID, Users>()
+    /// Those that have changed, with the users at the latest change, because a deleted room no longer has them.
+    private var largeRooms = OrderedMap<UniqueID, Users>()
     private var expansion: Expansion?
     /// The rooms take turns, so that a busy one cannot starve the others.
     private var lastRoom = UniqueID.minimum
@@ -48,7 +49,7 @@ struct InboxListeners: Equatable, Sendable {
 
     var count: Int { listeners.count }
     var isEmpty: Bool { listeners.isEmpty }
-    var hasWork: Bool { !due.isEmpty || !changedRooms.isEmpty || expansion != nil }
+    var hasWork: Bool { !due.isEmpty || !largeRooms.isEmpty || expansion != nil }
 
     func connections(of user: TextKey) -> [ConnectionID] { listeners[user]?.connections ?? [] }
 
@@ -69,7 +70,8 @@ struct InboxListeners: Equatable, Sendable {
 
     /// The room has changed for all its users.
     mutating func mark(_ room: UniqueID, for users: Users) {
-        if !listeners.isEmpty { changedRooms[room] = users }
+        guard users.count <= Self.maxSmallRoomUsers else { return largeRooms[room] = users }
+        for (user, _) in users { mark(room, for: user) }
     }
 
     mutating func mark(_ room: UniqueID, for user: TextKey, in lane: Lane = .smallRooms) {
@@ -98,7 +100,7 @@ struct InboxListeners: Equatable, Sendable {
         turnCount += 1
     }
 
-    /// Marks the listeners of changed rooms. Returns how many users it has examined, up to `limit`.
+    /// Marks the listeners of large rooms. Returns how many users it has examined, up to `limit`.
     mutating func expand(limit: Int) -> Int {
         var count = 0
         while count < limit, var current = expansion.take() ?? nextExpansion() {
@@ -112,10 +114,8 @@ struct InboxListeners: Equatable, Sendable {
                 current.next = users.removeLast()
                 expansion = current
             }
-            let lane: Lane =
-                current.users.count > Self.maxSmallRoomUsers ? .largeRooms : .smallRooms
             for user in users where current.users.contains(user) {
-                mark(current.room, for: user, in: lane)
+                mark(current.room, for: user, in: .largeRooms)
             }
             count += max(users.count, 1)
         }
@@ -123,9 +123,9 @@ struct InboxListeners: Equatable, Sendable {
     }
 
     private mutating func nextExpansion() -> Expansion? {
-        let later = changedRooms.elements(from: lastRoom).first { $0.key != lastRoom }
-        guard let (room, users) = later ?? changedRooms.first else { return nil }
-        (changedRooms[room], lastRoom) = (nil, room)
+        let later = largeRooms.elements(from: lastRoom).first { $0.key != lastRoom }
+        guard let (room, users) = later ?? largeRooms.first else { return nil }
+        (largeRooms[room], lastRoom) = (nil, room)
         return Expansion(room: room, users: users)
     }
 
@@ -133,13 +133,17 @@ struct InboxListeners: Equatable, Sendable {
 
     /// Takes the changes of the user whose turn it is.
     mutating func takeNext() -> (user: TextKey, listener: Listener)? {
-        var lane = due.elements(from: Pair(nextLane, 0))
-        guard let (turn, user) = lane.next() ?? due.first,
-            let listener = listeners[user]
-        else { return nil }
+        let first = due.elements(from: Pair(nextLane, 0)).first { _ in true }
+        guard let (turn, user) = first ?? due.first else { return nil }
         (due[turn], nextLane) = (nil, turn.first == .smallRooms ? .largeRooms : .smallRooms)
-        listeners[user] =
-            listener.connections.isEmpty ? nil : Listener(connections: listener.connections)
+        let taken = listeners.update(user) {
+            let empty = Listener(connections: $0.connections)
+            return exchange(&$0, with: empty)
+        }
+        guard let listener = taken else {
+            preconditionFailure("\(user) is due, but does not listen")
+        }
+        if listener.connections.isEmpty { listeners[user] = nil }
         return (user, listener)
     }
 }

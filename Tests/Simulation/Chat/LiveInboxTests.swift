@@ -68,10 +68,10 @@ struct LiveInboxTests {
         let clients = (users + ["eve"]).map { net.listen(as: $0) }
         net.runAtOnce([(publish("a"), "u0")], in: room, for: 20)
         // A small room does not wait for it.
-        net.runAtOnce([(publish("b"), "eve")], in: small, for: 20)
+        net.runAtOnce([(publish("b"), "eve")], in: small, for: 40)
         #expect(net.events(1, clients[100]).last == "pair: b")
         #expect((1..<90).contains(clients.count { net.events(1, $0).count == 3 }))
-        _ = net.send(1, net.connectClient(1), .listRooms, for: 100)
+        _ = net.send(1, net.connectClient(1), .listRooms, for: 200)
         #expect(
             clients.map { net.events(1, $0).dropFirst(2) } == users.map { _ in ["all: a"] } + [
                 ["pair: b"]

@@ -38,7 +38,8 @@ extension ImageEdge {
         ) { .image($0.key, .remove) },
         HTTPRoute(
             "image.list", .get, "/images", "List the complete images, or the unfinished uploads",
-            query: [CommonFields.after, isUnfinished, owner, room], responses: [page]
+            query: [CommonFields.after, isUnfinished, owner, room],
+            responses: [page, HTTPResponseSpec(404, "there is no such room")]
         ) { request in
             let (isUnfinished, start) = (request[isUnfinished], request[CommonFields.after] ?? "")
             return request[owner].map { .images(of: $0, onlyUnfinished: isUnfinished, from: start) }
@@ -164,7 +165,7 @@ extension ImageEdge {
     )
     private static let room = Field(
         "room", RoomFields.idType,
-        "Lists only the attachments of the room with this ID, including unfinished uploads. Its moderators may do that."
+        "Lists only the attachments of the room with this ID, including unfinished uploads. Its moderators may do that, but not with a stale read."
     ).excludes(owner)
 
     // MARK: Responses
