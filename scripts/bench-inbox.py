@@ -2,8 +2,8 @@
 """Measures what live inboxes add to a message in a room of two. Run it with `make bench-node`.
 
 USERS=10000 stay connected, and are in ROOMS=50000 private rooms. In each of ROUNDS=5, the same
-messages go to random rooms while nobody listens, and while everybody does. In both cases, the nodes' CPU
-time counts until five seconds after the last message, because they write snapshots and packs later.
+messages go to random rooms while nobody listens, and while everybody does. In both cases, the
+nodes' CPU time counts until five seconds after the last message, because some work comes later.
 """
 
 import contextlib

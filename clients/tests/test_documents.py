@@ -18,7 +18,16 @@ from cluster import PROGRAMS, ROOT
 
 #: A field of a JSON object with its value, also in a transcript that leaves parts out.
 FIELD = re.compile(r'"(\w+)":\s*(?:"([^"]*)"|([\w.]*))')
-PYTHON_GUIDES = "Cache Chat Clients Connections Locks Queues Schedules WebSocket".split()
+PYTHON_GUIDES = [
+    "Cache",
+    "Chat",
+    "Clients",
+    "Connections",
+    "Locks",
+    "Queues",
+    "Schedules",
+    "WebSocket",
+]
 
 
 @pytest.fixture(scope="module")

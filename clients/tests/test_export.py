@@ -184,10 +184,14 @@ def test_a_user_needs_an_issuer(closed: Cluster, user: str, tmp_path: Path) -> N
     assert "ISSUER/USER" in run(closed, "erase", user, "--yes", code=2)
 
 
-def test_a_providers_user_follows_the_last_slash(closed: Cluster, name: str) -> None:
+def test_an_issuer_with_a_path_must_be_named(closed: Cluster, name: str) -> None:
     say(closed, create_room(closed, name), name, "hello")
     with Gateway(closed.url(1)) as gateway:
         words = ["erase", f"https://id.example.org/v2/{name}", "--dry-run"]
+        assert "add --issuer" in run(closed, *words, code=2)
+        assert "remove 0 messages," in run(closed, *words, "--issuer", "https://id.example.org")
+        assert "is not --issuer" in run(closed, *words, "--issuer", "https://id.example", code=2)
+        words += ["--issuer", "https://id.example.org/v2"]
         assert "remove 1 message," in run(closed, *words, nodes=gateway.url)
         owners = [each.query["owner"] for each in gateway.requests if "owner" in each.query]
     assert owners == [f"https://id.example.org/v2{slashes}{name}" for slashes in ["/", "//"]]
@@ -205,6 +209,9 @@ def test_an_export_replaces_only_an_export_and_follows_no_link(
     say(closed, room, "ann", "regretted")
     image = begin(closed, closed.access, room)[1]
     run(closed, "export", export, "--rooms", name)
+    (export / "all.db").touch()
+    assert "has all.db" in run(closed, "export", export, "--user", "web/ann", code=1)
+    (export / "all.db").unlink()
     [file] = (export / "files").iterdir()
     for path in file, export / "rooms.jsonl":
         path.unlink()

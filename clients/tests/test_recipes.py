@@ -273,13 +273,14 @@ def test_each_committed_order_gets_one_job(load: Load, admin: Parley) -> None:
     assert [job.data for job in admin.jobs("orders")] == [{"item": "tea"}]
 
 
-def test_a_moderator_removes_a_photo_but_none_of_another_room(load: Load, admin: Parley) -> None:
-    page = load("moderate*:ticket/")
+def test_a_moderator_removes_only_the_senders_photo(load: Load, admin: Parley) -> None:
+    page, ann = load("moderate*:ticket/"), load("own-image*:", "room*:", user="ann").parley
     room, other = [admin.chat.create_room(f"ticket/{n}").id for n in range(2)]
-    photo, kept, foreign = [admin.upload(b"GIF89a", "a.gif", room=it) for it in (room, room, other)]
-    for data in [{"picture": photo}, {"picture": foreign}, ["no picture"]]:
+    photo, foreign = [ann.upload(b"GIF89a", "a.gif", room=it) for it in (room, other)]
+    kept = admin.upload(b"GIF89a", "a.gif", room=room)
+    for data in [*({"picture": it} for it in (photo, kept, foreign)), ["no picture"]]:
         page.remove_photo(room, admin.chat.publish(room, "ann", "a.gif", data))
-    assert texts(admin, room) == ["[deleted]"] * 3
+    assert texts(admin, room) == ["[deleted]"] * 4
     assert [image.id for it in (room, other) for image in admin.images(room=it)] == [kept, foreign]
 
 

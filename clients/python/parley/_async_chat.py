@@ -42,7 +42,7 @@ class AsyncChat:
     async def update_room(
         self, id: str, *, description: str | None = None, data: object = ...
     ) -> None:
-        """Changes a room, as a moderator. What you omit stays; `data=None` removes the data."""
+        """Changes a room, as a moderator. What you omit stays; `""` and `data=None` remove."""
         cluster, data = self._core.cluster, data if data is ... else self._core.value(data)
         await cluster.run_async(calls.update_room, cluster, id, description, data)
 

@@ -80,7 +80,9 @@ extension RoomModel {
         }
         let old = notice(self[number])
         change(&self[number])
-        guard case let new = notice(self[number]), new != old, version >= 21 else { return }
+        guard case let new = notice(self[number]), new != old, version.supports(.roomUpdates) else {
+            return
+        }
         notify(number, .roomNotice(room: records[number].id, new))
         report(kind, in: number, user: actor)
     }
@@ -149,7 +151,7 @@ extension RoomModel {
                 (new.content, new.data, new.editedAt, new.isDeleted) = ("[deleted]", nil, nil, true)
             }
             let isAuthor = command.requester.user?.hasSameBytes(old.user) == true
-            let other = version >= 21 && !isAuthor ? actor : nil
+            let other = version.supports(.changeAuthors) && !isAuthor ? actor : nil
             let isReplaced =
                 edit.map { $0.content != nil && ($0.data != .keep || old.data == nil) } ?? true
             new.changedBy = other ?? (isReplaced ? nil : old.changedBy)
@@ -200,9 +202,13 @@ extension RoomModel {
         let user = TextKey(name)
         report(
             .users, in: number, user: name,
-            by: version >= 21 && !actor.hasSameBytes(name) ? actor : nil)
+            by: version.supports(.changeAuthors) && !actor.hasSameBytes(name) ? actor : nil)
         let notice = RoomNotice.users(user: name, role: role, by: actor)
-        defer { if version >= 21 { notify(number, .roomNotice(room: records[number].id, notice)) } }
+        defer {
+            if version.supports(.roomUpdates) {
+                notify(number, .roomNotice(room: records[number].id, notice))
+            }
+        }
         self[number].roles[user] = role == .editor ? nil : role
         if role != nil { return self[number].list(user) }
         self[number].users?.removeAll { $0 == user }

@@ -5,14 +5,15 @@ import Protocols
 /// `parley erase`: revokes a user, and removes the user's data.
 enum EraseCommand {
     static let usage = """
-        usage: parley erase ISSUER/USER [--dry-run | --yes]
+        usage: parley erase ISSUER/USER [--issuer URL] [--dry-run | --yes]
 
         Revokes a user, such as web/ann, removes their messages, images and memberships for good, and
         says what remains. It reads every room, and touches no job or value. It first shows what it
         has found, and asks for confirmation. After an interruption, repeat the command.
 
-          --dry-run   only show what would be removed
-          --yes       do not ask; required without a terminal
+          --issuer URL   the part of ISSUER/USER that is the issuer, if that is a URL with a path
+          --dry-run      only show what would be removed
+          --yes          do not ask; required without a terminal
 
         The token must list write moderate*:, image*: and node*:. A dry run needs only read moderate*:
         and image*:. --json prints the counts.
@@ -21,18 +22,20 @@ enum EraseCommand {
         """
 
     static func run(_ arguments: inout Arguments) throws -> Int32 {
-        var user: UserName?
+        var (name, issuer) = (String?.none, String?.none)
         var (isDryRun, isConfirmed) = (false, false)
-        let nodes = try NodeClient(&arguments) { argument, _ throws(UsageError) in
+        let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch argument {
             case "--dry-run": isDryRun = true
+            case "--issuer": issuer = try arguments.value(of: argument)
             case "--yes": isConfirmed = true
-            case _ where argument.hasPrefix("-") || user != nil: return false
-            default: user = try UserName(argument)
+            case _ where argument.hasPrefix("-") || name != nil: return false
+            default: name = argument
             }
             return true
         }
-        guard let user else { throw UsageError("erase expects ISSUER/USER, such as web/ann") }
+        guard let name else { throw UsageError("erase expects ISSUER/USER, such as web/ann") }
+        let user = try UserName(name, issuer: issuer)
         guard isDryRun || isConfirmed || isatty(STDIN_FILENO) == 1 else {
             throw UsageError("there is no terminal to confirm on; pass --yes or --dry-run")
         }
@@ -49,6 +52,8 @@ enum EraseCommand {
         if !isDryRun, !isConfirmed, try !confirm(user, in: cluster) {
             throw DataError("nothing was changed")
         }
+        // First, so that the user adds nothing to a room that has already been read.
+        if !isDryRun { _ = try cluster.post("/access/revoked/\(pathSegment(user.caller))") }
         let eraser = Eraser(user, in: cluster, isDryRun: isDryRun)
         do { try eraser.run() } catch {
             if !isDryRun { Output.error("parley: the erasure is unfinished; repeat the command") }

@@ -36,8 +36,6 @@ final class Eraser {
     }
 
     func run() throws {
-        // First, so that the user adds nothing to a room that has already been read.
-        if !isDryRun { _ = try cluster.post("/access/revoked/\(pathSegment(user.caller))") }
         try cluster.forEach("rooms", of: "/rooms", erase(in:))
         try user.forEachImage(in: cluster) { image in
             try delete([image.imagePath])
@@ -46,7 +44,7 @@ final class Eraser {
         }
         try cluster.forEach("images", of: "/images") { image in
             guard let owner = image.string("owner"), !user.owners.contains(owner),
-                user.matches((try? UserName(owner))?.name)
+                owner.utf8.reversed().starts(with: ("/" + user.name).utf8.reversed())
             else { return }
             namesake = owner
         }

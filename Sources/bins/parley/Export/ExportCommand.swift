@@ -4,7 +4,7 @@ import Protocols
 /// `parley export`: writes a cluster's data to files that other programs can read.
 enum ExportCommand {
     static let usage = """
-        usage: parley export DIRECTORY [--rooms PREFIX | --user ISSUER/USER]
+        usage: parley export DIRECTORY [--rooms PREFIX | --user ISSUER/USER [--issuer URL]]
 
         Writes rooms, their users, messages, images, jobs and schedules as JSON Lines, and each image
         as a file. DIRECTORY must be new, empty or an earlier export, which is replaced. The export is
@@ -12,6 +12,7 @@ enum ExportCommand {
 
           --rooms PREFIX       only the rooms whose names begin with PREFIX, and their attachments
           --user ISSUER/USER   only this user's messages, images and memberships, from all rooms
+          --issuer URL         the part of ISSUER/USER that is the issuer, if that is a URL with a path
 
         The token must list read moderate*: and image*:, and write queue*: to see jobs. --user needs
         only the first two, and --rooms only read moderate*:PREFIX. --json prints the manifest.
@@ -21,7 +22,7 @@ enum ExportCommand {
 
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         var path: String?
-        var selections: [Exporter.Selection] = []
+        var (selections, users, issuer) = ([Exporter.Selection](), [String](), String?.none)
         let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
             switch argument {
             case "--rooms":
@@ -29,13 +30,16 @@ enum ExportCommand {
                 // An unset variable must not give away every room.
                 guard !prefix.isEmpty else { throw UsageError("--rooms expects a prefix, not ''") }
                 selections.append(.rooms(prefix: prefix))
-            case "--user": selections.append(.user(try UserName(arguments.value(of: argument))))
+            case "--user": users.append(try arguments.value(of: argument))
+            case "--issuer": issuer = try arguments.value(of: argument)
             case _ where argument.hasPrefix("-") || path != nil: return false
             default: path = argument
             }
             return true
         }
         guard let path, !path.isEmpty else { throw UsageError("export expects a directory") }
+        guard issuer == nil || !users.isEmpty else { throw UsageError("--issuer needs --user") }
+        for name in users { selections.append(.user(try UserName(name, issuer: issuer))) }
         guard selections.count < 2 else { throw UsageError("give --rooms or --user only once") }
         let selection = selections.first ?? .everything
 

@@ -17,6 +17,9 @@ final class ExportDirectory {
     static let format = "parley-export"
     private static let manifest = "manifest.json"
     private static let marker = "parley-export.unfinished"
+    private static let ownNames =
+        [manifest, marker, marker + ".part", "files"]
+        + ["rooms", "users", "messages", "images", "jobs", "schedules"].map { $0 + ".jsonl" }
 
     /// Creates the directory, or takes over an earlier export and removes its images.
     init(_ path: String) throws {
@@ -31,6 +34,12 @@ final class ExportDirectory {
         let isFinished = Self.hasManifest(root)
         guard isFinished || names.isEmpty || names.contains(Self.marker) else {
             throw DataError("\(path) is neither empty nor an export; name a new directory")
+        }
+        // It could end up in the hands of the user whose export this is.
+        if let other = names.first(where: { !Self.ownNames.contains($0) }) {
+            throw DataError(
+                "\(path) has \(Output.sanitized(other)), which is not part of an export; name a new directory"
+            )
         }
         guard fchmod(root, 0o700) == 0,
             !isFinished || renameat(root, Self.manifest, root, Self.marker) == 0

@@ -112,7 +112,7 @@ final class Exporter {
                 isCreator || users.position.lines > start.users.lines
                     || messages.position.lines > start.messages.lines
             else { return }
-            let fields = Self.fieldsForUser + (isCreator ? ["creator_id", "description"] : [])
+            let fields = Self.fieldsForUser + (isCreator ? ["creator_id"] : [])
             return try rooms.addLine(room.line(keeping: fields.contains))
         }
         try rooms.addLine(room.line { !Self.callerFields.contains($0) })

@@ -10,13 +10,26 @@ struct UserName {
     /// The names under which the user may own images.
     let owners: [String]
 
-    init(_ text: String) throws(UsageError) {
+    /// `issuer` is needed if a URL has several slashes at which the user's name could begin.
+    init(_ text: String, issuer given: String?) throws(UsageError) {
         let bytes = Array(text.utf8)
         let slash = UInt8(ascii: "/")
         var separator = bytes.firstIndex(of: slash) ?? 0
         // A backend's name has no slash, but its users' names may. A provider's name is a URL.
         let isURL = separator > 0 && bytes[(separator - 1)...].starts(with: "://".utf8)
-        if isURL { separator = bytes[(separator + 2)...].lastIndex(of: slash) ?? 0 }
+        if let given {
+            guard bytes.starts(with: (given + "/").utf8), isURL || given.utf8.count == separator
+            else {
+                throw UsageError("'\(text)' is not --issuer \(given), a slash and a user")
+            }
+            separator = given.utf8.count
+        } else if isURL {
+            guard bytes[(separator + 2)...].split(separator: slash).count <= 2 else {
+                throw UsageError(
+                    "it is unclear where the issuer ends in '\(text)'; add --issuer URL")
+            }
+            separator = bytes[(separator + 2)...].lastIndex(of: slash) ?? 0
+        }
         guard separator > 0, separator < bytes.count - 1 else {
             throw UsageError("'\(text)' is not ISSUER/USER, such as web/ann")
         }

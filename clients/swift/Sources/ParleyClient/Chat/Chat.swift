@@ -66,7 +66,7 @@ extension Parley {
             try await read("room.get", id, ["username": user]).decodeChat(RoomSummary.self)
         }
 
-        /// What is nil stays as it is. `data: .null` removes the data.
+        /// What is nil stays as it is. `description: ""` and `data: .null` remove them.
         public func updateRoom(
             _ id: String, description: String? = nil, data: JSON? = nil, user: String? = nil
         ) async throws {
