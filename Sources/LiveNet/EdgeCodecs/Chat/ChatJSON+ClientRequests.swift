@@ -63,15 +63,17 @@ extension ChatJSON {
         case .signal(let signal):
             out.text(#"{"type":"signal","data":{"#)
             ChatFields.signal(signal, &out)
-        case .listen(let user): out.text(#"{"type":"listen","data":{"username":"#, user)
-        case .listenWithPositions(let user):
-            append(.listen(user: user), to: &out)
-            out.text(#","read_positions":true"#)
-        case .listenWithInbox(let user, let withPositions):
-            append(withPositions ? .listenWithPositions(user: user) : .listen(user: user), to: &out)
-            out.text(#","inbox":true"#)
+        case .listen(let user): listen(user, positions: false, inbox: false, &out)
+        case .listenWithPositions(let user): listen(user, positions: true, inbox: false, &out)
+        case .listenWithInbox(let user, let flag): listen(user, positions: flag, inbox: true, &out)
         case .unlisten(let user): out.text(#"{"type":"unlisten","data":{"username":"#, user)
         }
+    }
+
+    private static func listen(_ user: String, positions: Bool, inbox: Bool, _ out: inout [UInt8]) {
+        out.text(#"{"type":"listen","data":{"username":"#, user)
+        if positions { out.text(#","read_positions":true"#) }
+        if inbox { out.text(#","inbox":true"#) }
     }
 
     private static func begin(
