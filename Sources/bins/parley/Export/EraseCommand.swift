@@ -1,4 +1,5 @@
 import Console
+import EdgeCodecs
 import Glibc
 import Protocols
 
