@@ -67,6 +67,15 @@ extension Live {
             try cluster.waitUntilEqual()
         }
 
+        @Test("a log of the previous version has a checkpoint, which opening it verifies")
+        func checkpoint() throws {
+            let directory = TemporaryDirectory()
+            defer { withExtendedLifetime(directory) {} }
+            _ = try OldDirectories.unpack("20-checkpoint.tgz", into: directory.path)
+            let entries = try Storage.read(path: directory.path + "/node1").entries
+            #expect(entries.contains { $0.kind == .checkpoint })
+        }
+
         @Test("a new directory has all its data after a restart")
         func write() throws {
             let cluster = try Cluster(1)

@@ -49,7 +49,7 @@ extension Chat {
         _ command: RoomCommand, in room: UniqueID, _ entry: inout AppliedEntry
     ) throws(RoomFailure) -> RoomAnswer {
         let (user, origin) = (command.requester.user ?? "", command.origin)
-        let actor = command.actor(in: entry)
+        let initiator = command.initiator(in: entry)
         switch command.action {
         case .create: preconditionFailure("a new room has no ID yet")
         case .deleteRoom: deleteRoom(room, as: user, origin, &entry)
@@ -68,20 +68,20 @@ extension Chat {
                 throw .roomNotFound
             }
             return .readPosition(position)
-        case .addUser(let name): rooms.addUser(name, as: nil, to: room, by: actor, &entry)
+        case .addUser(let name): rooms.addUser(name, as: nil, to: room, by: initiator, &entry)
         case .setRole(let name, let role):
-            rooms.addUser(name, as: role, to: room, by: actor, &entry)
+            rooms.addUser(name, as: role, to: room, by: initiator, &entry)
         case .setClosed(let isClosed):
-            rooms.update(room, as: isClosed ? .roomClosed : .roomReopened, by: actor, &entry) {
+            rooms.update(room, as: isClosed ? .roomClosed : .roomReopened, by: initiator, &entry) {
                 $0.isClosed = isClosed
             }
         case .update(let update):
-            rooms.update(room, as: .roomUpdated, by: actor, &entry) {
+            rooms.update(room, as: .roomUpdated, by: initiator, &entry) {
                 $0.description = update.description ?? $0.description
                 $0.data = update.data.applied(to: $0.data)
             }
         case .removeUser(let name):
-            rooms.removeUser(name, from: room, by: actor, at: origin.at, &entry)
+            rooms.removeUser(name, from: room, by: initiator, at: origin.at, &entry)
         }
         return .done
     }
@@ -165,10 +165,10 @@ extension Chat {
         if !old.isDeleted {
             let isNamed =
                 entry.version.supports(.changeAuthors) && !command.requester.isUser(old.user)
-            let actor = isNamed ? command.actor(in: entry) : nil
+            let initiator = isNamed ? command.initiator(in: entry) : nil
             let keepsPart =
                 edit.map { $0.content == nil || $0.data == .keep && old.data != nil } ?? false
-            message.changedBy = actor ?? (keepsPart ? old.changedBy : nil)
+            message.changedBy = initiator ?? (keepsPart ? old.changedBy : nil)
             let isInBlock = entry.version.supports(.editsInBlocks)
             if isInBlock {
                 guard edit == nil || History.fits(message) else { throw .invalidRequest }
@@ -187,7 +187,7 @@ extension Chat {
             entry.emit(.messageChanged(room: room, message))
             rooms.report(
                 edit == nil ? .deleted : .edited, in: room, user: message.user,
-                sequence: message.sequence, by: actor, &entry)
+                sequence: message.sequence, by: initiator, &entry)
         }
         return .changed(
             ChangeReceipt(

@@ -137,7 +137,7 @@ public struct RoomCommand: Wire {
     }
 
     /// The name under which a change appears: the acting user, or else the caller with the token.
-    func actor(in entry: borrowing AppliedEntry) -> String {
+    func initiator(in entry: borrowing AppliedEntry) -> String {
         requester.user ?? entry.caller ?? "[moderator]"
     }
 

@@ -1,11 +1,11 @@
 // Reports changes to the other services.
 extension Rooms {
-    /// `sequence` is that of the message that the change is about, if any. `actor` made the change,
+    /// `sequence` is that of the message that the change is about, if any. `initiator` made the change,
     /// and is not `user`.
     @inline(__always)
     func report(
         _ kind: RoomChange.Kind, in id: UniqueID, user: String, sequence: UInt64? = nil,
-        by actor: String? = nil, _ entry: inout AppliedEntry
+        by initiator: String? = nil, _ entry: inout AppliedEntry
     ) {
         entry.report(kind) {
             table.read(id) { room in
@@ -13,7 +13,7 @@ extension Rooms {
                     kind: kind, room: id, roomName: room.name, user: user,
                     sequence: sequence ?? room.history.lastSequence, revision: room.history.revision
                 )
-                change.changedBy = actor
+                change.changedBy = initiator
                 return change
             }
         }

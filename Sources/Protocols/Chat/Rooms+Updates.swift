@@ -31,17 +31,17 @@ public enum RoomNotice: Writable {
 
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .changed(let description, let data, let isClosed, let actor):
-            writer.write(kind: 1, description, data, isClosed, actor)
-        case .users(let user, let role, let actor): writer.write(kind: 2, user, role, actor)
+        case .changed(let description, let data, let isClosed, let initiator):
+            writer.write(kind: 1, description, data, isClosed, initiator)
+        case .users(let user, let role, let initiator): writer.write(kind: 2, user, role, initiator)
         }
     }
 }
 
 extension Room {
     /// The values that a moderator can change.
-    package func notice(by actor: String?) -> RoomNotice {
-        .changed(description: description, data: data, isClosed: isClosed, by: actor)
+    package func notice(by initiator: String?) -> RoomNotice {
+        .changed(description: description, data: data, isClosed: isClosed, by: initiator)
     }
 }
 
@@ -58,26 +58,27 @@ extension Rooms {
 
     /// Like `describe`, and notifies clients and sources unless the room stays as it was.
     mutating func update(
-        _ id: UniqueID, as kind: RoomChange.Kind, by actor: String, _ entry: inout AppliedEntry,
+        _ id: UniqueID, as kind: RoomChange.Kind, by initiator: String, _ entry: inout AppliedEntry,
         _ change: (inout Room) -> Void
     ) {
-        let old = table.read(id) { $0.notice(by: actor) }
+        let old = table.read(id) { $0.notice(by: initiator) }
         describe(id, change)
         // Unlike `==`, the encoding distinguishes descriptions that only look the same.
-        guard let new = table.read(id, { $0.notice(by: actor) }), new.encoded() != old?.encoded()
+        guard let new = table.read(id, { $0.notice(by: initiator) }),
+            new.encoded() != old?.encoded()
         else { return }
         entry.emit(.notice(room: id, new))
-        report(kind, in: id, user: actor, &entry)
+        report(kind, in: id, user: initiator, &entry)
     }
 
     /// Notifies clients and sources that a user has this role now, or is removed.
     func announce(
-        _ role: UserRole?, of user: String, in id: UniqueID, by actor: String,
+        _ role: UserRole?, of user: String, in id: UniqueID, by initiator: String,
         _ entry: inout AppliedEntry
     ) {
-        entry.emit(.notice(room: id, .users(user: user, role: role, by: actor)))
-        let isNamed = entry.version.supports(.changeAuthors) && TextKey(actor) != TextKey(user)
-        report(.users, in: id, user: user, by: isNamed ? actor : nil, &entry)
+        entry.emit(.notice(room: id, .users(user: user, role: role, by: initiator)))
+        let isNamed = entry.version.supports(.changeAuthors) && TextKey(initiator) != TextKey(user)
+        report(.users, in: id, user: user, by: isNamed ? initiator : nil, &entry)
     }
 
     /// For a change that has no other event, or after which the room's list is gone.

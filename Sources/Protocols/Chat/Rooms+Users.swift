@@ -73,14 +73,14 @@ extension Rooms {
 
     /// Puts a user on the list. Without `role`, a listed user keeps theirs.
     mutating func addUser(
-        _ name: String, as role: UserRole?, to id: UniqueID, by actor: String,
+        _ name: String, as role: UserRole?, to id: UniqueID, by initiator: String,
         _ entry: inout AppliedEntry
     ) {
         let known: UserRole? = table.read(id) { $0.lists(name) ? $0.role(of: name) : nil } ?? nil
         guard known == nil || role != nil && role != known else { return }
         addUser(name, to: id)
         if let role { change(id) { $0.setRole(role, of: TextKey(name)) } }
-        announce(role ?? .editor, of: name, in: id, by: actor, &entry)
+        announce(role ?? .editor, of: name, in: id, by: initiator, &entry)
     }
 
     /// Moves a read position forward, at most to the last message.
@@ -103,7 +103,7 @@ extension Rooms {
 
     /// Removes a user from the list, along with the user's role, read position and memberships.
     mutating func removeUser(
-        _ name: String, from id: UniqueID, by actor: String, at: WallTime,
+        _ name: String, from id: UniqueID, by initiator: String, at: WallTime,
         _ entry: inout AppliedEntry
     ) {
         let user = TextKey(name)
@@ -127,6 +127,6 @@ extension Rooms {
         for connection in connections {
             _ = try? leave(id, user: name, via: connection, reason: .removed, at: at, &entry)
         }
-        announce(nil, of: name, in: id, by: actor, &entry)
+        announce(nil, of: name, in: id, by: initiator, &entry)
     }
 }

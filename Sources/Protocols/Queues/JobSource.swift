@@ -163,7 +163,7 @@ extension JobSource {
         data(event.kind.name, event.room, event.sequence, event.revision) {
             $0.field("room_name", event.roomName)
             $0.field("username", event.user)
-            if let actor = event.changedBy { $0.field("changed_by", actor) }
+            if let initiator = event.changedBy { $0.field("changed_by", initiator) }
         }
     }
 

@@ -189,9 +189,12 @@ struct FalseAlarmTests {
         let results = [
             lists(after: .wake, at: now),
             lists(after: .connected(NodeID(1)), at: now),
-            lists(after: .message(.chat(.globalRoomsList([], Reach()))), at: now),
+            lists(after: .message(.chat(.listening(user: "u"))), at: now),
             lists(after: .wake, at: now + .seconds(1)),
+            lists(after: .message(.chat(.globalRoomsList([], Reach()))), at: now + .seconds(1)),
+            lists(after: .wake, at: now + .seconds(2)),
         ]
-        #expect(results == [false, true, false, true])
+        // Its first request is for the inbox.
+        #expect(results == [false, false, false, true, false, true])
     }
 }

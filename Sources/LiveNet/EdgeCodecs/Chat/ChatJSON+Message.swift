@@ -122,17 +122,17 @@ extension ChatJSON {
         case .markedRead(let room, let position):
             begin("marked_read")
             ChatFields.position(position, in: room, &out)
-        case .roomNotice(let room, .changed(let description, let data, let isClosed, let actor)):
+        case .roomNotice(let room, .changed(let description, let data, let isClosed, let initiator)):
             out.text(#"{"type":"room_changed","data":{"room_id":"#, room)
             out.text(#","description":"#, description.unlessEmpty)
             ChatFields.data(data, &out)
             out.text(#","closed":"#, isClosed)
-            out.text(#","changed_by":"#, ifAny: actor)
-        case .roomNotice(let room, .users(let user, let role, let actor)):
+            out.text(#","changed_by":"#, ifAny: initiator)
+        case .roomNotice(let room, .users(let user, let role, let initiator)):
             out.text(#"{"type":"users_changed","data":{"room_id":"#, room)
             out.text(#","username":"#, ifAny: user)
             if user != nil { out.text(#","role":"#, role?.name) }
-            out.text(#","changed_by":"#, ifAny: actor)
+            out.text(#","changed_by":"#, ifAny: initiator)
         case .inboxChanged(let notice):
             begin("inbox_changed")
             ChatFields.inbox(notice.rooms, &out)

@@ -91,14 +91,14 @@ extension ChatJSON {
 
     private static func notice(_ type: String, _ reader: JSONReader) -> RoomNotice {
         let object = Object(reader: reader, key: "data")
-        let actor = object.string("changed_by")
+        let initiator = object.string("changed_by")
         guard type == "room_changed" else {
             let role = object.string("role").flatMap { UserRole(name: $0) }
-            return .users(user: object.string("username"), role: role, by: actor)
+            return .users(user: object.string("username"), role: role, by: initiator)
         }
         return .changed(
             description: object.string("description") ?? "", data: object.text("data"),
-            isClosed: object.bool("closed") ?? false, by: actor)
+            isClosed: object.bool("closed") ?? false, by: initiator)
     }
 
     /// The rooms lack the time of their creation.

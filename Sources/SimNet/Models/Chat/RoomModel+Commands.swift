@@ -22,7 +22,7 @@ extension RoomModel {
         _ command: RoomCommand, for key: String, caller: String?
     ) throws(RoomFailure) -> RoomAnswer {
         let (user, origin) = (command.requester.user ?? "", command.origin)
-        let actor = command.requester.user ?? caller ?? "[moderator]"
+        let initiator = command.requester.user ?? caller ?? "[moderator]"
         func room() throws(RoomFailure) -> Int {
             guard let number = UniqueID(key).flatMap(find) else { throw .roomNotFound }
             if let failure = self[number].failure(for: command.requester) { throw failure }
@@ -44,21 +44,22 @@ extension RoomModel {
             let message = try add(new, to: number)
             return .published(id: message.id, sequence: message.sequence, at: message.at)
         case .edit(let sequence, let edit):
-            return try change(sequence, in: room(), edit, command, actor)
+            return try change(sequence, in: room(), edit, command, initiator)
         case .deleteMessage(let sequence):
-            return try change(sequence, in: room(), nil, command, actor)
+            return try change(sequence, in: room(), nil, command, initiator)
         case .markRead(let sequence): return try markRead(sequence, in: room(), by: user)
         case .addUser(let name):
             let number = try room()
-            try setRole(self[number].role(of: name), of: name, in: number, command, actor)
-        case .removeUser(let name): try setRole(nil, of: name, in: room(), command, actor)
-        case .setRole(let name, let role): try setRole(role, of: name, in: room(), command, actor)
+            try setRole(self[number].role(of: name), of: name, in: number, command, initiator)
+        case .removeUser(let name): try setRole(nil, of: name, in: room(), command, initiator)
+        case .setRole(let name, let role):
+            try setRole(role, of: name, in: room(), command, initiator)
         case .setClosed(let isClosed):
-            try update(room(), as: isClosed ? .roomClosed : .roomReopened, command, actor) {
+            try update(room(), as: isClosed ? .roomClosed : .roomReopened, command, initiator) {
                 $0.isClosed = isClosed
             }
         case .update(let new):
-            try update(room(), as: .roomUpdated, command, actor) {
+            try update(room(), as: .roomUpdated, command, initiator) {
                 if let description = new.description { $0.creation.description = description }
                 if case .set(let data) = new.data { $0.data = data }
             }
@@ -69,14 +70,14 @@ extension RoomModel {
     // MARK: Rooms
 
     private mutating func update(
-        _ number: Int, as kind: RoomChange.Kind, _ command: RoomCommand, _ actor: String,
+        _ number: Int, as kind: RoomChange.Kind, _ command: RoomCommand, _ initiator: String,
         _ change: (inout RoomRecord.State) -> Void
     ) throws(RoomFailure) {
         guard command.requester.role == .moderator else { throw .unauthorized }
         func notice(_ room: RoomRecord.State) -> RoomNotice {
             .changed(
                 description: room.creation.description, data: room.data, isClosed: room.isClosed,
-                by: actor)
+                by: initiator)
         }
         let old = notice(self[number])
         change(&self[number])
@@ -84,7 +85,7 @@ extension RoomModel {
             return
         }
         notify(number, .roomNotice(room: records[number].id, new))
-        report(kind, in: number, user: actor)
+        report(kind, in: number, user: initiator)
     }
 
     private mutating func create(
@@ -131,7 +132,7 @@ extension RoomModel {
     /// Edits a message, or deletes it if `edit` is nil.
     private mutating func change(
         _ sequence: UInt64, in number: Int, _ edit: MessageEdit?, _ command: RoomCommand,
-        _ actor: String
+        _ initiator: String
     ) throws(RoomFailure) -> RoomAnswer {
         if edit != nil, self[number].isClosed { throw .invalidState }
         try requireEditor(command.requester, in: number)
@@ -151,7 +152,7 @@ extension RoomModel {
                 (new.content, new.data, new.editedAt, new.isDeleted) = ("[deleted]", nil, nil, true)
             }
             let isAuthor = command.requester.user?.hasSameBytes(old.user) == true
-            let other = version.supports(.changeAuthors) && !isAuthor ? actor : nil
+            let other = version.supports(.changeAuthors) && !isAuthor ? initiator : nil
             let isReplaced =
                 edit.map { $0.content != nil && ($0.data != .keep || old.data == nil) } ?? true
             new.changedBy = other ?? (isReplaced ? nil : old.changedBy)
@@ -194,7 +195,8 @@ extension RoomModel {
 
     /// Nil removes the user.
     private mutating func setRole(
-        _ role: UserRole?, of name: String, in number: Int, _ command: RoomCommand, _ actor: String
+        _ role: UserRole?, of name: String, in number: Int, _ command: RoomCommand,
+        _ initiator: String
     ) throws(RoomFailure) {
         guard command.requester.role == .moderator else { throw .unauthorized }
         guard self[number].isPrivate else { throw .invalidState }
@@ -202,8 +204,8 @@ extension RoomModel {
         let user = TextKey(name)
         report(
             .users, in: number, user: name,
-            by: version.supports(.changeAuthors) && !actor.hasSameBytes(name) ? actor : nil)
-        let notice = RoomNotice.users(user: name, role: role, by: actor)
+            by: version.supports(.changeAuthors) && !initiator.hasSameBytes(name) ? initiator : nil)
+        let notice = RoomNotice.users(user: name, role: role, by: initiator)
         defer {
             if version.supports(.roomUpdates) {
                 notify(number, .roomNotice(room: records[number].id, notice))

@@ -211,14 +211,14 @@ struct RoomModel: Sendable {
     /// `sequence` is that of the message, if the event is about one.
     mutating func report(
         _ kind: RoomChange.Kind, in number: Int, user: String, sequence: UInt64? = nil,
-        by actor: String? = nil
+        by initiator: String? = nil
     ) {
         guard isFollowed || kind == .roomDeleted, case let room = self[number], room.host == nil
         else { return }
         var change = RoomChange(
             kind: kind, room: room.creation.id, roomName: room.creation.name, user: user,
             sequence: sequence ?? room.history.last, revision: room.revision)
-        change.changedBy = actor
+        change.changedBy = initiator
         reported.append(change)
     }
 

@@ -174,7 +174,7 @@ extension QueueStep {
             }
             $0.field("room_name", event.roomName)
             $0.field("username", gap == nil ? event.user : nil)
-            if gap == nil, let actor = event.changedBy { $0.field("changed_by", actor) }
+            if gap == nil, let initiator = event.changedBy { $0.field("changed_by", initiator) }
         }
         let definition = source.progress.definition
         var job = NewMessage(body)

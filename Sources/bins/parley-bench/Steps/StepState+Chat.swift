@@ -41,6 +41,12 @@ extension StepState {
                         .createRoomWithRoles(
                             name: "roles", creator: "ann", description: "", users: [],
                             roles: users.map { InitialRole(user: $0, role: .reader) })),
+                    StepRow(name: "create with data") {
+                        var creation = RoomCommand(
+                            .create(description: "", users: users), by: "ann")
+                        creation.data = [49]
+                        $0.ask(.room("data", creation))
+                    },
                     .ask("add") { command(room, .addUser("u\($0 * 997)x")) },
                     .ask("set a role") { command(room, .setRole("u\($0 * 997)", .reader)) },
                     .ask("update") { command(room, .update(RoomEdit(description: "d\($0)"))) },
@@ -122,6 +128,11 @@ extension StepState {
             StepRow(name: "page") { $0.ask(page, from: narrow) },
             StepRow(name: "inbox") {
                 let inbox = ChatQuery(.inbox(prefix: "", Paging()), by: "ann")
+                $0.ask(.room("", query: inbox), from: narrow)
+            },
+            StepRow(name: "listed inbox") {
+                var inbox = ChatQuery(.inbox(prefix: "", Paging()), by: "ann")
+                inbox.isListedOnly = true
                 $0.ask(.room("", query: inbox), from: narrow)
             },
             .chat("list for a cluster", .call(.hostedRooms, CallContext())),

@@ -137,6 +137,10 @@ extension StepState {
             .ask("uploads of an owner") { _ in
                 .images(of: "web/ann", onlyUnfinished: true, from: "")
             },
+            .ask("list of a room") { _ in .images(in: UniqueID(room) ?? .minimum, from: "") },
+            .ask("uploads of a room") { _ in
+                .images(in: UniqueID(room) ?? .minimum, onlyUnfinished: true, from: "")
+            },
             StepRow(name: "delete the room", freesState: true) {
                 $0.ask(.room(room, RoomCommand(.deleteRoom, by: "ann")))
             },
