@@ -52,7 +52,7 @@ class Rooms:
         self._chat.add_user(self._ensure(f"{REMINDERS}/{user}", users=[]), user, role="reader")
 
     def fill_channels(self) -> None:
-        """Adds whoever is missing, so the next call completes one that was interrupted."""
+        """Adds the missing users, so the next call completes one that was interrupted."""
         team = set(self._chat.users(self._general))
         for room in self._chat.rooms():
             if room.name.startswith("team/channel/"):

@@ -51,7 +51,7 @@ export function avatar(user) {
 }
 
 /**
- * Whoever has changed another user's message is named wherever its author is.
+ * A user who has changed another user's message is named next to its author.
  * @param {import("../parley.js").Message} message
  */
 export const authorOf = ({ username, changedBy, deleted }) =>
