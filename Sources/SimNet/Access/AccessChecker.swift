@@ -20,7 +20,7 @@ package struct AccessChecker: Checker {
         var isEarly = false
         /// The replayed log has revoked the token of that command.
         var mustFail = false
-        /// Its latest request to a service.
+        /// Its latest request, if that went to a service.
         var request: ServiceMessage?
     }
 
@@ -247,9 +247,7 @@ package struct AccessChecker: Checker {
         let isWaiting = request.maxWait > .zero
         view.connections.update(connection) {
             ($0.isWaiting, $0.isEarly, $0.mustFail) = (isWaiting, isEarly, false)
-        }
-        if case .service(let message, _) = request {
-            view.connections.update(connection) { $0.request = message }
+            $0.request = if case .service(let message, _) = request { message } else { nil }
         }
         // The node judges the request later, or has used a state that no longer exists. That leaves
         // the check of its answer.
