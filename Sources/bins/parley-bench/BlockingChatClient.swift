@@ -87,7 +87,8 @@ extension Loop {
         var hasElapsed = false
         let timer = Timer(loop: self)
         defer { timer.close() }
-        timer.start(milliseconds: milliseconds) { hasElapsed = true }
+        // If it fires just before a poll, only the repetition ends that poll while servers are silent.
+        timer.start(milliseconds: milliseconds, repeating: 1) { hasElapsed = true }
         while !hasElapsed { runOnce() }
     }
 }

@@ -51,7 +51,7 @@ struct FastText {
             number = number &* 10 &+ UInt64(text[position] - 48)
             position += 1
         }
-        return position > start ? number : nil
+        return position > start && position - start <= maxDigits ? number : nil
     }
 
     /// The stamp at the start of the content.

@@ -112,7 +112,7 @@ extension UnsafeRawBufferPointer {
     /// The integer that follows the first occurrence of `text`.
     func number(after text: StaticString) -> Int? {
         guard let start = position(after: text) else { return nil }
-        let digits = self[start...].prefix { (0x30...0x39).contains($0) }
+        let digits = self[start...].prefix(maxDigits).prefix { (0x30...0x39).contains($0) }
         return digits.reduce(0) { $0 * 10 + Int($1 - 0x30) }
     }
 

@@ -1,6 +1,9 @@
 import LiveNet
 import Protocols
 
+/// The most digits that a load reads of a number from a server. More could overflow an `Int`.
+let maxDigits = 18
+
 /// A TCP connection of a load. It reports failures to the measurement, and buffers incomplete
 /// messages; a subclass speaks the protocol.
 class LoadConnection: StreamHandler {

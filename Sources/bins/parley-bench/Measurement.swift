@@ -45,9 +45,10 @@ final class Measurement {
 
     /// Prints the result as text and as JSON. Returns whether the benchmark passed.
     func printSummary(_ name: String) -> Bool {
+        if latencies.count == 0 { fail("no response during the measurement") }
         isFinished = true
         let rate = fixed(Double(latencies.count) / Double(seconds), 0)
-        let passed = failures == 0 && latencies.count > 0
+        let passed = failures == 0
         Output.line(column(name, 12) + column(rate, 10) + " a second   " + latencies.summary)
         if failures > 0 { Output.error("\(failures) failures, the first: \(firstFailure)") }
         var fields: JSONFields = ["ok": passed, "answers": answers, "per_s": JSONLiteral(rate)]

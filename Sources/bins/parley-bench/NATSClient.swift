@@ -61,7 +61,7 @@ final class NATSClient: LoadConnection {
 
     private static func lastNumber(_ line: UnsafeRawBufferPointer) -> Int {
         var (number, scale) = (0, 1)
-        for byte in line.reversed() {
+        for byte in line.suffix(maxDigits).reversed() {
             guard (0x30...0x39).contains(byte) else { break }
             number += Int(byte - 0x30) * scale
             scale *= 10

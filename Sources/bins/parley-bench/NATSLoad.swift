@@ -1,4 +1,5 @@
 import Console
+import Glibc
 import LiveNet
 import Protocols
 
@@ -24,7 +25,8 @@ struct NATSOptions: BenchOptions {
           --size BYTES       message size (default 200)
           --seconds S        length of the measurement, after a second of warm-up (default 10)
 
-        Exit codes: 0 all messages arrived; 1 some did not, or there is no connection; 2 bad arguments.
+        Exit codes: 0 all messages were acknowledged and delivered; 1 some were not, or there is no
+        connection; 2 bad arguments.
         """
 
     static var table: [BenchOption<Self>] {
@@ -40,17 +42,20 @@ struct NATSOptions: BenchOptions {
 
 /// One publisher with a window of unacknowledged messages, and several subscribers.
 ///
-/// Each slot of the window has its own reply subject: `ack.0`, `ack.1` and so on. A reply triggers
-/// the next message from the same slot.
+/// Each slot of the window has its own reply subject: `ack.0.PID`, `ack.1.PID` and so on. A reply
+/// triggers the next message from the same slot. The process ID keeps out the replies that a slow
+/// server still sends for an earlier run.
 final class NATSLoad: LoadGenerator {
     private let options: NATSOptions
     private let measurement = Measurement()
     /// The publisher first, then the subscribers.
     private var clients: [NATSClient] = []
     private let payload: [UInt8]
+    private let replySubjects: [String]
     /// When each slot's last message was sent.
     private var sentAt: [Int64]
     private var published = 0
+    private var acknowledged = 0
     private var delivered = 0
     private var hasStream = false
     private var isSending = true
@@ -59,6 +64,7 @@ final class NATSLoad: LoadGenerator {
     init(_ options: NATSOptions) {
         self.options = options
         payload = Array(repeating: UInt8(ascii: "a"), count: options.size)
+        replySubjects = (0..<options.inflight).map { "ack.\($0).\(getpid())" }
         sentAt = Array(repeating: 0, count: options.inflight)
     }
 
@@ -74,19 +80,20 @@ final class NATSLoad: LoadGenerator {
 
     private func connect() {
         let endpoints = options.endpoints
-        let publisher = NATSClient(measurement, endpoints[0], subjects: ["ack.*", "made"]) {
+        let subjects = ["ack.*.\(getpid())", "stored"]
+        let publisher = NATSClient(measurement, endpoints[0], subjects: subjects) {
             [unowned self] in onReply($0, $1)
         }
         let subscribers = (0..<options.receivers).map { number in
             NATSClient(measurement, endpoints[number % endpoints.count], subjects: ["bench"]) {
-                [unowned self] _, _ in delivered += 1
+                [unowned self] _, payload in if !payload.isEmpty { delivered += 1 }
             }
         }
         clients = [publisher] + subscribers
     }
 
-    /// Retries until the stream exists, because new servers must elect a leader first. The request
-    /// is idempotent.
+    /// Retries until the stream has stored an empty message. New servers must elect a leader first,
+    /// and may silently drop messages just after they confirm the stream. Creation is idempotent.
     private func createStream() -> Bool {
         let settings = #"{"name":"bench","subjects":["bench"],"storage":"file","num_replicas":3}"#
         let timer = Timer(loop: loop)
@@ -95,6 +102,7 @@ final class NATSLoad: LoadGenerator {
             guard clients.allSatisfy(\.isReady) else { return }
             clients[0].publish(
                 "$JS.API.STREAM.CREATE.bench", replyTo: "made", Array(settings.utf8))
+            clients[0].publish("bench", replyTo: "stored", [])
         }
         _ = loop.run(within: 30) { hasStream || measurement.hasFailed }
         if !hasStream { measurement.fail("there is no stream after 30 seconds") }
@@ -105,27 +113,39 @@ final class NATSLoad: LoadGenerator {
         for slot in sentAt.indices { send(from: slot) }
         measurement.run(seconds: options.seconds)
         isSending = false
-        let isComplete = loop.run(within: 10) { delivered == published * options.receivers }
-        if !isComplete {
-            measurement.fail("\(delivered) deliveries of \(published) messages")
+        // Subscribers get a message before it is stored, so deliveries alone would leave the
+        // servers busy during the next run.
+        if !loop.run(within: 10, until: { isSettled || measurement.hasFailed }) {
+            measurement.fail(
+                "\(acknowledged) acknowledgements and \(delivered) deliveries "
+                    + "of \(published) messages")
         }
+    }
+
+    private var isSettled: Bool {
+        acknowledged == published && delivered == published * options.receivers
     }
 
     private func send(from slot: Int) {
         guard isSending else { return }
         published += 1
         sentAt[slot] = monotonicNanoseconds()
-        clients[0].publish("bench", replyTo: "ack.\(slot)", payload)
+        clients[0].publish("bench", replyTo: replySubjects[slot], payload)
     }
 
     private func onReply(_ line: UnsafeRawBufferPointer, _ payload: UnsafeRawBufferPointer) {
         let isSuccess = payload.position(after: #""error""#) == nil
         guard let slot = line.number(after: "MSG ack.") else {
-            // A reply to the stream's creation. It is an error until there is a leader.
+            // A reply to the empty message of `createStream`.
             hasStream = hasStream || isSuccess
             return
         }
+        guard sentAt.indices.contains(slot) else {
+            measurement.fail("a reply to no message: " + String(decoding: line, as: UTF8.self))
+            return
+        }
         if !isSuccess { measurement.fail(String(decoding: payload, as: UTF8.self)) }
+        acknowledged += 1
         measurement.recordResponse(sentAt: sentAt[slot])
         send(from: slot)
     }
