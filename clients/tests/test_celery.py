@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from celery import chord, group
@@ -505,6 +506,15 @@ def test_a_waiting_caller_is_woken_by_each_state(app: Any, monkeypatch: pytest.M
         app.AsyncResult("id").get(0.01)
     meta = app.backend.wait_for("id", TIMEOUT, on_message=on_message, on_interval=advance)
     assert meta["result"] == 7 and seen == ["STARTED", "PROGRESS", "SUCCESS"]
+
+
+def test_the_locks_of_results_expire_together(app: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    paths: list[str] = []
+    monkeypatch.setattr(_results, "write", lambda _, steps: paths.append(steps[-1].path))
+    for now in (100.25, 100.9, 101.0):
+        monkeypatch.setattr(_results, "time", Mock(time=Mock(return_value=now)))
+        app.backend.store_result("id", 7, "SUCCESS")
+    assert [path.rpartition("ttl=")[2] for path in paths] == ["5.75", "5.1", "5.0"]
 
 
 def test_a_success_is_final_and_expires(app: Any, observer: Observer) -> None:

@@ -8,6 +8,7 @@ behind if there are none.
 import asyncio
 import base64
 import itertools
+import time
 from typing import Any
 
 from kombu.exceptions import EncodeError
@@ -49,7 +50,9 @@ def store(
 ) -> None:
     """Raises `Conflict` if the version does not match."""
     value = operation("cache.set", key, {"data": to_json(payload)}, ttl=ttl, version=version)
-    write(namespace, [value, operation("lock.acquire", key, lock_type="shared", ttl=_LOCK_SECONDS)])
+    # An expiry is a synced write. Locks that end on the same whole second share one.
+    lease = round(_LOCK_SECONDS + -time.time() % 1, 3)
+    write(namespace, [value, operation("lock.acquire", key, lock_type="shared", ttl=lease)])
 
 
 class Watch:
