@@ -242,6 +242,31 @@ def test_acknowledgments_gather_only_while_the_pool_has_tasks_in_reserve(
                 connection.drain_events(timeout=TIMEOUT)
 
 
+@pytest.mark.parametrize(
+    ("reserved", "seconds", "needs_acks"), [(0, DAY, False), (3, DAY, True), (3, 0.1, False)]
+)
+def test_a_receive_waits_for_acknowledgments_only_briefly_and_while_the_pool_is_behind(
+    url: str, monkeypatch: pytest.MonkeyPatch, reserved: int, seconds: float, needs_acks: bool
+) -> None:
+    monkeypatch.setattr(_consumers, "_GATHER_SECONDS", seconds)
+    monkeypatch.setattr(worker_state, "reserved_requests", range(reserved))
+    messages: list[Any] = []
+    with connect(url) as connection:
+        connection.transport.inbox.concurrency = 2
+        for number in range(2):
+            Producer(connection).publish(number, routing_key="q")
+        with Consumer(connection, [Queue("q")], on_message=messages.append, prefetch_count=4):
+            while len(messages) < 2:
+                connection.drain_events(timeout=TIMEOUT)
+            Producer(connection).publish(2, routing_key="q")
+            if needs_acks:
+                with pytest.raises(TimeoutError):
+                    connection.drain_events(timeout=0.3)
+                messages[1].ack(multiple=True)
+            connection.drain_events(timeout=TIMEOUT)
+            assert [each.payload for each in messages] == [0, 1, 2]
+
+
 def test_the_first_delivery_of_a_message_is_renewed(url: str, observer: Observer) -> None:
     with connect(url) as connection:
         Producer(connection).publish("long", routing_key="q")

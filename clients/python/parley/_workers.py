@@ -280,7 +280,10 @@ class Worker:
             if is_overdue or self._exchanges < _USUAL_EXCHANGES:
                 self._begin_exchange([])
         elif not self._order.awaits_receive(math.inf):
-            self._poll = self._cluster.spawn(self._wait_for_jobs(self._reserve(_MAX_RECEIVED)))
+            self._begin_poll()
+
+    def _begin_poll(self) -> None:
+        self._poll = self._cluster.spawn(self._wait_for_jobs(self._reserve(_MAX_RECEIVED)))
 
     def _begin_exchange(self, settlements: list[Settlement]) -> None:
         count, sent_at = len(settlements), None

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import math
 import os
 import select
 import sys
@@ -10,7 +11,7 @@ import weakref
 from collections import OrderedDict, deque
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, cast
+from typing import Any, Literal, cast
 
 from .._arguments import log
 from .._deliveries import Delivery, Settlement
@@ -30,7 +31,7 @@ from ._prefetch import Prefetch
 _DUE_SOON_SECONDS = 10
 #: After a job, the next receive waits this long without asking for provisional deliveries.
 _BUSY_SECONDS = 1
-#: How long an acknowledgment waits for others to share its request.
+#: How long an acknowledgment, or the receive of a busy worker, waits to share its request.
 _GATHER_SECONDS = 0.01
 #: How long a closing channel tries to send its last acknowledgments.
 _CLOSE_SECONDS = 10
@@ -46,10 +47,9 @@ def _identity(delivery: Delivery, message: Message) -> tuple[str, str, float]:
     return delivery.queue, delivery.id, message["sent_at"]
 
 
-def _waiting_tasks() -> int:
-    """How many tasks wait for the pool, if this process is a Celery worker."""
-    state = sys.modules.get("celery.worker.state")
-    return len(getattr(state, "reserved_requests", ())) - len(getattr(state, "active_requests", ()))
+def _task_count(kind: Literal["reserved", "active"]) -> int:
+    """0 unless this process is a Celery worker. The reserved tasks include the active ones."""
+    return len(getattr(sys.modules.get("celery.worker.state"), f"{kind}_requests", ()))
 
 
 @dataclass(slots=True, kw_only=True)
@@ -66,11 +66,17 @@ class Inbox:
 
     def __init__(self) -> None:
         self._items: deque[Received | Exception] = deque()
+        #: How many tasks that thread can run at once, if it belongs to a Celery worker.
+        self.concurrency = math.inf
         self.descriptor, self._writer = os.pipe()
         for each in (self.descriptor, self._writer):
             os.set_blocking(each, False)
             # Not earlier, because the background loop may still be writing.
             weakref.finalize(self, os.close, each).atexit = False
+
+    @property
+    def has_backlog(self) -> bool:
+        return len(self._items) + _task_count("reserved") > self.concurrency
 
     def put(self, item: Received | Exception) -> None:
         self._items.append(item)
@@ -126,7 +132,8 @@ class Consumer(Worker):
         self._is_taking_turn = False
         #: The latest delivery of each job that kombu has not settled, by ID.
         self._received: dict[str, Received] = {}
-        self._busy_until = 0.0
+        #: When the latest job arrived.
+        self._received_at = -math.inf
         self._finished: list[Finished] = []
         #: During a flush: the jobs that new slots settle in the request that gets their next job.
         self._flushed: list[Finished] = []
@@ -167,10 +174,15 @@ class Consumer(Worker):
         self._prefetch.unsettled -= 1
         self._prefetch.gathering += 1
         count = len(self._finished)
-        may_wait = self._poll or self._free or _waiting_tasks() > count
+        waiting = _task_count("reserved") - _task_count("active")
+        may_wait = self._poll or self._free or waiting > count
         if not may_wait or self._stopping.is_set() or 2 * count >= self._prefetch.limit:
             self._flush()
-        elif not self._flush_timer:
+        else:
+            self._flush_later()
+
+    def _flush_later(self) -> None:
+        if not self._flush_timer:
             self._flush_timer = self._cluster.loop.call_later(_GATHER_SECONDS, self._flush)
 
     def _flush(self) -> None:
@@ -182,6 +194,15 @@ class Consumer(Worker):
         while self._flushed:
             if settlement := self._settlement(self._flushed.pop()):
                 self._spawn(self._settle(settlement, None, 0))
+        self._dispatch_soon()
+
+    def _begin_poll(self) -> None:
+        # In a steady stream, each poll costs a synced write and gets one job. So while tasks wait
+        # for the pool, the next flush receives instead, and gets all that have arrived by then.
+        if self._inbox.has_backlog and time.monotonic() < self._received_at + _GATHER_SECONDS:
+            self._flush_later()
+        else:
+            super()._begin_poll()
 
     def add_slots(self, count: int) -> None:
         self.open_slots += count
@@ -193,7 +214,7 @@ class Consumer(Worker):
         self.open_slots -= 1
         if not delivery:
             return
-        self._busy_until = time.monotonic() + _BUSY_SECONDS
+        self._received_at = time.monotonic()
         if self.is_returning or self._prefetch.unsettled >= self._prefetch.limit:
             self.is_returning, self.is_empty = True, False
             self._returns_in_flight += 1
@@ -299,7 +320,7 @@ class Consumer(Worker):
     async def _receive(self, count: int) -> Answer:
         if not self.is_empty:
             # Its turn lasts until the queue is found empty. At first, other queues may yet join.
-            if len(self._prefetch.members) > 1 or not self._busy_until:
+            if len(self._prefetch.members) > 1 or self._received_at == -math.inf:
                 self._is_taking_turn = True
                 try:
                     answer = await self._cluster.send(self._receive_request(count))
@@ -312,9 +333,9 @@ class Consumer(Worker):
             self.is_empty = True
         # Confirming a provisional delivery costs a request, and guards against a node that has
         # died during a long wait. That is unlikely so soon after a job.
-        if time.monotonic() < self._busy_until:
+        if time.monotonic() < (busy_until := self._received_at + _BUSY_SECONDS):
             request = self._receive_request(count)
-            request.waits_until = self._busy_until
+            request.waits_until = busy_until
             return await self._cluster.send(request)
         return await super()._receive(count)
 

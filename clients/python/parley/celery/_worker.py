@@ -50,6 +50,7 @@ class ParleyStep(bootsteps.StartStopStep):
     def start(self, consumer: Any) -> None:
         transport, conf = consumer.connection.transport, consumer.app.conf
         namespace, inbox = transport.namespace, transport.inbox
+        inbox.concurrency = consumer.controller.max_concurrency or consumer.controller.concurrency
         _settings.check_worker(conf)
         has_replies = _replies.lifetime(consumer.app)
         retries = "broker_connection_max_retries"
