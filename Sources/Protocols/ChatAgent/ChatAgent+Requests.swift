@@ -152,6 +152,7 @@ extension ChatAgent {
 extension NodeCore {
     /// True if the request or its token names a user that can appear in chat. A token's `sub` may
     /// be any string.
+    @inline(__always)  // A call would copy the node.
     fileprivate func hasValidActingUser(_ named: String?, _ connection: ConnectionID) -> Bool {
         authorizer(of: connection).actingUser(named).map(TextRules.isName) ?? false
     }

@@ -257,6 +257,7 @@ extension ChatAgent {
 
 extension NodeCore {
     /// On whose behalf an admitted request uses a room.
+    @inline(__always)  // A call would copy the node.
     func requester(
         _ use: RoomAuthorizer.Use, of room: UniqueID, as user: String?, _ connection: ConnectionID
     ) -> RoomRequester {

@@ -126,7 +126,9 @@ public struct NodeCore: Equatable, Sendable {
         emit(.halt(reason))
     }
 
-    package func nextDeadline() -> Instant {
+    /// Like other queries that `Node` makes in each step, this is `mutating` only to get the core by
+    /// reference: a call from another module would copy its 3 kB.
+    package mutating func nextDeadline() -> Instant {
         var earliest = maintenance.deadline
         if let time = raft.deadline { earliest = min(earliest, time) }
         if let time = requests.deadline { earliest = min(earliest, time) }

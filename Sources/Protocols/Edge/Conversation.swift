@@ -53,6 +53,7 @@ public struct Conversation: Equatable, Sendable {
 
     private var readingDeadline: Instant? { lastReadAt.map { $0 + edge.limits.bodyTimeout } }
 
+    @inline(__always)  // A call would copy the conversation.
     private func computeStatus() -> ConnectionStatus {
         var status = edge.status
         status.wantsBytes =

@@ -30,8 +30,7 @@ struct ImageTransfer: Equatable, Sendable {
         case upload
         /// The remaining range. The response head goes out with the first piece.
         case download(from: UInt64, to: UInt64, head: HTTPResponse?)
-        /// Boxed, so that every connection does not carry its size.
-        indirect case backup(Backup.Sections, head: HTTPResponse?)
+        case backup(Backup.Sections, head: HTTPResponse?)
     }
 
     private let id: String

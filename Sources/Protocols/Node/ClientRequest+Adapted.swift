@@ -33,6 +33,7 @@ extension NodeCore {
     ///
     /// A node without a session or a leader may have missed an upgrade, and would hold the reduced
     /// command until it has caught up. It leaves the command intact, so that admission refuses it.
+    @inline(__always)  // A call would copy the node.
     func clusterLacks(_ feature: ClusterFeature) -> Bool {
         !state.effectiveVersion.supports(feature) && session != nil && raft.leader != nil
     }

@@ -11,10 +11,15 @@ public struct ClusterView: Equatable, Sendable {
 
     public init() {}
 
-    /// Does not change the node.
+    /// Does not change the node; `inout` avoids copying its state.
     public init(of node: inout Node) {
         leader = node.core.raft.leader
-        (members, live) = (node.members, node.liveMembers)
+        // The same as `node.members` and `node.liveMembers`, each of which would copy the node.
+        let voters = node.core.state.members
+        members = voters.isEmpty ? node.core.configuration.members : voters.map(\.id)
+        let (id, connected) = (node.core.configuration.id, node.core.peering.accepted)
+        live = members.filter { $0 == id || connected.contains($0) }
+        live.sort()
         coordinator = node.core.state.services.state(of: Images.self)?.coordinator
         revocations = node.core.state.services.state(of: Revocations.self) ?? Revocations()
     }

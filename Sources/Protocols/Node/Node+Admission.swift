@@ -139,6 +139,7 @@ extension Node {
     }
 
     /// True if this idempotency key has a stored answer, so the request adds nothing to the state.
+    @inline(__always)  // A call would copy the node.
     private func isAnswered(_ key: String?) -> Bool {
         guard let key else { return false }
         return core.state.services.state(of: IdempotencyKeys.self)?.table[TextKey(key)] != nil

@@ -6,6 +6,7 @@ extension Node {
     /// Why the node halted; nil while it runs.
     @inlinable public var halted: HaltReason? { core.halted }
     /// The number of unanswered requests, excluding those that wait in a service.
+    @inline(__always)  // A call would copy the node.
     public var pendingCount: Int { core.requests.count + agents.waitingCount }
     /// The number of client requests to services that are in flight or waiting, including watches.
     public var servedCount: Int {

@@ -1,5 +1,6 @@
 extension Node {
     /// Why the node cannot serve; `nil` when it can.
+    @inline(__always)  // A call would copy the node.
     public var notReady: NotReady? {
         if core.maintenance.isDraining { return .draining }
         if !missingMembers.isEmpty { return .waitingForMembers(missingMembers) }

@@ -60,6 +60,7 @@ public struct Node: Machine {
         updateDeadline()
     }
 
+    /// The deadline is stored because a computed property would copy the node after each step.
     private mutating func updateDeadline() {
         deadline = core.halted == nil ? earliest(core.nextDeadline(), agents.deadline(core)) : nil
     }

@@ -17,9 +17,8 @@ extension World: Driver {
         let reading = environment.boot(host)
         hosts[host].boot = recovered.boot
         hosts[host].storage = HostStorage()
-        let batchLimit = options.logBatchBytes
         hosts[host].storage.writer = recovered.writer
-        hosts[host].storage.writer?.batchLimit = batchLimit
+        hosts[host].storage.writer?.batchLimit = options.logBatchBytes
         hosts[host].lastWall = WallTime(milliseconds: .min)
         hosts[host].pauses = PauseDetector()
         hosts[host].nextWriteFault = nil

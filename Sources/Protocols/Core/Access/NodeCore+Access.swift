@@ -1,5 +1,6 @@
 extension NodeCore {
     /// True if the token of an open connection has expired or was revoked since its request was admitted.
+    @inline(__always)  // A call would copy the node.
     public func hasLostAccess(_ connection: ConnectionID) -> Bool {
         guard configuration.access == .closed, let access = clients.access(of: connection) else {
             return false

@@ -12,7 +12,6 @@ package struct Admission: Equatable, Sendable {
     private var sourceLedger = StateLedger()
     var budgets: WorkBudgets
     var disks = DiskLimits()
-    private let passing = PassedByAddress()
 
     /// More than the memory of a job that a source sends.
     private static let sourceJobBytes = 1_024
@@ -59,7 +58,9 @@ package struct Admission: Equatable, Sendable {
     }
 
     /// Waiting requests have their own limit, so that they cannot crowd out immediate ones.
-    package func checkRequests(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    ///
+    /// Like `checkSpace`, this is `mutating` only because a call would otherwise copy the value.
+    package mutating func checkRequests(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         let all = load.all
         if all.pending >= maxRequests || all.pendingBytes >= maxRequestBytes {
             return .pendingRequests
@@ -78,7 +79,7 @@ package struct Admission: Equatable, Sendable {
 
     // MARK: Space
 
-    package func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    package mutating func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         checkGrowth(info, load) ?? checkDisks(info, load)
     }
 

@@ -155,6 +155,7 @@ package struct RoomAuthorizer {
 extension NodeCore {
     /// The authorizer for a request that has been admitted. If that took catching up, the node has
     /// done so.
+    @inline(__always)  // A call would copy the node.
     package func authorizer(of connection: ConnectionID) -> RoomAuthorizer {
         RoomAuthorizer(clients.access(of: connection), mode: configuration.access, isCaughtUp: true)
     }

@@ -18,7 +18,6 @@ public struct ServiceTable: Sendable {
     private var payloadOwner: Int?
     /// True if any of `others` follows rooms.
     package private(set) var followsRooms = false
-    private let passing = PassedByAddress()
 
     private struct Summary {
         let number: UInt8

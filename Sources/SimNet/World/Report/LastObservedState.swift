@@ -58,8 +58,7 @@ extension Recorder {
     private mutating func inspectBars(_ world: borrowing World, _ host: Int) {
         let now = world.now
         timeline.inspectBars(world.environment, host)
-        let isCore = world.environment.hosts[host].isCore
-        let isOutsideCore = world.phase != .chaos && !isCore
+        let isOutsideCore = world.phase != .chaos && !world.environment.hosts[host].isCore
         let until = world.hosts[host].unreachableUntil
         timeline.updateBar(.unreachable, host, until > now && !isOutsideCore, until: until, now) {
             "clients cannot reach it"
