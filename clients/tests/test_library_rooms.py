@@ -281,7 +281,7 @@ def test_the_async_client_has_all_of_it(closed: Cluster, name: str) -> None:
         assert (await parley.download_file(image)).name == f"{name}.txt"
         assert image in [each.id async for each in parley.images("parley/test")]
         with pytest.raises(TypeError, match="owner"):
-            await anext(parley.images(None))  # type: ignore[arg-type]
+            await anext(parley.images(None))
         await chat.close_room(room)
         assert [each.closed for each in (await chat.inbox(name, prefix=name)).rooms] == [True]
 
