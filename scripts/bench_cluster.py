@@ -11,6 +11,7 @@ import re
 import secrets
 import shutil
 import socket
+import ssl
 import subprocess
 import sys
 import time
@@ -55,11 +56,18 @@ class Connection:
 
     def __init__(self, node: "Node") -> None:
         self.socket = socket.create_connection(("127.0.0.1", node.port + 2), timeout=120)
+        if node.tls:
+            self.socket = node.tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.file = self.socket.makefile("rb")
+        self.fields = "Host: 127.0.0.1\r\n"
+        if node.token:
+            self.fields += f"Authorization: Bearer {node.token}\r\n"
 
-    def send(self, method: str, path: str, body: bytes = b"") -> None:
-        head = f"{method} {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: {len(body)}\r\n\r\n"
-        self.socket.sendall(head.encode() + body)
+    def send(self, method: str, path: str, body: bytes = b"", fields: str = "") -> None:
+        fields += f"Content-Length: {len(body)}\r\n"
+        self.socket.sendall(
+            f"{method} {path} HTTP/1.1\r\n{self.fields}{fields}\r\n".encode() + body
+        )
 
     def receive(self) -> tuple[int, bytes]:
         if not (first := self.file.readline()):
@@ -148,6 +156,13 @@ class Node(Server):
             **dict.fromkeys(["BIND", "WEBSOCKET_HOST", "XMLRPC_HOST"], "127.0.0.1"),
             **settings,
         }
+        certificate = settings.get("TLS_CERT")
+        self.tls = ssl.create_default_context(cafile=certificate) if certificate else None
+        self.token = ""
+        if settings.get("ACCESS") == "closed":
+            options = ["--user", "ann", "--write", "*", "--for", "1d"]
+            command = [str(PROGRAMS / "parley"), "access", "token", *options]
+            self.token = subprocess.check_output(command, env=environment, text=True).strip()
         super().__init__(f"node{number}", [str(PROGRAMS / "parley-node")], environment)
 
     def get(self, path: str) -> Any:
