@@ -6,8 +6,9 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: help help-all up down status logs build test try lint format clean docs recording \
 	sim replay demo-bug soak coverage kill-matrix mutants bench load-test bench-peers bench-node \
-	bench-services bench-images live-check rolling-restart partition trial isolation-trial celery-trial \
-	dist deb wheel libraries test-portable test-deb test-servers test-docker test-kubernetes test-examples test-pythons
+	bench-services bench-images live-check rolling-restart rolling-update partition trial isolation-trial celery-trial \
+	dist deb wheel libraries test-portable test-deb test-servers test-docker test-kubernetes test-examples test-pythons \
+	release-check
 
 list = awk -F ':.* \#+ ' '$(1) { printf "  make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
@@ -106,6 +107,9 @@ live-check: ### run the simulator's clients and checkers on nodes that are kille
 rolling-restart: ### restart three nodes under load, and print the effect on clients
 	@scripts/rolling-restart
 
+rolling-update: ### update the previous release under load, roll back, and update again; takes 25 minutes
+	@scripts/rolling-restart update
+
 partition: ### partition nodes with iptables during image uploads; needs root
 	@scripts/partition
 
@@ -149,6 +153,9 @@ test-docker: ### run the commands of docs/Deployment.md on three Docker engines;
 
 test-kubernetes: ### run the commands of docs/Kubernetes.md on a real Kubernetes; needs root and micromamba; STEPS=scale
 	@scripts/test-kubernetes
+
+release-check: ### run all long checks on the last commit, and print a table; resumes; ROWS=docker,seeds selects or reruns rows
+	@scripts/release-check
 
 ##@ Help
 

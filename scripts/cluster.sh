@@ -31,12 +31,12 @@ trap finish EXIT
 port() { printf '%s' $((base + 10 * $1 + $2)); }
 members="1=127.0.0.1:$(port 1 0),2=127.0.0.1:$(port 2 0),3=127.0.0.1:$(port 3 0)"
 
-# start NODE [NAME=VALUE...]: starts a node, optionally with extra settings.
+# start NODE [NAME=VALUE...]: starts a node, optionally with extra settings. `node_program` overrides the program.
 start() {
     env -i PATH="$PATH" NODE_ID="$1" PEERS="$members" DATA_DIR="$work/node$1" CLUSTER_KEY="$key" \
         BIND=127.0.0.1 PORT="$(port "$1" 2)" WEBSOCKET_HOST=127.0.0.1 \
         WEBSOCKET_PORT="$(port "$1" 1)" XMLRPC_HOST=127.0.0.1 XMLRPC_PORT="$(port "$1" 3)" \
-        THREADS="${THREADS:-}" "${@:2}" "$programs/parley-node" >>"$work/node$1.log" 2>&1 &
+        THREADS="${THREADS:-}" "${@:2}" "${node_program:-$programs/parley-node}" >>"$work/node$1.log" 2>&1 &
     pids[$1]=$!
 }
 

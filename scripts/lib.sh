@@ -21,6 +21,11 @@ die() {
     warn "$(basename "$0"): $*"
     exit 1
 }
+# For a test that cannot run on this machine.
+skip() {
+    say "Skipped: $*"
+    exit 77
+}
 
 # Runs a command, and shows the end of its output only if it fails.
 quietly() {
@@ -148,6 +153,19 @@ build_quickly() {
         build_unoptimized "$product"
         ln -sfr "$quick/$product" "$directory"
     done
+}
+
+# Builds the Debian package of the previous release, or of the commit EARLIER, unless the cache has it.
+# Sets `earlier` to its directory, which is named after the commit and has the programs in bin/.
+# shellcheck disable=SC2154
+build_earlier_release() {
+    local commit=${EARLIER:-$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' scripts/signatures.py)}
+    commit=$(git rev-parse --short=12 "$commit^{commit}")
+    earlier=$cache/$commit
+    ! compgen -G "$earlier/*.deb" >/dev/null || return 0
+    git clone --quiet --no-checkout . "$work/earlier"
+    git -C "$work/earlier" checkout --quiet "$commit"
+    env -u PROGRAMS -u OBJECTS REVISION=1 DIST="$earlier" "$work/earlier/scripts/package" deb
 }
 
 quick=$root/.build-quick/debug

@@ -4,11 +4,6 @@
 
 name=parley$$
 
-skip() {
-    say "Skipped: $*"
-    exit 77
-}
-
 # Node 1 is at 192.168.56.101, and so on.
 make_network() {
     local node

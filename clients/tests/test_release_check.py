@@ -1,0 +1,125 @@
+"""scripts/release-check, in a repository whose checks only write down that they ran."""
+
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from cluster import ROOT
+
+#: Stands in for every script and program. A file of its name in $STATE adds commands to it.
+STUB = """#!/usr/bin/env bash
+[[ $* != *--help ]] || exec printf '%s\\n' '  --mix NAME' '    swarm, calm' '  --plant N'
+echo "${0##*/} $*" >>"$STATE/calls"
+[[ ! -e $STATE/${0##*/} ]] || source "$STATE/${0##*/}"
+"""
+BUILD = """mkdir -p .dist/bin .build/release
+for file in .dist/bin/parley .build/release/parley-{bench,sim}; do cp "$0" "$file"; done"""
+CTRL_C = "kill -INT 0"
+
+
+class Repository:
+    def __init__(self, directory: Path) -> None:
+        self.state, self.path = directory, directory / "repository"
+        scripts = re.findall(r" (scripts/[a-z-]+)", (ROOT / "scripts/release-check").read_text())
+        for name in [*scripts, ".ci/run", "Sources/a.swift"]:
+            (self.path / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.path / name).write_text(STUB)
+            (self.path / name).chmod(0o755)
+        for name in ["scripts/release-check", "scripts/lib.sh", "VERSION", ".gitignore"]:
+            shutil.copy(ROOT / name, self.path / name)
+        self.plan("build", BUILD)
+        self.git("init")
+        self.commit("README.md")
+
+    def git(self, *words: str) -> str:
+        user = ["-c", "user.name=Test", "-c", "user.email=test@example.org"]
+        return subprocess.check_output(["git", *user, *words], cwd=self.path, text=True).strip()
+
+    def commit(self, file: str) -> str:
+        (self.path / file).write_text(os.urandom(8).hex())
+        self.git("add", ".")
+        self.git("commit", "--message", file)
+        return self.git("rev-parse", "--short=12", "HEAD")
+
+    def plan(self, name: str, commands: str) -> None:
+        (self.state / name).write_text(commands)
+
+    def check(self, rows: str = "", code: int = 0) -> list[str]:
+        """Returns the calls of this run, and keeps its output and table."""
+        self.plan("calls", "")
+        done = subprocess.run(
+            ["env", "--default-signal=INT", self.path / "scripts/release-check"],
+            env={"PATH": os.environ["PATH"], "STATE": str(self.state), "ROWS": rows},
+            capture_output=True,
+            text=True,
+            timeout=120,
+            start_new_session=True,
+        )
+        self.output = done.stdout + done.stderr
+        assert done.returncode == code, self.output
+        found = re.findall(r"^(\S+) +(\w+) +\d+m \d+s +(\S+)", self.output, re.MULTILINE)
+        self.results = {row: result for row, result, _ in found}
+        self.commits = {row: commit for row, _, commit in found}
+        return [line.strip() for line in (self.state / "calls").read_text().splitlines()]
+
+
+@pytest.fixture
+def repository(tmp_path: Path) -> Repository:
+    return Repository(tmp_path)
+
+
+def test_only_rows_that_failed_or_were_skipped_run_again(repository: Repository) -> None:
+    plans = {
+        "test-deb": "exit 1",
+        "test-docker": "exit 77",
+        "test-servers": "echo 1 skipped in 1s",
+    }
+    for name, commands in plans.items():
+        repository.plan(name, commands)
+    repository.check(code=1)
+    others = {row: result for row, result in repository.results.items() if result != "passed"}
+    assert others == {"deb": "FAILED", "servers": "SKIPPED", "docker": "SKIPPED"}
+    for name in plans:
+        repository.plan(name, "")
+    assert sorted(repository.check()) == sorted(plans)
+    assert set(repository.results.values()) == {"passed"}
+
+
+def test_interrupted_seeds_resume_after_a_change_of_documents(repository: Repository) -> None:
+    repository.plan("parley-sim", f'(($(wc -l <"$STATE/calls") < 9)) || {CTRL_C}')
+    before = repository.check("seeds", code=130)[2:]
+    assert (repository.results["seeds"], repository.results["test"]) == ("unfinished", "pending")
+    repository.plan("parley-sim", "")
+    repository.commit("README.md")
+    after = repository.check("seeds")
+    assert before[-1] == after[0]
+    chunks = [re.split(r" |\.\.<", call) for call in before[:-1] + after]
+    seeds = [seed for chunk in chunks for seed in range(int(chunk[-2]), int(chunk[-1]))]
+    assert len(seeds) == len(set(seeds)) == 20_000
+    assert {chunk[3] for chunk in chunks} == {"swarm", "calm"}
+
+
+def test_a_change_of_code_marks_results_and_rebuilds_the_programs(repository: Repository) -> None:
+    first = repository.commit("README.md")
+    repository.check("deb,docker")
+    second = repository.commit("README.md")
+    assert repository.check("deb") == ["test-deb"]
+    assert (repository.commits["deb"], repository.commits["docker"]) == (second, first)
+    third = repository.commit("Sources/a.swift")
+    assert repository.check("deb")[1:] == ["build release", "test-deb"]
+    assert (repository.commits["deb"], repository.commits["docker"]) == (third, f"{first}*")
+
+
+def test_no_row_uses_the_programs_of_a_failed_build(repository: Repository) -> None:
+    repository.plan("package", "exit 1")
+    assert len(repository.check("packages,deb", code=1)) == 1
+    assert (repository.results["packages"], repository.results["deb"]) == ("FAILED", "pending")
+
+
+def test_a_mistyped_row_runs_nothing(repository: Repository) -> None:
+    assert repository.check("deb,dokcer", code=1) == []
+    assert "there is no row 'dokcer'. The rows are: test " in repository.output
