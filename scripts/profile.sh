@@ -14,10 +14,12 @@ uses_profile() {
 }
 
 # build_programs DIRECTORY OPTION...
+# PassedByAddress.swift explains the definition.
 build_programs() {
     local program
     for program in parley-node parley; do
-        swift build -c release --static-swift-stdlib --scratch-path "$1" --product "$program" "${@:2}" </dev/null
+        swift build -c release --static-swift-stdlib --scratch-path "$1" --product "$program" \
+            -Xswiftc -DPASS_BY_ADDRESS "${@:2}" </dev/null
     done
 }
 

@@ -1,20 +1,20 @@
 // Appends JSON fragments to a byte array. A message with a fixed layout appends its literal parts
 // directly, which is faster than a writer that tracks commas.
 extension [UInt8] {
-    @inline(__always)
+    @inlinable @inline(__always)
     public mutating func text(_ literal: StaticString) {
         literal.withUTF8Buffer { append(contentsOf: $0) }
     }
 
     /// Appends a literal followed by a JSON value.
-    @inline(__always)
+    @inlinable @inline(__always)
     public mutating func text(_ literal: StaticString, _ value: some JSONValue) {
         text(literal)
         value.appendJSON(to: &self)
     }
 
     /// Appends a literal followed by a JSON value, or nothing if the value is nil.
-    @inline(__always)
+    @inlinable @inline(__always)
     public mutating func text(_ literal: StaticString, ifAny value: (some JSONValue)?) {
         if let value { text(literal, value) }
     }

@@ -49,7 +49,7 @@ struct InboxListeners: Equatable, Sendable {
 
     var count: Int { listeners.count }
     var isEmpty: Bool { listeners.isEmpty }
-    var hasWork: Bool { !due.isEmpty || !largeRooms.isEmpty || expansion != nil }
+    var hasWork: Bool { !due.isEmpty || !largeRooms.isEmpty || expansion.isSome }
 
     func connections(of user: TextKey) -> [ConnectionID] { listeners[user]?.connections ?? [] }
 

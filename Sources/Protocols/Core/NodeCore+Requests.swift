@@ -92,10 +92,9 @@ extension NodeCore {
         guard raft.leader != nil else { return }
         requests.readIndexRequested(number, at: now)
         let query = requests.reads.read(number) { $0.query } ?? nil
-        stepRaft(
-            .read(
-                ReadID(boot: configuration.boot, sequence: number),
-                alone: query.map(allowsLocalReads) ?? false))
+        // A closure would copy the node.
+        let isLocal = if let query { allowsLocalReads(query) } else { false }
+        stepRaft(.read(ReadID(boot: configuration.boot, sequence: number), alone: isLocal))
     }
 
     /// True if both the service and the cluster version support local reads.

@@ -109,6 +109,7 @@ package struct Requests: Equatable, Sendable {
     private var heldBack = OrderedMap<UInt64, Nothing>()
     /// Reads that may be answered once an index is applied.
     private var confirmed = TimerHeap<LogIndex, UInt64>()
+    private let passing = PassedByAddress()
 
     /// The number of unanswered requests, excluding `waiting`.
     package var count: Int { commands.count + reads.count }

@@ -48,25 +48,28 @@ public struct Conversation: Equatable, Sendable {
     /// `now` is when the connection was accepted.
     public init(kind: EdgeKind, limits: EdgeLimits, at now: Instant) {
         edge = ClientEdge(kind: kind, limits: limits, at: now)
-        status = computeStatus()
+        updateStatus()
     }
 
-    private var readingDeadline: Instant? { lastReadAt.map { $0 + edge.limits.bodyTimeout } }
+    private var readingDeadline: Instant? {
+        // A closure would copy the conversation.
+        if let lastReadAt { lastReadAt + edge.limits.bodyTimeout } else { nil }
+    }
 
-    @inline(__always)  // A call would copy the conversation.
-    private func computeStatus() -> ConnectionStatus {
-        var status = edge.status
-        status.wantsBytes =
-            status.isFinished
-            || status.wantsBytes && !isHeldBack && deferred.isEmpty && transfer?.isFull != true
-        status.wantsFlushReport =
-            response.isSome || isListing && !rpcRequest.isSome || transfer?.awaitsReading == true
+    private mutating func updateStatus() {
+        status = edge.status
+        var isBlocked = isHeldBack || !deferred.isEmpty
+        status.wantsFlushReport = response.isSome || isListing && !rpcRequest.isSome
         status.isListingRooms = isListing
-        status.pendingBytes =
-            (response?.body.count ?? 0) + (transfer?.heldBytes ?? 0) + (rpcRequest?.heldBytes ?? 0)
-            + deferred.reduce(0) { $0 + $1.heldBytes }
+        status.pendingBytes = (response?.body.count ?? 0) + (rpcRequest?.heldBytes ?? 0)
+        for effect in deferred { status.pendingBytes += effect.heldBytes }
+        if let transfer {
+            if transfer.isFull { isBlocked = true }
+            if transfer.awaitsReading { status.wantsFlushReport = true }
+            status.pendingBytes += transfer.heldBytes
+        }
+        status.wantsBytes = status.isFinished || status.wantsBytes && !isBlocked
         status.deadline = earliest(status.deadline, readingDeadline)
-        return status
     }
 
     // MARK: Events
@@ -98,7 +101,7 @@ public struct Conversation: Equatable, Sendable {
         while unread + written <= edge.limits.maximumUnreadBytes, let response = response.take() {
             stepEdge(.respond(response), codec)
         }
-        status = computeStatus()
+        updateStatus()
     }
 
     /// End of stream may mean that the client has gone, or only that it has finished sending. If
@@ -465,10 +468,4 @@ public struct Conversation: Equatable, Sendable {
         }
         self.response = response
     }
-}
-
-extension Optional {
-    /// The same as `!= nil`, which for an `Equatable` value first copies it.
-    @inline(__always)
-    fileprivate var isSome: Bool { if case .some = self { true } else { false } }
 }

@@ -30,7 +30,8 @@ struct ImageTransfer: Equatable, Sendable {
         case upload
         /// The remaining range. The response head goes out with the first piece.
         case download(from: UInt64, to: UInt64, head: HTTPResponse?)
-        case backup(Backup.Sections, head: HTTPResponse?)
+        /// Boxed, so that every connection does not carry its size.
+        indirect case backup(Backup.Sections, head: HTTPResponse?)
     }
 
     private let id: String

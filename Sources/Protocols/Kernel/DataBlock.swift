@@ -71,7 +71,7 @@ public struct DataBlock: Wire {
 
 extension Sequence<BlockName> {
     /// The total length of the blocks.
-    package var totalLength: Int { reduce(0) { $0 + $1.length } }
+    @inlinable package var totalLength: Int { reduce(0) { $0 + $1.length } }
 
     /// The first name, and as many of the next ones as fit into `bytes` together with it.
     package func prefix(bytes: Int) -> [BlockName] {

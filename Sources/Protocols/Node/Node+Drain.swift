@@ -28,13 +28,14 @@ extension Node {
 
     mutating func continueDraining() {
         guard core.maintenance.isDraining else { return }
-        while let (connection, _) = core.maintenance.drain?.closing.popFirst(through: core.now) {
+        let now = core.now
+        while let (connection, _) = core.maintenance.drain?.closing.popFirst(through: now) {
             core.clients.refuseRequests(of: connection)
             core.endWatch(of: connection)
             if core.requests.isWaiting(connection) || agents.isWaiting(connection)
                 || core.isDelayed(connection)
             {
-                core.maintenance.drain?.closing.schedule(connection, at: core.now + Node.drainRetry)
+                core.maintenance.drain?.closing.schedule(connection, at: now + Node.drainRetry)
             } else if core.clients.isOpen(connection) {
                 drop(connection, .serviceRestart)
             }

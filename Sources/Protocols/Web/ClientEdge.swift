@@ -17,6 +17,7 @@ public struct ClientEdge: Equatable, Sendable {
     public let kind: EdgeKind
     public let limits: EdgeLimits
     private var state: State
+    private let passing = PassedByAddress()
 
     /// `now` is the time at which the connection was accepted.
     public init(kind: EdgeKind, limits: EdgeLimits = EdgeLimits(), at now: Instant) {

@@ -12,6 +12,7 @@ package struct Admission: Equatable, Sendable {
     private var sourceLedger = StateLedger()
     var budgets: WorkBudgets
     var disks = DiskLimits()
+    private let passing = PassedByAddress()
 
     /// More than the memory of a job that a source sends.
     private static let sourceJobBytes = 1_024

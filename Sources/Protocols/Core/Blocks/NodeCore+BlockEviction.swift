@@ -39,6 +39,7 @@ struct NodeBlocks: Equatable, Sendable {
     fileprivate var laps: Int?
     /// The sweep can free nothing before this time.
     fileprivate var pausedUntil = Instant.zero
+    private let passing = PassedByAddress()
 
     /// After this many laps, the sweep has freed what it can.
     static let lapsToEvict = 3

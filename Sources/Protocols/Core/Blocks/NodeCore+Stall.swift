@@ -69,6 +69,7 @@ extension NodeCore {
 
     package mutating func onApplied(_ index: LogIndex, by peer: NodeID) {
         guard let stall = blocks.stall, index > stall.applied else { return }
+        let now = now
         if stall.overtakenAt == nil { emit(.note(.awaitingSnapshot(entry: stall.applied.next))) }
         blocks.stall?.overtakenAt = now
         // Only a leader sends snapshots. After a transfer has failed, other voters go first.

@@ -63,6 +63,7 @@ public struct ReplicatedState: Equatable, Sendable {
 
     /// Scratch space for `updateRollingDigest`, empty between entries; kept for its storage.
     private var scratch = ByteWriter()
+    private let passing = PassedByAddress()
 
     /// How many checkpoints are remembered.
     public static let checkpointLimit = 64

@@ -268,15 +268,16 @@ public struct ServiceTable: Sendable {
 
     /// Must follow every change of one of `others`.
     private mutating func summarize(_ index: Int) {
-        let (bytes, expiry) = (others[index].byteCount, others[index].nextExpiry)
-        let nominal = others[index].nominalByteCount
+        let service = others[index]
+        let (bytes, expiry) = (service.byteCount, service.nextExpiry)
+        let nominal = service.nominalByteCount
         otherNominalByteCount +=
             nominal - exchange(&summaries[index].nominalByteCount, with: nominal)
         if payloadOwner ?? index == index {
-            payloadSizes = others[index].payloads.sizes
+            payloadSizes = service.payloads.sizes
             payloadOwner = payloadSizes == BlockSizes() ? nil : index
         }
-        if others[index].followsRooms != summaries[index].followsRooms {
+        if service.followsRooms != summaries[index].followsRooms {
             summaries[index].followsRooms.toggle()
             followsRooms = summaries.contains { $0.followsRooms }
         }
