@@ -93,7 +93,7 @@ load-test: ### load every HTTP route of the local nodes with locust
 bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd and others: ROUNDS=5, PART=servers,tmpfs,library,lean,celery,memory
 	@scripts/bench-peers
 
-bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth; PART=history for chat and jobs on disk, PART=storage for deleting, repair and backups, PART=packs for 100 GB of packs, PART=sources for what a source costs, PART=export for an export of 2 GB, PART=inbox for what live inboxes cost
+bench-node: ### measure the gain from THREADS and the cost of ten times the data: PART=threads or growth; PART=history for chat and jobs on disk, PART=storage for deleting, repair and backups, PART=packs for 100 GB of packs, PART=sources for what a source costs, PART=export for an export of 2 GB, PART=inbox for what live inboxes cost, PART=builds to compare with OTHER_NODE=file
 	@scripts/bench-node
 
 # Former targets that are now part of bench-peers.
