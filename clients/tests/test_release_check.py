@@ -48,12 +48,12 @@ class Repository:
     def plan(self, name: str, commands: str) -> None:
         (self.state / name).write_text(commands)
 
-    def check(self, rows: str = "", code: int = 0) -> list[str]:
+    def check(self, rows: str = "", code: int = 0, **settings: str) -> list[str]:
         """Returns the calls of this run, and keeps its output and table."""
         self.plan("calls", "")
         done = subprocess.run(
             ["env", "--default-signal=INT", self.path / "scripts/release-check"],
-            env={"PATH": os.environ["PATH"], "STATE": str(self.state), "ROWS": rows},
+            env={"PATH": os.environ["PATH"], "STATE": str(self.state), "ROWS": rows} | settings,
             capture_output=True,
             text=True,
             timeout=120,
@@ -112,6 +112,27 @@ def test_a_change_of_code_marks_results_and_rebuilds_the_programs(repository: Re
     third = repository.commit("Sources/a.swift")
     assert repository.check("deb")[1:] == ["build release", "test-deb"]
     assert (repository.commits["deb"], repository.commits["docker"]) == (third, f"{first}*")
+
+
+def test_a_complete_run_leaves_packages_that_contain_a_fix(repository: Repository) -> None:
+    repository.plan("run", "exit 1")
+    repository.check(code=1)
+    repository.plan("run", "")
+    fixed = repository.commit("Sources/a.swift")
+    repository.check()
+    assert repository.commits["packages"] == fixed
+
+
+def test_a_row_that_skips_a_part_has_not_passed(repository: Repository) -> None:
+    repository.plan("test-docker", "echo '  skipped: there is no nginx'")
+    repository.check("docker", code=1)
+    assert repository.results["docker"] == "SKIPPED"
+
+
+def test_the_environment_cannot_replace_programs_or_select_tests(repository: Repository) -> None:
+    names = ["PARLEY_BIN_DIR", "SWIFT_SCENARIOS", "PYTEST_ADDOPTS", "LIMIT", "TASKS"]
+    repository.plan("run", f"! printenv {' '.join(names)} | grep .")
+    repository.check("test", 0, **dict.fromkeys(names, "1"))
 
 
 def test_no_row_uses_the_programs_of_a_failed_build(repository: Repository) -> None:
