@@ -120,7 +120,7 @@ def test_a_complete_run_leaves_packages_that_contain_a_fix(repository: Repositor
     repository.plan("run", "")
     fixed = repository.commit("Sources/a.swift")
     repository.check()
-    assert repository.commits["packages"] == fixed
+    assert repository.commits["packages"] == repository.commits["shipped"] == fixed
 
 
 def test_a_row_that_skips_a_part_has_not_passed(repository: Repository) -> None:
