@@ -4,7 +4,7 @@
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help help-all up down status logs build test try lint format clean docs recording \
+.PHONY: help help-all up down status logs build build-node test try lint format clean docs recording \
 	sim replay demo-bug soak coverage kill-matrix mutants bench load-test bench-peers bench-node \
 	bench-services bench-images live-check rolling-restart rolling-update partition trial isolation-trial celery-trial \
 	dist deb wheel libraries test-portable test-deb test-servers test-docker test-kubernetes test-examples test-pythons \
@@ -34,6 +34,9 @@ logs: ## follow the nodes' logs; NODE=2 for one node, FOLLOW=0 for the last line
 
 build: ## build all programs with optimization
 	@scripts/build release
+
+build-node: ## build only parley-node and parley with optimization, which is quicker
+	@scripts/build node
 
 test: ## run all tests; PARTS=simulation, integration or clients selects a part
 	@scripts/test
