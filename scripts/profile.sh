@@ -14,7 +14,7 @@ uses_profile() {
 }
 
 # build_programs DIRECTORY OPTION...
-# PassedByAddress.swift explains the definition.
+# For PASS_BY_ADDRESS, see PassedByAddress.swift.
 build_programs() {
     local program
     for program in parley-node parley; do
