@@ -51,7 +51,8 @@ build_with_profile() {
     install_missing python3
     digest=$({
         swiftc --version 2>&1
-        find Package.swift Sources scripts/{profile.sh,train-node.py,bench_cluster.py} -type f ! -name commit.h -print0 |
+        find Package.swift Sources scripts/{profile.sh,train-node.py,bench_cluster.py} -type f ! -name commit.h \
+            ! -path 'Sources/SimNet/*' ! -path 'Sources/bins/parley-sim/*' ! -path 'Sources/bins/parley-bench/*' -print0 |
             sort -z | xargs -0 sha256sum
     } | sha256sum)
     # The compiler ignores the profile of a function that has changed, and SwiftPM does not notice a

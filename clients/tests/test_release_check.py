@@ -103,6 +103,14 @@ def test_interrupted_seeds_resume_after_a_change_of_documents(repository: Reposi
     assert {chunk[3] for chunk in chunks} == {"swarm", "calm"}
 
 
+def test_seeds_run_beside_the_other_rows_and_their_failure_counts(repository: Repository) -> None:
+    os.mkfifo(repository.state / "pipe")
+    repository.plan("parley-sim", 'cat "$STATE/pipe"; exit 1')
+    repository.plan("test-deb", 'echo >"$STATE/pipe"')
+    repository.check("seeds,deb", code=1)
+    assert (repository.results["seeds"], repository.results["deb"]) == ("FAILED", "passed")
+
+
 def test_a_change_of_code_marks_results_and_rebuilds_the_programs(repository: Repository) -> None:
     first = repository.commit("README.md")
     repository.check("deb,docker")
