@@ -18,7 +18,8 @@ echo "${0##*/} $*" >>"$STATE/calls"
 """
 BUILD = """mkdir -p .dist/bin .build/release
 for file in .dist/bin/parley .build/release/parley-{bench,sim}; do cp "$0" "$file"; done"""
-CTRL_C = "kill -INT 0"
+#: parley-sim handles the signal, and then exits.
+CTRL_C = "{ trap 'exit 130' INT; kill -INT 0; }"
 
 
 class Repository:
@@ -32,6 +33,9 @@ class Repository:
         for name in ["scripts/release-check", "scripts/lib.sh", "VERSION", ".gitignore"]:
             shutil.copy(ROOT / name, self.path / name)
         self.plan("build", BUILD)
+        # At idle priority, other tests could starve the stubs.
+        self.plan("chrt", '#!/bin/sh\nshift 2; exec "$@"')
+        (self.state / "chrt").chmod(0o755)
         self.git("init")
         self.commit("README.md")
 
@@ -51,9 +55,10 @@ class Repository:
     def check(self, rows: str = "", code: int = 0, **settings: str) -> list[str]:
         """Returns the calls of this run, and keeps its output and table."""
         self.plan("calls", "")
+        path = f"{self.state}:{os.environ['PATH']}"
         done = subprocess.run(
             ["env", "--default-signal=INT", self.path / "scripts/release-check"],
-            env={"PATH": os.environ["PATH"], "STATE": str(self.state), "ROWS": rows} | settings,
+            env={"PATH": path, "STATE": str(self.state), "ROWS": rows} | settings,
             capture_output=True,
             text=True,
             timeout=120,
@@ -100,15 +105,30 @@ def test_interrupted_seeds_resume_after_a_change_of_documents(repository: Reposi
     chunks = [re.split(r" |\.\.<", call) for call in before[:-1] + after]
     seeds = [seed for chunk in chunks for seed in range(int(chunk[-2]), int(chunk[-1]))]
     assert len(seeds) == len(set(seeds)) == 20_000
-    assert {chunk[3] for chunk in chunks} == {"swarm", "calm"}
+    assert {chunk[4] for chunk in chunks} == {"swarm", "calm"}
 
 
 def test_seeds_run_beside_the_other_rows_and_their_failure_counts(repository: Repository) -> None:
     os.mkfifo(repository.state / "pipe")
-    repository.plan("parley-sim", 'cat "$STATE/pipe"; exit 1')
+    repository.plan("parley-sim", 'cat "$STATE/pipe"; echo "exit 1" >"$STATE/parley-sim"')
     repository.plan("test-deb", 'echo >"$STATE/pipe"')
     repository.check("seeds,deb", code=1)
     assert (repository.results["seeds"], repository.results["deb"]) == ("FAILED", "passed")
+
+
+def test_after_a_fix_only_failed_seeds_run_again_and_the_result_says_so(
+    repository: Repository,
+) -> None:
+    first = repository.commit("README.md")
+    repository.plan("parley-sim", "[[ $* != *calm* ]]")
+    failed = [call for call in repository.check("seeds", code=1) if "calm" in call]
+    assert len(failed) == 100
+    repository.plan("parley-sim", "")
+    fixed = repository.commit("Sources/a.swift")
+    assert repository.check("seeds")[2:] == failed
+    assert repository.commits["seeds"] == f"{first}*"
+    assert len(repository.check("seeds")) == 200
+    assert repository.commits["seeds"] == fixed
 
 
 def test_a_change_of_code_marks_results_and_rebuilds_the_programs(repository: Repository) -> None:
