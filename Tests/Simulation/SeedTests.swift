@@ -65,10 +65,18 @@ func run(
         }
     }
 
-    /// A bulk that filled a disk with its further entries, and a retry that waited for a lost block.
-    @Test("seeds that have found a bug pass", arguments: [7_302_235, 7_304_319] as [UInt64])
-    func regressions(seed: UInt64) {
-        #expect(run(seeds: seed..<seed + 1, codecs: chatCodecs).failures.isEmpty)
+    private static let regressions: [(UInt64, Mix)] = [
+        // A bulk filled a disk with its further entries.
+        (7_302_235, .swarm),
+        // A retry waited for a lost block.
+        (7_304_319, .swarm),
+        // A step sent an inbox notice, and then applied a change to the same room.
+        (2_647_609_075_000_068, .swarm),
+    ]
+
+    @Test("seeds that have found a bug pass", arguments: regressions)
+    func regressionsHold(seed: UInt64, mix: Mix) {
+        #expect(run(seeds: seed..<seed + 1, mix: mix, codecs: chatCodecs).failures.isEmpty)
     }
 
     @Test("every other mix passes", arguments: Mix.allCases.filter { $0 != .swarm })

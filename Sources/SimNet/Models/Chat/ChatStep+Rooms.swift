@@ -113,9 +113,11 @@ extension ChatStep {
         }
     }
 
-    private func message(_ sequence: UInt64, in room: RoomRecord.State) -> ChatMessage? {
+    private func message(_ sequence: UInt64, in room: RoomRecord.State, at index: LogIndex? = nil)
+        -> ChatMessage?
+    {
         model.number(of: room.creation.id).flatMap {
-            model.records[$0].message(sequence, at: after)
+            model.records[$0].message(sequence, at: index ?? after)
         }
     }
 
@@ -146,11 +148,14 @@ extension ChatStep {
         }
     }
 
-    func inboxEntry(_ room: RoomRecord.State, for user: String?) -> InboxEntry {
+    func inboxEntry(_ room: RoomRecord.State, for user: String?, at index: LogIndex? = nil)
+        -> InboxEntry
+    {
         let position = InboxPosition(
             room.creation.id, room.createdIndex, lastMessageAt: room.history.lastStamp)
         return InboxEntry(
-            room: info(room, for: user), lastMessage: message(room.history.last, in: room),
+            room: info(room, for: user),
+            lastMessage: message(room.history.last, in: room, at: index),
             sortKey: position.sortKey)
     }
 

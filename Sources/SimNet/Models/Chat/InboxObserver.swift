@@ -79,12 +79,17 @@ struct InboxObserver: Sendable {
             notice.rooms.map { ($0.room.creation.id, $0) }
             + notice.removed.map { ($0, InboxEntry?.none) }
         for (id, entry) in changes {
-            let fresh = step.listedEntry(id, of: notice.user)
+            // A step that has loaded a block sends its notice first, and then applies further entries.
+            let indexes = step.model.number(of: id).map {
+                step.model.records[$0].changes(in: step.entries)
+            }
+            let valid = (indexes ?? [step.after]).map {
+                step.listedEntry(id, of: notice.user, at: $0)
+            }
             try step.require(
-                entry?.withoutPresence == fresh,
-                "tells \(listener.connection) \(entry as Any) of room \(id) instead of \(fresh as Any)"
-            )
-            (listener.rooms[id], listener.stale[id]) = (fresh, nil)
+                valid.contains(entry?.withoutPresence),
+                "tells \(listener.connection) \(entry as Any) of room \(id) instead of \(valid)")
+            (listener.rooms[id], listener.stale[id]) = (entry?.withoutPresence, nil)
         }
     }
 
@@ -114,9 +119,11 @@ struct InboxObserver: Sendable {
 
 extension ChatStep {
     /// Nil unless the room lists the user.
-    fileprivate func listedEntry(_ id: UniqueID, of user: String) -> InboxEntry? {
-        model.room(id, at: after).flatMap {
-            $0.lists(user) ? inboxEntry($0, for: user).withoutPresence : nil
+    fileprivate func listedEntry(_ id: UniqueID, of user: String, at index: LogIndex? = nil)
+        -> InboxEntry?
+    {
+        model.room(id, at: index ?? after).flatMap {
+            $0.lists(user) ? inboxEntry($0, for: user, at: index).withoutPresence : nil
         }
     }
 }
