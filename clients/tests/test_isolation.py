@@ -134,7 +134,12 @@ def repeat_until(refusal: int, caller: Caller, path: str, body: object, keys: st
     done = 0
     for number in range(200_000):
         fields = {"Idempotency_Key": f"{keys} {number}"} if keys else {}
-        status, reply = caller.request_once("POST", path.format(uuid.uuid4()), body, **fields)
+        try:
+            status, reply = caller.request_once("POST", path.format(uuid.uuid4()), body, **fields)
+        except ConnectionError:
+            # A node that lacks memory drops the largest connections of the greediest caller.
+            caller.connection.close()
+            continue
         if status == refusal and (status != 429 or reply["title"] == "Too many keys"):
             return done
         done += status == 200
