@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from test_disks import mounted
 
 from cluster import NODES, PROGRAMS, until
 from ports import DEFAULT_PORTS, free_offset
@@ -72,6 +73,20 @@ def test_nodes_start_restart_and_keep_their_data(project: Project) -> None:
 
     os.kill(project.pids()[0], signal.SIGSTOP)
     assert "node1 did not stop in time" in project.parley("down --timeout 200ms")
+
+
+def test_nodes_start_on_a_full_disk(tmp_path: Path) -> None:
+    with mounted(tmp_path / "disk", "tmpfs", 100), contextlib.ExitStack() as cleanup:
+        project = Project(tmp_path / "disk/project")
+        cleanup.callback(project.parley, "down", DOWN_SECONDS="0")
+        project.parley(project.up)
+        project.parley("cache set kept yes --timeout 60")
+        project.parley("down")
+        with pytest.raises(OSError, match="No space"):
+            (project.directory / "filler").write_bytes(bytes(100 << 20))
+        # A node with a full disk serves reads, but does not report that it is ready.
+        assert "node1 is not ready" in project.parley(f"{project.up} --timeout 1ms", code=1)
+        assert "yes" in project.parley("cache get kept --timeout 60")
 
 
 def test_a_failed_start_names_its_cause(project: Project) -> None:

@@ -30,7 +30,7 @@ enum DownCommand {
             throw SetupError("process \(stuck.id) does not exit, even after SIGKILL")
         }
         for (node, process) in nodes {
-            unlink(node.pidFile)
+            node.removePIDFile()
             if let killed = slow.first(where: { $0.id == process?.id }) {
                 Output.line(
                     "\(node.name) did not stop in time and was killed (process \(killed.id))")

@@ -23,7 +23,9 @@ struct LocalNode {
     var name: String { "node\(number)" }
     var dataDirectory: String { directory + "/data" }
     var logFile: String { directory + "/log" }
-    var pidFile: String { directory + "/pid" }
+    private var pidFile: String { directory + "/pid" }
+    /// The former PID file of a stopped node. It keeps its space, so that a node can start on a full disk.
+    private var spareFile: String { directory + "/.spare" }
 
     /// Nil unless the node is running. A stale ID may belong to another process by now, so the
     /// program and its data directory must be this node's.
@@ -45,13 +47,20 @@ struct LocalNode {
     func start(_ program: String, environment: [String: String]) throws -> NodeProcess {
         try SetupFiles.makeDirectory(dataDirectory, mode: 0o777)
         let id = try Subprocess.start([program], environment: environment, log: logFile)
-        guard Files.write("\(id)\n", to: pidFile) else {
+        rename(spareFile, pidFile)
+        let (file, text) = (open(pidFile, O_WRONLY | O_CREAT | O_CLOEXEC, 0o666), "\(id)\n")
+        defer { close(file) }
+        guard file >= 0, write(file, text, text.utf8.count) == text.utf8.count,
+            ftruncate(file, text.utf8.count) == 0
+        else {
             // `parley down` could not find it.
             defer { kill(id, SIGKILL) }
             throw SetupError(at: pidFile)
         }
         return NodeProcess(id: id)
     }
+
+    func removePIDFile() { rename(pidFile, spareFile) }
 
     /// An error that includes the end of the node's log.
     func failure(_ problem: String) -> SetupError {
