@@ -6,6 +6,7 @@ import os
 import pty
 import secrets
 import signal
+import socket
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -69,6 +70,16 @@ def test_a_foreign_response_is_an_outage(cluster: Cluster, gateway: Gateway, nam
     assert "outcome is unknown" in parley(gateway.url, "cache", "set", name, "8", code=3)
     gateway.intercept = lambda _: page(404)
     assert "no node could" in parley(gateway.url, "cache", "get", name, "--timeout", "1s", code=3)
+
+
+def test_a_silent_machine_is_skipped_and_each_failure_is_named(cluster: Cluster, name: str) -> None:
+    # Once its backlog is full, a socket ignores further connections.
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as server:
+        silent = f"127.0.0.1:{server.getsockname()[1]}"
+        with socket.create_connection(server.getsockname()):
+            parley(f"{silent},{cluster.url(1)}", "cache", "set", name, "1", "--timeout=1m")
+            error = parley(f"{silent},127.0.0.1:1", "cache", "get", name, "--timeout=1s", code=3)
+    assert error.endswith(f"{silent}: Connection timed out; 127.0.0.1:1: Connection refused")
 
 
 def test_a_foreign_response_does_not_lose_a_lock(gateway: Gateway, name: str) -> None:

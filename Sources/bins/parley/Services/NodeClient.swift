@@ -51,7 +51,7 @@ struct NodeClient {
 
         If the nodes require a token, see parley access --help.
 
-        Exit codes: 0 success; 1 refused or failed; 2 bad arguments; 3 no node could handle the request.
+        Exit codes: 0 success; 1 refused or failed; 2 bad arguments; 3 the cluster is unavailable or full.
         """
 
     /// Parses the remaining arguments. Each is offered to `parseArgument` first, and otherwise must
@@ -144,15 +144,17 @@ struct NodeClient {
     ) throws -> Outcome {
         let servers = try addresses()
         let deadline = Self.now + timeout
-        var lastError = ""
+        var errors = servers.map { "\($0.endpoint): there is no such host" }
+        // A machine that is off stays silent. The time doubles in each round, for slow networks.
+        var connectTimeout = Interval.milliseconds(500)
         while true {
-            for server in servers {
+            for (index, server) in servers.enumerated() {
                 let nodes = server.eachAddress()
-                if nodes.isEmpty { lastError = "\(server.endpoint): there is no such host" }
                 var causes: [String] = []
-                for node in nodes {
+                for var node in nodes {
                     // A hung node must leave time for the others.
                     let count = servers.count * nodes.count
+                    if count > 1 { node.connectTimeout = min(node.connectTimeout, connectTimeout) }
                     var remaining = max(.milliseconds(100), (deadline - Self.now) / Int64(count))
                     do {
                         if method == "POST" || method == "DELETE" {
@@ -165,13 +167,16 @@ struct NodeClient {
                             with: node, method, path, body, within: remaining, maxWait: maxWait)
                     } catch HTTPClient.Failure.unavailable(let reason) {
                         if !causes.contains(reason) { causes.append(reason) }
-                        lastError = "\(node.endpoint): \(causes.joined(separator: "; "))"
+                        errors[index] = "\(node.endpoint): \(causes.joined(separator: "; "))"
                     } catch let refusal as AccessRefusal where isJSON {
                         return .answered(refusal.response)
                     }
                 }
             }
-            guard Self.now < deadline else { throw HTTPClient.Failure.unavailable(lastError) }
+            guard Self.now < deadline else {
+                throw HTTPClient.Failure.unavailable(errors.joined(separator: "; "))
+            }
+            connectTimeout = min(connectTimeout * 2, timeout)
             usleep(200_000)
         }
     }
