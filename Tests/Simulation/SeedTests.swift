@@ -72,6 +72,10 @@ func run(
         (7_304_319, .swarm),
         // A step sent an inbox notice, and then applied a change to the same room.
         (2_647_609_075_000_068, .swarm),
+        // A client repeated a bulk that took longer than the timeout.
+        (2_046_379_378_001_206, .network),
+        // A leader with a nearly full disk dropped a forged chunk without reporting it.
+        (2_046_379_378_002_020, .swarm),
     ]
 
     @Test("seeds that have found a bug pass", arguments: regressions)

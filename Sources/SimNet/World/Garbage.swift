@@ -121,10 +121,14 @@ extension World {
         statistics.count(.messageForged)
         let refused = Int(Mark.faultyPeerRefused.rawValue)
         let before = statistics.marks[refused]
+        let message = RaftMessage(group: .main, term: term, body: body)
+        // A node that is short of disk space drops chunks without examining them.
+        var core = nodes[host].core
+        let isExamined = core.hasSpace(for: message)
         isForging = true
-        step(host, .peer(peer, .raft(RaftMessage(group: .main, term: term, body: body))))
+        step(host, .peer(peer, .raft(message)))
         isForging = false
-        guard verdict == nil, statistics.marks[refused] == before else { return }
+        guard verdict == nil, isExamined, statistics.marks[refused] == before else { return }
         fail("peer-fault", "\(hosts[host].id) accepts a forged message: \(body)")
     }
 }

@@ -9,6 +9,9 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
     /// How many requests `base` has made. It derives unique values from this number.
     private var drawn = 0
     private var usedKeys = 0
+    /// The size of the last planned bulk after the faults, until it is answered.
+    private var unansweredCount = 0
+    private var maxPlannedCount = Int.max
 
     init(_ options: WorkloadOptions, _ id: ClientID) {
         base = Base(options, id)
@@ -54,11 +57,14 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
     private mutating func planned(
         after first: ServiceMessage, isQuiescing: Bool, _ prng: inout Prng
     ) -> ServiceMessage {
+        // With little work per entry and a short timeout, a large bulk never finishes in time.
+        if unansweredCount > 1 { maxPlannedCount = unansweredCount / 2 }
         var parts = [first]
-        while base.plannedCount > 0 {
+        while base.plannedCount > 0, parts.count < maxPlannedCount {
             drawn += 1
             parts.append(base.next(drawn, isQuiescing: isQuiescing, &prng))
         }
+        unansweredCount = isQuiescing ? parts.count : 0
         guard !isQuiescing, parts.count < RequestRules.maxBatchCommands, prng.chance(1, in: 4)
         else { return ServiceMessage(Bulk(parts.map(Bulk.Item.message))) }
         return batch(parts[...], &prng)
@@ -110,6 +116,7 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
     ) -> Bool {
         if request.service == Bulk.service {
             guard case .results(let results)? = answer.bulkAnswer else { return false }
+            unansweredCount = 0
             if results.items.contains(.refused(.stateFull)) { foundClusterFull() }
             return results.items.elementsEqual(request.operations) { result, operation in
                 switch result {
