@@ -27,13 +27,14 @@ struct InboxObserver: Sendable {
     mutating func check(
         _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) -> Int {
-        var (listeners, count, isTick) = (nodes[step.id], 0, false)
+        var (listeners, count, isTick, hasLoadedBlock) = (nodes[step.id], 0, false, false)
         defer { nodes[step.id] = listeners }
         func position(_ id: ConnectionID, _ user: String) -> Int? {
             listeners.firstIndex { $0.connection == id && $0.user == TextKey(user) }
         }
         switch event {
         case .tick: isTick = true
+        case .storage(.blocks): hasLoadedBlock = true
         case .disconnected(let id): listeners.removeAll { $0.connection == id }
         case .request(let id, .chat(.listenWithInbox(let user, _))) where position(id, user) == nil:
             listeners.append(Listener(connection: id, user: TextKey(user)))
@@ -53,7 +54,7 @@ struct InboxObserver: Sendable {
                     guard let known = position(id, notice.user),
                         listeners[known].isCurrent || notice.needsReload
                     else { throw step.violation("tells \(id), which does not listen, \(notice)") }
-                    try apply(notice, to: &listeners[known], step)
+                    try apply(notice, to: &listeners[known], step, hasLoadedBlock: hasLoadedBlock)
                     count += 1
                 }
             }
@@ -66,7 +67,7 @@ struct InboxObserver: Sendable {
     }
 
     private func apply(
-        _ notice: InboxNotice, to listener: inout Listener, _ step: ChatStep
+        _ notice: InboxNotice, to listener: inout Listener, _ step: ChatStep, hasLoadedBlock: Bool
     ) throws(Violation) {
         if notice.needsReload {
             listener = Listener(
@@ -79,17 +80,18 @@ struct InboxObserver: Sendable {
             notice.rooms.map { ($0.room.creation.id, $0) }
             + notice.removed.map { ($0, InboxEntry?.none) }
         for (id, entry) in changes {
+            let told = entry?.withoutPresence
+            let fresh = step.listedEntry(id, of: notice.user)
             // A step that has loaded a block sends its notice first, and then applies further entries.
-            let indexes = step.model.number(of: id).map {
-                step.model.records[$0].changes(in: step.entries)
-            }
-            let valid = (indexes ?? [step.after]).map {
-                step.listedEntry(id, of: notice.user, at: $0)
-            }
+            let record = hasLoadedBlock ? step.model.number(of: id) : nil
+            let earlier = record.map { step.model.records[$0].changes(in: step.entries) } ?? []
             try step.require(
-                valid.contains(entry?.withoutPresence),
-                "tells \(listener.connection) \(entry as Any) of room \(id) instead of \(valid)")
-            (listener.rooms[id], listener.stale[id]) = (entry?.withoutPresence, nil)
+                told == fresh
+                    || earlier.contains { told == step.listedEntry(id, of: notice.user, at: $0) },
+                "tells \(listener.connection) \(entry as Any) of room \(id) instead of \(fresh as Any)"
+            )
+            listener.rooms[id] = told
+            if told == fresh { listener.stale[id] = nil }
         }
     }
 
