@@ -10,8 +10,6 @@ public struct HTTPClient {
     public let prefix: String
     /// Pins the client to one IP address of the host; nil to use the first that accepts.
     private var ip: String?
-    /// How long the server may take to accept a connection, unless the request has less time.
-    package var connectTimeout = Interval.seconds(3)
     /// Gets the body of a successful binary response piece by piece, which is then left out of the
     /// response. The flag is true for the first piece.
     public var onBinaryBody: (([UInt8], _ isFirst: Bool) throws -> Void)?
@@ -190,16 +188,15 @@ public struct HTTPClient {
             next = address.ai_next
             let socket = Glibc.socket(address.ai_family, address.ai_socktype, address.ai_protocol)
             guard socket >= 0 else { continue }
-            func setTimeout(_ option: Int32, _ time: Interval) {
-                var limit = timeval(
-                    tv_sec: Int(time.milliseconds / 1_000),
-                    tv_usec: Int(time.milliseconds % 1_000) * 1_000)
-                setsockopt(
-                    socket, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
-            }
-            setTimeout(SO_RCVTIMEO, time)
             // Linux applies the send timeout to connecting as well.
-            setTimeout(SO_SNDTIMEO, min(time, connectTimeout))
+            var limit = timeval(
+                tv_sec: Int(time.milliseconds / 1_000),
+                tv_usec: Int(time.milliseconds % 1_000) * 1_000)
+            let size = socklen_t(MemoryLayout<timeval>.size)
+            setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &limit, size)
+            var limitToConnect = limit
+            limitToConnect.tv_sec = min(limit.tv_sec, 3)
+            setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limitToConnect, size)
             // A response may take an hour, so the timeout is long. Keep-alive probes detect a dead
             // machine after 25 s.
             for (level, name, value) in [
@@ -210,7 +207,7 @@ public struct HTTPClient {
                 setsockopt(socket, level, name, &value, socklen_t(MemoryLayout<Int32>.size))
             }
             if Glibc.connect(socket, address.ai_addr, address.ai_addrlen) == 0 {
-                setTimeout(SO_SNDTIMEO, time)
+                setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, size)
                 return socket
             }
             reason = String(cString: strerror(errno == EINPROGRESS ? ETIMEDOUT : errno))

@@ -142,19 +142,16 @@ struct NodeClient {
     private func exchange(
         _ method: String, _ path: String, _ body: [UInt8], maxWait: Interval
     ) throws -> Outcome {
-        let servers = try addresses()
+        let servers = Self.reachableFirst(try addresses())
         let deadline = Self.now + timeout
         var errors = servers.map { "\($0.endpoint): there is no such host" }
-        // A machine that is off stays silent. The time doubles in each round, for slow networks.
-        var connectTimeout = Interval.milliseconds(500)
         while true {
             for (index, server) in servers.enumerated() {
                 let nodes = server.eachAddress()
                 var causes: [String] = []
-                for var node in nodes {
+                for node in nodes {
                     // A hung node must leave time for the others.
                     let count = servers.count * nodes.count
-                    if count > 1 { node.connectTimeout = min(node.connectTimeout, connectTimeout) }
                     var remaining = max(.milliseconds(100), (deadline - Self.now) / Int64(count))
                     do {
                         if method == "POST" || method == "DELETE" {
@@ -176,9 +173,24 @@ struct NodeClient {
             guard Self.now < deadline else {
                 throw HTTPClient.Failure.unavailable(errors.joined(separator: "; "))
             }
-            connectTimeout = min(connectTimeout * 2, timeout)
             usleep(200_000)
         }
+    }
+
+    /// Whether each server has accepted a connection at once. Only the main thread sends requests.
+    private nonisolated(unsafe) static var probes: [String: Bool] = [:]
+
+    /// A machine that is off stays silent, and would delay every request by seconds. No server is
+    /// left out, because on a slow network all of them seem silent.
+    private static func reachableFirst(_ servers: [HTTPClient]) -> [HTTPClient] {
+        guard servers.count > 1 else { return servers }
+        for (index, server) in servers.enumerated() {
+            let name = "\(server.address)"
+            probes[name] =
+                probes[name] ?? ((try? server.checkConnection(within: .milliseconds(500))) != nil)
+            if probes[name] == true { return Array(servers[index...] + servers[..<index]) }
+        }
+        return servers
     }
 
     /// A proxy that refuses `/health` may still forward the request itself.
