@@ -18,8 +18,8 @@ echo "${0##*/} $*" >>"$STATE/calls"
 """
 BUILD = """mkdir -p .dist/bin .build/release
 for file in .dist/bin/parley .build/release/parley-{bench,sim}; do cp "$0" "$file"; done"""
-#: parley-sim handles the signal, and then exits.
-CTRL_C = "{ trap 'exit 130' INT; kill -INT 0; }"
+#: parley-sim handles the signal. If a seed has already failed, it then exits with 1.
+CTRL_C = "{ trap 'exit 1' INT; kill -INT 0; }"
 
 
 class Repository:
@@ -106,6 +106,14 @@ def test_interrupted_seeds_resume_after_a_change_of_documents(repository: Reposi
     seeds = [seed for chunk in chunks for seed in range(int(chunk[-2]), int(chunk[-1]))]
     assert len(seeds) == len(set(seeds)) == 20_000
     assert {chunk[4] for chunk in chunks} == {"swarm", "calm"}
+
+
+def test_the_seeds_stop_if_the_script_is_terminated(repository: Repository) -> None:
+    # The script leads its session.
+    terminate = "kill $(ps -o sid= $$); until [[ -e ../stop ]]; do sleep 0.05; done"
+    repository.plan("parley-sim", terminate)
+    assert len(repository.check("seeds", code=-15)[2:]) == 1
+    assert repository.results["seeds"] == "unfinished"
 
 
 def test_seeds_run_beside_the_other_rows_and_their_failure_counts(repository: Repository) -> None:
