@@ -68,8 +68,9 @@ extension Live {
                 let socket = try RawSocket(port: node.ports.tcp)
                 socket.send(bytes)
                 #expect(try socket.receiveAll(within: 15).isEmpty)
+                // Only the first warning is logged, and that of another thread could overtake it.
+                try node.waitForLog("it has another ENCRYPTION_KEY")
             }
-            try node.waitForLog("it has another ENCRYPTION_KEY")
             let idle = try RawSocket(port: node.ports.tcp)
             idle.send([0, 0])
             #expect(try idle.receiveAll(within: 30).isEmpty, "a partial frame times out")
