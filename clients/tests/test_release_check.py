@@ -16,8 +16,7 @@ STUB = """#!/usr/bin/env bash
 echo "${0##*/} $*" >>"$STATE/calls"
 [[ ! -e $STATE/${0##*/} ]] || source "$STATE/${0##*/}"
 """
-BUILD = """mkdir -p .dist/bin .build/release
-for file in .dist/bin/parley .build/release/parley-{bench,sim}; do cp "$0" "$file"; done"""
+BUILD = 'install -D "$0" .planted/.build/release/parley-sim'
 #: parley-sim handles the signal. If a seed has already failed, it then exits with 1.
 CTRL_C = "{ trap 'exit 1' INT; kill -INT 0; }"
 
@@ -32,7 +31,12 @@ class Repository:
             (self.path / name).chmod(0o755)
         for name in ["scripts/release-check", "scripts/lib.sh", "VERSION", ".gitignore"]:
             shutil.copy(ROOT / name, self.path / name)
+        bugs = self.path / "Tests/Planted"
+        bugs.mkdir(parents=True)
+        for number, text in {1: "", 2: "missed: too rare", 3: ""}.items():
+            (bugs / f"{number}.bug").write_text(f"number: {number}\n{text}\n")
         self.plan("build", BUILD)
+        (self.state / "swift").symlink_to("/bin/true")
         # At idle priority, other tests could starve the stubs.
         self.plan("chrt", '#!/bin/sh\nshift 2; exec "$@"')
         (self.state / "chrt").chmod(0o755)
@@ -94,13 +98,15 @@ def test_only_rows_that_failed_or_were_skipped_run_again(repository: Repository)
     assert set(repository.results.values()) == {"passed"}
 
 
-def test_interrupted_seeds_resume_after_a_change_of_documents(repository: Repository) -> None:
+def test_interrupted_seeds_resume_on_another_machine(repository: Repository) -> None:
     repository.plan("parley-sim", f'(($(wc -l <"$STATE/calls") < 9)) || {CTRL_C}')
-    before = repository.check("seeds", code=130)[2:]
+    before = repository.check("seeds", code=130)[1:]
     assert (repository.results["seeds"], repository.results["test"]) == ("unfinished", "pending")
     repository.plan("parley-sim", "")
     repository.commit("README.md")
-    after = repository.check("seeds")
+    repository.git("clean", "-xdff")
+    build, *after = repository.check("seeds")
+    assert build == "build planted"
     assert before[-1] == after[0]
     chunks = [re.split(r" |\.\.<", call) for call in before[:-1] + after]
     seeds = [seed for chunk in chunks for seed in range(int(chunk[-2]), int(chunk[-1]))]
@@ -110,9 +116,9 @@ def test_interrupted_seeds_resume_after_a_change_of_documents(repository: Reposi
 
 def test_the_seeds_stop_if_the_script_is_terminated(repository: Repository) -> None:
     # The script leads its session.
-    terminate = "kill $(ps -o sid= $$); until [[ -e ../stop ]]; do sleep 0.05; done"
+    terminate = "kill $(ps -o sid= $$); until compgen -G '../stop.*'; do sleep 0.05; done"
     repository.plan("parley-sim", terminate)
-    assert len(repository.check("seeds", code=-15)[2:]) == 1
+    assert len(repository.check("seeds", code=-15)[1:]) == 1
     assert repository.results["seeds"] == "unfinished"
 
 
@@ -133,7 +139,7 @@ def test_after_a_fix_only_failed_seeds_run_again_and_the_result_says_so(
     assert len(failed) == 100
     repository.plan("parley-sim", "")
     fixed = repository.commit("Sources/a.swift")
-    assert repository.check("seeds")[2:] == failed
+    assert repository.check("seeds")[1:] == failed
     assert repository.commits["seeds"] == f"{first}*"
     assert len(repository.check("seeds")) == 200
     assert repository.commits["seeds"] == fixed
@@ -146,8 +152,32 @@ def test_a_change_of_code_marks_results_and_rebuilds_the_programs(repository: Re
     assert repository.check("deb") == ["test-deb"]
     assert (repository.commits["deb"], repository.commits["docker"]) == (second, first)
     third = repository.commit("Sources/a.swift")
-    assert repository.check("deb")[1:] == ["build release", "test-deb"]
+    assert repository.check("deb") == ["package archive deb wheel libraries", "test-deb"]
     assert (repository.commits["deb"], repository.commits["docker"]) == (third, f"{first}*")
+
+
+def test_a_change_of_tests_keeps_the_packages(repository: Repository) -> None:
+    repository.check("deb")
+    repository.commit("Tests/a.swift")
+    assert repository.check("deb") == ["test-deb"]
+
+
+def test_only_a_bug_that_survived_is_planted_again(repository: Repository) -> None:
+    repository.plan("parley-sim", "[[ $3 != 1 ]]")
+    _, scenarios, *searches = repository.check("kill-matrix", code=1)
+    assert scenarios.startswith("scenarios-catch")
+    assert [search.split()[3] for search in searches] == ["1", "3"]
+    repository.plan("parley-sim", "")
+    assert repository.check("kill-matrix") == searches[:1]
+
+
+def test_a_second_run_shares_the_programs_but_cannot_replace_them(repository: Repository) -> None:
+    script = repository.path / "scripts/release-check"
+    repository.plan(
+        "test-deb", f"ROWS=docker {script} && ! ROWS=deb {script} && ! ROWS=packages {script}"
+    )
+    assert repository.check("deb")[1:] == ["test-deb", "test-docker"]
+    assert {repository.results[row] for row in ["packages", "deb", "docker"]} == {"passed"}
 
 
 def test_a_complete_run_leaves_packages_that_contain_a_fix(repository: Repository) -> None:
