@@ -16,7 +16,7 @@ STUB = """#!/usr/bin/env bash
 echo "${0##*/} $*" >>"$STATE/calls"
 [[ ! -e $STATE/${0##*/} ]] || source "$STATE/${0##*/}"
 """
-BUILD = 'install -D "$0" .planted/.build/release/parley-sim'
+BUILD = 'for file in {.,.planted}/.build/release/parley-sim; do install -D "$0" "$file"; done'
 #: parley-sim handles the signal. If a seed has already failed, it then exits with 1.
 CTRL_C = "{ trap 'exit 1' INT; kill -INT 0; }"
 
@@ -106,7 +106,7 @@ def test_interrupted_seeds_resume_on_another_machine(repository: Repository) -> 
     repository.commit("README.md")
     repository.git("clean", "-xdff")
     build, *after = repository.check("seeds")
-    assert build == "build planted"
+    assert build == "build simulator"
     assert before[-1] == after[0]
     chunks = [re.split(r" |\.\.<", call) for call in before[:-1] + after]
     seeds = [seed for chunk in chunks for seed in range(int(chunk[-2]), int(chunk[-1]))]
