@@ -13,6 +13,7 @@ Tests/Planted/README.md describes the form of the bugs' files.
 
 import itertools
 import pathlib
+import re
 import sys
 from collections.abc import Iterable
 
@@ -69,6 +70,18 @@ class Bug:
             raise Misfit(f"{path.name}: its number is {self.number}")
         if not any(f"Planted.is({self.number})" in put for _, _, put in self.edits):
             raise Misfit(f"{path.name}: no edit asks Planted.is({self.number})")
+        # When the sources gain a condition, it is easily added only to the text to find.
+        for _, find, put in self.edits:
+            if dropped := sorted(names_in(find) - names_in(put)):
+                raise Misfit(
+                    f"{path.name}: a replacement lacks {', '.join(dropped)}, "
+                    "but must act like the original while the bug is off"
+                )
+
+
+def names_in(code: str) -> set[str]:
+    """The words of Swift code, without comments and what a patch commonly rewrites."""
+    return set(re.findall(r"\w+", re.sub(r"//.*", "", code))) - {"let", "true", "false"}
 
 
 def read_bugs() -> list[Bug]:
