@@ -22,7 +22,7 @@ COPIED = ["Sources", "Plugins"]
 # Package.swift names these too, but the simulator is not built from them.
 LINKED = ["Tests", "clients", "examples", "scripts"]
 # The fields that the simulator gets, in the order of PlantedBug.
-PASSED_ON = ["expect", "missed", "mix", "explore", "branch", "unpromised"]
+PASSED_ON = ["expect", "missed", "mix", "with", "explore", "branch", "unpromised"]
 FIELDS = {"number", "title", "note", *PASSED_ON}
 
 

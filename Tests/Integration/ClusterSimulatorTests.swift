@@ -4,13 +4,13 @@ import Testing
 extension Live {
     @Suite("the parley-sim executable")
     struct ClusterSimulator {
-        private func run(jobs: Int) throws -> [String: Any] {
+        private func run(jobs: Int, _ options: String...) throws -> [String: Any] {
             let text = try runToEnd(
                 try program("parley-sim"),
                 [
                     "run", "--seeds", "0..<20", "--for", "10s", "--json", "--keep-going", "--jobs",
                     "\(jobs)",
-                ], within: 120
+                ] + options, within: 120
             ).text
             let object = try JSONSerialization.jsonObject(with: Data(text.utf8))
             return try #require(object as? [String: Any], "\(text)")
@@ -29,6 +29,19 @@ extension Live {
             }
             #expect(first["seeds"] as? Int == 20)
             #expect((first["digest"] as? String)?.count == 16)
+        }
+
+        @Test("--with runs only the seeds that have all given options")
+        func filter() throws {
+            let counts = try [1, 3, 5].map { nodes in
+                try #require(
+                    run(jobs: 2, "--seeds", "0..<40", "--with", "swarm,nodes=\(nodes)")["seeds"]
+                        as? Int)
+            }
+            #expect(counts.reduce(0, +) == 40)
+            let typo = try runToEnd(
+                try program("parley-sim"), ["run", "--with", "tokns"], within: 120)
+            #expect(typo.text.contains("--with tokns: found no seed"))
         }
     }
 }

@@ -6,6 +6,8 @@ import SimNet
 struct RunArguments {
     var settings = RunSettings()
     var seeds: Range<UInt64> = 0..<1_000
+    /// Only the seeds whose options, as a failure prints them, contain all these strings.
+    var filters: [String] = []
     var jobs = coreCount
     var json = false
     var stats = false
@@ -21,6 +23,7 @@ struct RunArguments {
         while let option = arguments.next() {
             switch option {
             case "--seeds": seeds = try arguments.seeds(of: option)
+            case "--with": filters += try arguments.list(of: option)
             case "--jobs": jobs = try arguments.jobs()
             case "--json": json = true
             case "--stats": stats = true
@@ -37,6 +40,20 @@ struct RunArguments {
         if settings.recordsPairs, json || settings.mix == .clusters {
             throw UsageError("--pairs cannot be combined with --json or --mix clusters")
         }
+        guard filters.isEmpty || settings.mix != .clusters else {
+            throw UsageError("--with cannot be combined with --mix clusters")
+        }
+        guard seeds.prefix(100_000).contains(where: selects) else {
+            throw UsageError(
+                "--with \(filters.joined(separator: ",")): found no seed with these options; "
+                    + "'replay' prints the options of a seed")
+        }
+    }
+
+    func selects(_ seed: UInt64) -> Bool {
+        guard !filters.isEmpty else { return true }
+        let options = "\(Options.draw(mix: settings.mix, seed: seed, duration: settings.duration))"
+        return filters.allSatisfy { options.contains($0) }
     }
 }
 

@@ -12,6 +12,8 @@ final class Runner {
     private let lock = Lock()
     private var next: UInt64
     private var isStopped = false
+    /// The seeds that have started and are not yet in `total`, in order.
+    private var started: [UInt64] = []
     /// Results that finished before those of earlier seeds.
     private var pendingResults: [UInt64: RunResult] = [:]
     private let start = seconds()
@@ -44,21 +46,22 @@ final class Runner {
     }
 
     private func takeSeed() -> UInt64? {
-        guard !isStopped, !Interrupt.wasReceived, next < arguments.seeds.upperBound,
+        while !isStopped, !Interrupt.wasReceived, next < arguments.seeds.upperBound,
             seconds() < deadline ?? .infinity
-        else {
-            return nil
+        {
+            defer { next += 1 }
+            guard arguments.selects(next) else { continue }
+            started.append(next)
+            return next
         }
-        next += 1
-        return next - 1
+        return nil
     }
 
     private func add(_ seed: UInt64, _ result: RunResult) {
         pendingResults[seed] = result
         if result.verdict != .held, !arguments.keepGoing { isStopped = true }
-        while let ready = pendingResults.removeValue(
-            forKey: arguments.seeds.lowerBound + UInt64(total.seeds))
-        {
+        while let first = started.first, let ready = pendingResults.removeValue(forKey: first) {
+            started.removeFirst()
             guard arguments.keepGoing || total.failures.isEmpty else { break }
             total.add(ready)
             if ready.verdict != .held, arguments.keepGoing, !arguments.json {
@@ -71,7 +74,9 @@ final class Runner {
 
     private func progress() -> String {
         let now = seconds()
-        let (done, seedCount, failed) = (total.seeds, arguments.seeds.count, total.failures.count)
+        // Skipped seeds count as done.
+        let done = Int(next - arguments.seeds.lowerBound) - started.count
+        let (seedCount, failed) = (arguments.seeds.count, total.failures.count)
         let rate = Double(done) / max(now - start, 0.001)
         let remaining = min(
             Double(seedCount - done) / max(rate, 0.001),

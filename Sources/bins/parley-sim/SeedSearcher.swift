@@ -14,12 +14,19 @@ struct PlantedBug: Sendable {
     var missed: String
     /// The `--mix` that triggers it, or empty if `swarm` does.
     var mix: String
+    /// The `--with` that skips seeds which are unlikely to trigger it. May be empty.
+    var with: String
     /// The exhaustive searches that find it, separated by spaces. May be empty.
     var explore: String
     /// The `branch` options that find it if it is too rare for plain seeds, otherwise empty.
     var branch: String
     /// Why it breaks no promise, so that the step models may catch it; empty if it breaks one.
     var unpromised: String
+
+    var searchCommand: String {
+        guard branch.isEmpty else { return "branch --out /dev/null \(branch)" }
+        return with.isEmpty ? "run" : "run --with '\(with)'"
+    }
 }
 
 /// Searches for seeds that fail with a planted bug.
@@ -30,7 +37,7 @@ struct SeedSearcher: Sendable {
     /// A seed that failed.
     struct Kill: Sendable {
         var seed: UInt64
-        /// How many seeds were run to find it.
+        /// How many seeds were run or skipped to find it.
         var seeds: UInt64
         var checker: String
         /// The kinds of faults injected in the runs up to this one. Nil after a trap.
@@ -49,15 +56,15 @@ struct SeedSearcher: Sendable {
     /// Searches at most `limit` seeds, starting at `first`, for one that fails with the planted bug
     /// and passes without it.
     func search(_ settings: RunSettings, from first: UInt64, limit: UInt64) -> Kill? {
-        let branch = Plant.bugs.first { $0.number == settings.plant }?.branch ?? ""
+        let search = Plant.bugs.first { $0.number == settings.plant }?.searchCommand ?? "run"
         var withoutBug = settings
         withoutBug.plant = 0
         var next = first
         while next < first + limit {
-            guard var found = firstFailure(settings, next..<first + limit, branch) else {
+            guard var found = firstFailure(settings, next..<first + limit, search) else {
                 return nil
             }
-            guard firstFailure(withoutBug, found.seed..<found.seed + 1, branch) != nil else {
+            guard firstFailure(withoutBug, found.seed..<found.seed + 1, search) != nil else {
                 found.seeds = found.seed - first + 1
                 return found
             }
@@ -67,12 +74,10 @@ struct SeedSearcher: Sendable {
         return nil
     }
 
-    /// Runs seeds in a child process until one fails. If `branch` has options, runs until one of a
-    /// seed's futures fails.
-    func firstFailure(_ settings: RunSettings, _ seeds: Range<UInt64>, _ branch: String = "")
+    /// Runs seeds in a child process until one fails. `search` is the child's command.
+    func firstFailure(_ settings: RunSettings, _ seeds: Range<UInt64>, _ search: String = "run")
         -> Kill?
     {
-        let search = branch.isEmpty ? "run" : "branch --out /dev/null \(branch)"
         let lines = program.run(
             "\(search) --json --seeds '\(seeds.lowerBound)..<\(seeds.upperBound)'\(settings.options)"
                 + " --jobs \(jobs)")

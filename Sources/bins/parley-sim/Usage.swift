@@ -31,6 +31,7 @@ enum Usage {
         Runs seeds until one fails, and prints the command that replays it.
 
           --seeds A..<B     seeds to run (default 0..<1000); also A...B or a single seed
+          --with TEXT,...   only those whose 'options:' line contains each text: tokens,focus=queue
           --jobs N          parallel jobs (default: one per core)
           --keep-going      continue after a failure
           --report DIR      write an HTML report for each failing seed
