@@ -166,9 +166,9 @@ def test_only_a_bug_that_survived_is_planted_again(repository: Repository) -> No
     repository.plan("parley-sim", "[[ $3 != 1 ]]")
     _, scenarios, *searches = repository.check("kill-matrix", code=1)
     assert scenarios.startswith("scenarios-catch")
-    assert [search.split()[3] for search in searches] == ["1", "3"]
+    assert [search.split()[3] for search in searches] == ["3", "1"]
     repository.plan("parley-sim", "")
-    assert repository.check("kill-matrix") == searches[:1]
+    assert repository.check("kill-matrix") == searches[1:]
 
 
 def test_a_second_run_shares_the_programs_but_cannot_replace_them(repository: Repository) -> None:
