@@ -15,6 +15,7 @@ import itertools
 import pathlib
 import re
 import sys
+from collections import Counter
 from collections.abc import Iterable
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -79,9 +80,10 @@ class Bug:
                 )
 
 
-def names_in(code: str) -> set[str]:
-    """The words of Swift code, without comments and what a patch commonly rewrites."""
-    return set(re.findall(r"\w+", re.sub(r"//.*", "", code))) - {"let", "true", "false"}
+def names_in(code: str) -> Counter[str]:
+    """The words and negations of Swift code, without comments and what a patch commonly rewrites."""
+    words = re.findall(r"\w+|!", re.sub(r"//.*", "", code))
+    return Counter(word for word in words if word not in {"let", "true", "false"})
 
 
 def read_bugs() -> list[Bug]:

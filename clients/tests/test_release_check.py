@@ -173,11 +173,40 @@ def test_only_a_bug_that_survived_is_planted_again(repository: Repository) -> No
 
 def test_a_second_run_shares_the_programs_but_cannot_replace_them(repository: Repository) -> None:
     script = repository.path / "scripts/release-check"
-    repository.plan(
-        "test-deb", f"ROWS=docker {script} && ! ROWS=deb {script} && ! ROWS=packages {script}"
-    )
+    repository.plan("test-deb", f"! ROWS=deb,docker {script} && ! ROWS=packages {script}")
     assert repository.check("deb")[1:] == ["test-deb", "test-docker"]
     assert {repository.results[row] for row in ["packages", "deb", "docker"]} == {"passed"}
+
+
+def test_a_second_run_does_not_check_the_old_code_of_a_busy_clone(repository: Repository) -> None:
+    newer = repository.commit("Tests/a.swift")
+    repository.git("reset", "--hard", "HEAD~")
+    repository.plan(
+        "test-deb",
+        f"cd {repository.path} && git merge {newer} && ! ROWS=docker scripts/release-check",
+    )
+    assert repository.check("deb")[1:] == ["test-deb"]
+    assert repository.commits["deb"].endswith("*")
+
+
+def test_deleted_packages_are_built_again(repository: Repository) -> None:
+    calls = repository.check("deb")
+    shutil.rmtree(next(repository.path.glob(".release-check/*/packages/.dist")))
+    assert repository.check("deb") == calls
+
+
+def test_a_background_row_that_cannot_start_fails_the_run(repository: Repository) -> None:
+    repository.check("kill-matrix")
+    (next(repository.path.glob(".release-check/*/planted/.git")) / "index.lock").touch()
+    assert repository.check("kill-matrix", code=128) == []
+
+
+def test_a_record_with_two_results_of_a_row_is_refused(repository: Repository) -> None:
+    repository.check("deb")
+    (record,) = repository.path.glob("Tests/Releases/*")
+    record.write_text(record.read_text() + "deb FAILED 0123456789ab 1\n")
+    assert repository.check(code=1) == []
+    assert "repeats a name" in repository.output
 
 
 def test_a_complete_run_leaves_packages_that_contain_a_fix(repository: Repository) -> None:
