@@ -186,7 +186,8 @@ def write_package(folder: pathlib.Path, changed: dict[str, str | bytes]) -> None
             if path.is_dir():
                 if not any(path.iterdir()):
                     path.rmdir()
-            elif str(path.relative_to(folder)) not in wanted:
+            # The build writes commit.h, but not if SwiftPM reuses its plan.
+            elif str(path.relative_to(folder)) not in wanted and path.name != "commit.h":
                 path.unlink()
     for name, content in wanted.items():
         data = content.encode() if isinstance(content, str) else content
