@@ -43,7 +43,15 @@ extension PackIndex {
             work += pack.entries.count
         }
         let suspect = survey.suspects.popFirst()?.key
-        let checked = exchange(&survey.probes, with: []) + (suspect.map(sources) ?? [])
+        var checked: [BlockRead.Source] = []
+        // If the block has been repaired or freed since, the nearest one before it takes its place.
+        for probe in exchange(&survey.probes, with: []).map(\.location) {
+            let entries = packs[probe.pack]?.entries ?? []
+            if let entry = entries.last(where: { $0.offset <= probe.offset && !$0.isReplaced }) {
+                checked.append(BlockRead.Source(entry, in: probe.pack))
+            }
+        }
+        checked += suspect.map(sources) ?? []
         // The old copies are freed only once the index is saved, so that must fit too.
         let spare = max(room, 0) - PackIndexFile.entryBytes * locations.count
         return BlockRead(
@@ -120,10 +128,11 @@ extension LogWriter {
     {
         var (damaged, operations) = files.packs.compare(content.sizes)
         let lost = Set(damaged)
-        for source in content.failures where files.packs.isCurrent(source) {
+        for source in content.failures {
             let pack = source.location.pack
-            if !lost.contains(source.name) { damaged.append(source.name) }
             if pack != suspect { files.packs.survey.suspects[pack] = Nothing() }
+            guard files.packs.isCurrent(source) else { continue }
+            if !lost.contains(source.name) { damaged.append(source.name) }
             files.packs.packs.update(pack) { $0.isDamaged = true }
         }
         operations += files.packs.move(content.blocks)

@@ -254,6 +254,23 @@ struct PackTests {
         }
     }
 
+    @Test(
+        "a survey finds what a write has hidden, even if the block before it is repaired first",
+        arguments: [false, true])
+    func repairedProbe(isDuringSurvey: Bool) throws {
+        var directory = try PackDirectory(segmentLimit: 8_192)
+        directory.save([1, 2, 3], at: 10)
+        directory.perform([.truncate(DataFile.packName(1), length: 0)])
+        var survey: [StorageWork] = []
+        if isDuringSurvey {
+            directory.save([4], at: 15)
+            survey = directory.writer.plan(.blocks(.survey(room: 0)))
+        }
+        directory.request(.write([numberedBlock(3)], usedAt: LogIndex(20), damaged: true))
+        directory.run(survey)
+        #expect(directory.survey() == [1, 2])
+    }
+
     @Test("a read and a scan report a damaged block, and its replacement is served")
     func damagedBlock() throws {
         var directory = try PackDirectory()
