@@ -81,7 +81,7 @@ class Bug:
 
 
 def names_in(code: str) -> Counter[str]:
-    """The words and negations of Swift code, without comments and what a patch commonly rewrites."""
+    """The words and negations of Swift code, without comments and what patches often rewrite."""
     words = re.findall(r"\w+|!", re.sub(r"//.*", "", code))
     return Counter(word for word in words if word not in {"let", "true", "false"})
 
