@@ -6,6 +6,8 @@ extension World {
             probe?.inputs.append(.event(host, event))
             return
         }
+        // The checkers after the one that failed have missed an event, and could trap on the next.
+        if case .violated? = verdict { return }
         // The host may have crashed in the first of several events that arrive together.
         guard environment.hosts[host].status == .up else { return }
         // Events that an effect causes are deferred until all effects are performed, as in
