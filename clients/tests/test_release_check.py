@@ -12,7 +12,7 @@ from cluster import ROOT
 
 #: Stands in for every script and program. A file of its name in $STATE adds commands to it.
 STUB = """#!/usr/bin/env bash
-[[ $* != *--help ]] || exec printf '%s\\n' '  --mix NAME' '    swarm, calm' '  --plant N'
+[[ $* != *--help ]] || exec printf '%s\\n' '  --mix NAME' '    swarm, rare' '  --plant N'
 echo "${0##*/} $*" >>"$STATE/calls"
 [[ ! -e $STATE/${0##*/} ]] || source "$STATE/${0##*/}"
 """
@@ -111,7 +111,7 @@ def test_interrupted_seeds_resume_on_another_machine(repository: Repository) -> 
     chunks = [re.split(r" |\.\.<", call) for call in before[:-1] + after]
     seeds = [seed for chunk in chunks for seed in range(int(chunk[-2]), int(chunk[-1]))]
     assert len(seeds) == len(set(seeds)) == 20_000
-    assert {chunk[4] for chunk in chunks} == {"swarm", "calm"}
+    assert {chunk[4] for chunk in chunks} == {"swarm", "rare"}
 
 
 def test_the_seeds_stop_if_the_script_is_terminated(repository: Repository) -> None:
@@ -134,14 +134,14 @@ def test_after_a_fix_only_failed_seeds_run_again_and_the_result_says_so(
     repository: Repository,
 ) -> None:
     first = repository.commit("README.md")
-    repository.plan("parley-sim", "[[ $* != *calm* ]]")
-    failed = [call for call in repository.check("seeds", code=1) if "calm" in call]
-    assert len(failed) == 100
+    repository.plan("parley-sim", "[[ $* != *rare* ]]")
+    failed = [call for call in repository.check("seeds", code=1) if "rare" in call]
+    assert len(failed) == 125
     repository.plan("parley-sim", "")
     fixed = repository.commit("Sources/a.swift")
     assert repository.check("seeds")[1:] == failed
     assert repository.commits["seeds"] == f"{first}*"
-    assert len(repository.check("seeds")) == 200
+    assert len(repository.check("seeds")) == 250
     assert repository.commits["seeds"] == fixed
 
 
