@@ -44,6 +44,7 @@ extension ScenarioRun {
         "durable-index-follows-truncation", "failing-sync-stops-the-node", "figure-8",
         "follower-behind-gets-snapshot", "follower-is-probed-back", "hung-disk-works-again",
         "idle-removal-outlasts-outage", "late-write-of-removed-entry", "lost-tail-comes-back",
+        "late-join-leaves-no-member", "late-read-lease-has-expired", "removal-keeps-quorum",
         "majority-set-back", "old-leader-drops-its-tail", "only-a-whole-log-wins",
         "partial-partition", "partitioned-candidate-comes-back", "prefix-snapshot-keeps-suffix",
         "read-waits-for-own-commit", "removal-waits-for-read-lease", "retry-applied-once",
