@@ -35,6 +35,7 @@ extension ScenarioRun {
     /// All scenarios. `TidyTests` reports a file that is missing from this list.
     static let names = [
         "absent-member-may-have-block", "incomplete-member-abstains",
+        "crash-during-install-drops-suffix",
         "chat-message-survives-leader", "chat-reader-behind-snapshot", "chat-reader-comes-back",
         "chat-retry-says-it-once", "commit-stops-at-match", "compacted-previous-is-no-conflict",
         "conflicting-suffix-replaced", "corrupt-log-is-refused", "corrupt-snapshot-is-refused",
