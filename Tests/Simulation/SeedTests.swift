@@ -76,6 +76,8 @@ func run(
         (2_046_379_378_001_206, .network),
         // A leader with a nearly full disk dropped a forged chunk without reporting it.
         (2_046_379_378_002_020, .swarm),
+        // At its rate limit, a client needed more than the liveness bound to remove its keys.
+        (2_046_379_378_005_294, .network),
     ]
 
     @Test("seeds that have found a bug pass", arguments: regressions)

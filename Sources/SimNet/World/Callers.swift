@@ -145,5 +145,9 @@ extension Options {
         limits.pendingBytes = NodeLimits().pendingBytes
         raft.uncommittedBytes = RaftConfiguration().uncommittedBytes
         undersizedStateBytes = 0
+        // In the end it removes up to 200 keys. A low rate limit may admit only two every 1.2 s.
+        if limits.rateLimit < NodeLimits.production.rateLimit {
+            livenessBound = livenessBound + .seconds(120)
+        }
     }
 }
