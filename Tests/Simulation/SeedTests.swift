@@ -78,6 +78,12 @@ func run(
         (2_046_379_378_002_020, .swarm),
         // At its rate limit, a client needed more than the liveness bound to remove its keys.
         (2_046_379_378_005_294, .network),
+        // The data outgrew a learner's disk, and was deleted while the learner waited for space.
+        (2_046_379_378_009_018, .swarm),
+        // A step used up its work, and left the answer to a watch to the next tick.
+        (2_046_379_378_010_954, .rare),
+        // A request that the cluster version did not support was delayed before it was refused.
+        (2_046_379_378_010_958, .rare),
     ]
 
     @Test("seeds that have found a bug pass", arguments: regressions)

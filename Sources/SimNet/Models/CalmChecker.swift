@@ -46,6 +46,8 @@ package struct CalmChecker: Checker {
     private var isDraining = PerNode(false)
     /// When each connection's latest request to a service arrived.
     private var arrivals = PerConnection(Instant.distantFuture)
+    /// The recently delayed requests, each with the cluster version that it needs.
+    private var delayed: [(node: NodeID, client: ConnectionID, version: UInt32, end: Instant)] = []
 
     /// When each node last got or applied an entry, or got a part of a snapshot.
     private var progressAt = PerNode(Instant.zero)
@@ -76,6 +78,13 @@ package struct CalmChecker: Checker {
     /// A node loads evicted blocks, which its requests and entries may wait for.
     package mutating func awaitsBlocks(until time: Instant) {
         throttledUntil = max(throttledUntil, time + bounds.maxWait)
+    }
+
+    /// A node has delayed the request of this event. It admits or refuses it within seconds.
+    package mutating func requestDelayed(_ id: NodeID, _ event: NodeEvent, at now: Instant) {
+        guard case .request(let client, _) = event else { return }
+        delayed.removeAll { $0.end < now }
+        delayed.append((id, client, event.commandVersion(from: client), now + .seconds(6)))
     }
 
     /// A node was asked to transfer its leadership, if it is the leader.
@@ -154,6 +163,9 @@ package struct CalmChecker: Checker {
                 // During an upgrade, new services and commands are unavailable until the last node
                 // is upgraded.
                 var required = event.commandVersion(from: connection)
+                for case (id, connection, let version, let end) in delayed where now <= end {
+                    required = max(required, version)
+                }
                 if case .serviceFailed(let service, _, _) = message {
                     required = max(required, Services.since(service))
                 }

@@ -144,6 +144,7 @@ public struct Checkers: Sendable {
     mutating func marked(_ id: NodeID, _ event: NodeEvent, _ marks: MarkSet, at worldTime: Instant)
     {
         if marks.contains(.applyAwaitedRoom) { calm.awaitsBlocks(until: worldTime) }
+        if marks.delaysRequest { calm.requestDelayed(id, event, at: worldTime) }
         modelChecker?.marked(id, event, marks)
         access.isRequestDelayed = marks.delaysRequest
     }
@@ -186,7 +187,9 @@ public struct Checkers: Sendable {
             jobProposals.stepped(
                 id, node.pointer, event, isLeader: summaries[id]?.role == .leader,
                 didApply: applied != before?.applied, localTime: localTime))
-        try muted.filter(modelChecker?.stepped(id, node.pointer, event, effects, at: worldTime))
+        try muted.filter(
+            modelChecker?.stepped(
+                id, node.pointer, event, effects, localTime: localTime, at: worldTime))
         for loss in modelChecker?.takeLosses() ?? [] {
             switch loss {
             case .jobs(let jobs): for index in services.indices { services[index].lost(jobs: jobs) }

@@ -30,7 +30,8 @@ extension ModelChecker {
     /// A node may keep a client waiting only if the log has no answer for it yet, or if it is
     /// watching a value that has not changed and its wait is not over. This holds after every step.
     func checkWaiters(
-        _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>, _ event: NodeEvent
+        _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>, _ event: NodeEvent,
+        _ localTime: Instant
     ) throws(Violation) {
         guard node.pointee.halted == nil else { return }
         var watches = 0
@@ -53,8 +54,8 @@ extension ModelChecker {
         // A step that has used up its work leaves the answers to a tick that follows at once.
         let isContinued = node.withNode {
             $0.configuration.limits.workUnit > NodeLimits.production.workUnit
-                && $0.core.watches.overdue($0.core.now) != nil
-                && $0.deadline ?? .distantFuture <= $0.core.now
+                && $0.core.watches.overdue(localTime) != nil
+                && $0.deadline ?? .distantFuture <= localTime
         }
         try step.require(
             held.watches <= watches || isContinued,

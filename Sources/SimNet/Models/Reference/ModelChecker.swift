@@ -153,7 +153,7 @@ package struct ModelChecker: Checker {
 
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
-        at now: Instant
+        localTime: Instant, at now: Instant
     ) throws(Violation) {
         let before = self.applied[id]
         let applied = node.pointee.state.applied.index
@@ -199,7 +199,7 @@ package struct ModelChecker: Checker {
             try checkTimeouts(clients, step, node.pointee.configuration.limits.requestTimeout, now)
             try checkRequestsAreHeld(clients, step, node)
         }
-        if clients.mayHaveWaiters { try checkWaiters(&clients, step, node, event) }
+        if clients.mayHaveWaiters { try checkWaiters(&clients, step, node, event, localTime) }
     }
 
     private mutating func advance(

@@ -112,9 +112,14 @@ extension World {
     private mutating func onLackOfSpace(_ host: Int) {
         note { "\($0.hosts[host].id) waits for space" }
         disturb(lasting: .seconds(1))
-        // A node that restarts forgets the budget of a member that is away.
+        // A node that restarts forgets the budget of a member that is away. The budget of a
+        // learner, which restarts to get its ID, does not count either.
         let wasForgotten = options.disks.isFirstLarge && hosts.contains { $0.boot > Boot(1) }
-        guard hosts[host].hasLostSpace || wasForgotten && percentNeeded(host) > 100 else {
+        if wasForgotten, percentNeeded(host) > 100 {
+            hosts[host].outgrownBelow = checkers.lastCommitted.next
+        }
+        let isOutgrown = nodes[host].state.applied.index < hosts[host].outgrownBelow
+        guard hosts[host].hasLostSpace || isOutgrown else {
             return fail(
                 World.diskSpace, "\(hosts[host].id) runs out of space: \(describeDisk(host))")
         }
