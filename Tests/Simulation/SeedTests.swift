@@ -84,6 +84,8 @@ func run(
         (2_046_379_378_010_954, .rare),
         // A request that the cluster version did not support was delayed before it was refused.
         (2_046_379_378_010_958, .rare),
+        // Evicted blocks took the space of a snapshot in progress, which still contained them.
+        (2_046_379_378_013_423, .disk),
     ]
 
     @Test("seeds that have found a bug pass", arguments: regressions)

@@ -109,6 +109,7 @@ extension NodeCore {
 
     /// Call it before a leader's snapshot is saved.
     mutating func willSaveReceivedSnapshot() {
+        disk.startedSnapshotBytes = 0
         blocks.exchange.requestSnapshotAt = nil
         if blocks.exchange.transfer.hasSkippedBlocks { becomeIncomplete() }
     }

@@ -31,6 +31,8 @@ package struct DiskSpace: Equatable, Sendable {
     /// The local snapshot in progress is no purge, so it may free nothing: followers may still need
     /// the log and the previous snapshot.
     var isSnapshotOptional = false
+    /// The expected size of the latest snapshot, as of its start; 0 if it came from the leader.
+    var startedSnapshotBytes = 0
     /// The last attempt to give up the leadership because the disk was full.
     fileprivate var handover: Handover?
 
@@ -125,7 +127,7 @@ extension NodeCore {
     }
 
     private func logRoom(_ usage: DiskUsage) -> Int {
-        var kept = usage.ballastTarget(snapshotBytes: nextSnapshotBytes) - usage.logBallast / 2
+        var kept = usage.ballastTarget(snapshotBytes: snapshotReserve) - usage.logBallast / 2
         if usage.unfinished > 0 || isCompacting {
             kept += disk.isSnapshotOptional ? nextSnapshotBytes : snapshotGrowth
         }
@@ -174,6 +176,11 @@ extension NodeCore {
 
     private var stateBytes: Int { state.byteCount + state.services.snapshotExcess }
     package var nextSnapshotBytes: Int { DiskUsage.snapshotBytes(stateBytes: stateBytes) }
+    /// The space for the next snapshot, or for the one in progress if that is larger. That one
+    /// encodes a copy of the state, so evictions and deletions do not make it smaller.
+    private var snapshotReserve: Int {
+        max(nextSnapshotBytes, isWritingSnapshot ? disk.startedSnapshotBytes : 0)
+    }
     private var footprint: Int { DiskBudget.footprint(stateBytes: stateBytes) }
     /// A node that only lags in evicting is not overrun: the others must keep waiting for it.
     private func footprint(besides evictable: Int) -> Int {
@@ -226,7 +233,7 @@ extension NodeCore {
     var roomForBlocks: Int {
         guard let usage = disk.usage else { return .max }
         let packIndex = usage.files / 1_024
-        let kept = usage.logBallast + packIndex + (isWritingSnapshot ? nextSnapshotBytes : 0)
+        let kept = usage.logBallast + packIndex + (isWritingSnapshot ? snapshotReserve : 0)
         return (usage.available - kept) / 2 - blocks.writes.flatMap(\.names).totalLength
     }
 
@@ -248,11 +255,17 @@ extension NodeCore {
         guard let usage = disk.usage else { return true }
         // Changed blocks would take their space twice: in the snapshot, and then in the packs.
         if deadBlockBytes > 0, isEvictingExcess { return false }
+        // So would the blocks that are being written, which no measurement includes yet.
+        let pending = blocks.writes.flatMap(\.names).totalLength
+        if pending > 0, usage.available - pending < nextSnapshotBytes + usage.logBallast / 8 {
+            return false
+        }
         let freesSpace = storage.purge.needsSnapshot && canCoverPurge() || isReclaimDue
         let fits =
             freesSpace
             ? hasSpaceForSnapshot : usage.available >= 2 * (nextSnapshotBytes + usage.logBallast)
         disk.isSnapshotOptional = fits && !freesSpace
+        if fits { disk.startedSnapshotBytes = nextSnapshotBytes }
         if fits { disk.dead.coveredBytes = deadBlockBytes }
         return fits
     }
