@@ -119,6 +119,12 @@ use_tools() {
 
 products=(parley-node parley parley-sim parley-bench)
 
+# SwiftPM does not run Plugins/WriteCommit when it reuses the plan of the previous build.
+refresh_commit() {
+    local header=Sources/bins/CCommit/commit.h
+    [[ ! -f $header ]] || scripts/write-commit "$header"
+}
+
 # build_release [PROGRAM...]: builds programs with optimization; by default all, which keeps more cores
 # busy than one after the other. They include the Swift runtime, so they run where no Swift is.
 build_release() {
@@ -128,6 +134,7 @@ build_release() {
         [[ -L $release/$product && " ${*:-$product} " == *" $product "* ]] && rm "$release/$product"
     done
     say "Building ${*:-${products[*]}} (optimized; the first time takes some minutes)"
+    refresh_commit
     (($#)) || "${build[@]}" </dev/null
     for product in "$@"; do "${build[@]}" --product "$product" </dev/null; done
 }
@@ -137,6 +144,7 @@ is_optimized() { [[ -x $release/$1 && ! -L $release/$1 ]]; }
 # Builds one program into $quick. That takes a fraction of the time, but the program is slow.
 build_unoptimized() {
     say "Building $1 (not optimized; the first time takes a minute or two)"
+    refresh_commit
     PARLEY_TRY=1 swift build --scratch-path .build-quick -debug-info-format none \
         --disable-index-store --product "$1" </dev/null
 }

@@ -17,6 +17,7 @@ uses_profile() {
 # For PASS_BY_ADDRESS, see PassedByAddress.swift.
 build_programs() {
     local program
+    refresh_commit
     for program in parley-node parley; do
         swift build -c release --static-swift-stdlib --scratch-path "$1" --product "$program" \
             -Xswiftc -DPASS_BY_ADDRESS "${@:2}" </dev/null

@@ -1,7 +1,7 @@
 import Foundation
 import PackagePlugin
 
-/// Has `scripts/write-commit` note the commit before each build.
+/// Has `scripts/write-commit` note the commit whenever SwiftPM plans a build.
 ///
 /// SwiftPM compiles no C file that a plugin makes, so the script writes a header, ignored by git,
 /// beside the target's own file. (`Context.gitInformation` in the manifest is kept from earlier builds.)

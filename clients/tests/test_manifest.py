@@ -1,9 +1,12 @@
-"""`Package.swift`, as SwiftPM evaluates it."""
+"""`Package.swift` and its plugin."""
 
 import json
 import re
+import shutil
 import subprocess
 from pathlib import Path
+
+import pytest
 
 from cluster import ROOT
 
@@ -16,3 +19,15 @@ def test_an_edit_recompiles_the_modules_that_use_it_indirectly(tmp_path: Path) -
     for name, direct in uses.items():
         missing = {indirect for used in direct for indirect in uses[used]} - direct
         assert all(re.match("C[A-Z]", module) for module in missing), name
+
+
+@pytest.mark.parametrize("build", ["build_release", "build_unoptimized"])
+def test_a_build_that_skips_the_plugin_updates_the_commit(tmp_path: Path, build: str) -> None:
+    shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
+    shutil.copy(ROOT / "VERSION", tmp_path)
+    header = tmp_path / "Sources/bins/CCommit/commit.h"
+    header.parent.mkdir(parents=True)
+    header.write_text('#define COMMIT "earlier"\n')
+    script = f'source scripts/lib.sh; swift() {{ cat "$HEADER"; }}; HEADER=$1 {build} parley-sim'
+    output = subprocess.check_output(["bash", "-c", script, "-", header], cwd=tmp_path, text=True)
+    assert '#define COMMIT "unknown"' in output
