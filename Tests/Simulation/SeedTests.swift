@@ -86,6 +86,10 @@ func run(
         (2_046_379_378_010_958, .rare),
         // Evicted blocks took the space of a snapshot in progress, which still contained them.
         (2_046_379_378_013_423, .disk),
+        // A leader without a majority went on logging commands long after an uncommitted grant.
+        (2_046_379_378_014_952, .rare),
+        // A pack was truncated while an append to it waited for space.
+        (2_046_379_378_016_033, .swarm),
     ]
 
     @Test("seeds that have found a bug pass", arguments: regressions)

@@ -194,7 +194,9 @@ extension ModelChecker {
 
     /// Locks and messages that were granted to a client that never got the answer must be revoked,
     /// provided that its node is still running.
-    mutating func checkUndeliveredGrants(_ clients: ClientViews, _ step: Step) throws(Violation) {
+    mutating func checkUndeliveredGrants(
+        _ clients: ClientViews, _ step: Step, lastLogged: ClusterTime?
+    ) throws(Violation) {
         let before = undeliveredGrants
         undeliveredGrants = [:]
         guard model.version.supports(.detachedRenewals) else { return }
@@ -206,7 +208,8 @@ extension ModelChecker {
                 outcome.command.batch?.key == nil,
                 !(node == step.id ? clients : clientViews[node]).isAwaiting(outcome.command)
             else { continue }
-            let since = before[commandID] ?? model.stamp
+            // Commands that are already in the log may have been sent before the grant committed.
+            let since = before[commandID] ?? lastLogged ?? model.stamp
             undeliveredGrants[commandID] = since
             // The node has completed other commands since then.
             try step.require(

@@ -178,7 +178,7 @@ package struct ModelChecker: Checker {
             let previous = servicesComparedAt.stamp
             servicesComparedAt = (applied.rawValue, model.stamp)
             try compareServices(step, node)
-            try checkUndeliveredGrants(clients, step)
+            try checkUndeliveredGrants(clients, step, lastLogged: node.pointee.raft.log.lastStamp)
             try checkExpiry(at: previous, step)
         }
         for position in effects.indices {

@@ -51,6 +51,14 @@ extension World {
             let before = environment.hosts[host].disk
             let hit = packs.copies.filter { before.holds($0) && !disk.holds($0) }
             recordDamage(to: hit.map(\.name), host)
+            // An append that waits for space goes to the file's new end, and so misses its offset.
+            if case .append(let file, let bytes)? = hosts[host].storage.backgroundOperations.first,
+                let end = before.read(file)?.count, disk.read(file)?.count ?? 0 < end
+            {
+                let planned = end..<end + bytes.count
+                let shifted = packs.copies.filter { $0.file == file && $0.range.overlaps(planned) }
+                recordDamage(to: shifted.map(\.name), host)
+            }
         case .index:
             let files = PackIndex.fileNames.filter(disk.listing.contains)
             guard !files.isEmpty else { return }
