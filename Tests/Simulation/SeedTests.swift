@@ -90,6 +90,8 @@ func run(
         (2_046_379_378_014_952, .rare),
         // A pack was truncated while an append to it waited for space.
         (2_046_379_378_016_033, .swarm),
+        // A slice of withdrawn waits ended after it had passed the lock to the session's next waiter.
+        (2_046_379_378_019_485, .disk),
     ]
 
     @Test("seeds that have found a bug pass", arguments: regressions)

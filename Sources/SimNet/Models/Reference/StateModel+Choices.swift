@@ -44,12 +44,11 @@ extension StateModel {
 
     /// Compares what guesses can affect.
     private func differences(from witness: Witness) -> Int {
-        let list = ServiceMessage.queues(.list, "")
-        var matches = [
-            witness.state.sessions.tickets.waitingCount == services.waiting.count,
-            witness.state.services.answer(list, at: stamp)
-                == services.tables.answer(to: list, at: stamp)?.body,
-        ]
+        var matches = [witness.state.sessions.tickets.waitingCount == services.waiting.count]
+        for list in [ServiceMessage.queues(.list, ""), .locks(.list, "")] {
+            let expected = services.tables.answer(to: list, at: stamp)?.body
+            matches.append(witness.state.services.answer(list, at: stamp) == expected)
+        }
         for answer in services.latestAnswers where answer.index == index {
             let outcome = services.choices.outcome(of: answer.commandID)
             matches.append(outcome.map { answer.isMet(by: $0, limits) } ?? false)
