@@ -573,17 +573,12 @@ struct RecordingTests {
     func damage() throws {
         let complete = RecordedNet.played.recording(0)
         var prng = Prng(seed: 3)
-        for _ in 0..<400 {
+        let firstLength = Recording.partHeaderLength * 8..<(Recording.partHeaderLength + 4) * 8
+        let others = (0..<400).map { _ in prng.int(in: 0..<complete.count * 8) }
+        for bit in Array(firstLength) + others {
             var bytes = complete
-            let index = prng.int(in: 0..<bytes.count)
-            bytes[index] ^= 1 << UInt8(prng.below(8))
-            // An oversized length looks like a torn tail, in which case the replay ends early.
-            let isFound: Bool
-            do {
-                let (result, reader) = try replay(bytes)
-                isFound = reader.tornBytes > 0 && result.steps < RecordedNet.played.writers[0].steps
-            } catch { isFound = error is RecordingError }
-            #expect(isFound, "byte \(index)")
+            bytes[bit / 8] ^= 1 << UInt8(bit % 8)
+            #expect(throws: RecordingError.self, "bit \(bit)") { try replay(bytes) }
         }
     }
 

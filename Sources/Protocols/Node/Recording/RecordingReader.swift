@@ -109,6 +109,7 @@ public struct RecordingReader: Sendable {
             throw .damaged(part: part, offset: nextBlock)
         }
         guard Int(length) <= header.remaining else {
+            if endsEarlier(checksum: crc) { throw .damaged(part: part, offset: nextBlock) }
             tornBytes = left
             return false
         }
@@ -121,6 +122,16 @@ public struct RecordingReader: Sendable {
         nextBlock = end
         records = ByteReader(bytes, in: payload..<end)
         return true
+    }
+
+    /// True if the next block is complete at another length than it states. Its checksum does not
+    /// cover the length, so damage there would otherwise look like a torn block.
+    private func endsEarlier(checksum: UInt32) -> Bool {
+        var crc: UInt32 = 0
+        return (nextBlock + 8..<bytes.count).contains { index in
+            crc = CRC32C.extend(crc, bytes, in: index..<index + 1)
+            return crc == checksum
+        }
     }
 
     private mutating func record() throws(DecodeError) -> RecordedItem {
