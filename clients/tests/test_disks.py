@@ -8,6 +8,7 @@ import errno
 import os
 import shutil
 import subprocess
+import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -263,6 +264,28 @@ def test_the_others_continue_while_another_program_fills_one_disk(nodes: Cluster
     assert not nodes.is_ready(full)
     (nodes.directory / f"node{full}/foreign").unlink()
     expect_writes(nodes, full)
+
+
+def test_a_program_that_keeps_writing_does_not_get_the_ballast(nodes: Cluster) -> None:
+    fill_with_foreign_file(nodes, 1)
+    foreign, done = nodes.directory / "node1/foreign", threading.Event()
+
+    def keep_writing() -> None:
+        with foreign.open("ab", buffering=0) as file:
+            while not done.wait(0.001):
+                with contextlib.suppress(OSError):
+                    file.write(bytes(1 << 16))
+
+    writer = threading.Thread(target=keep_writing)
+    writer.start()
+    try:
+        for _ in range(16):
+            assert settled(lambda: send_job(Caller(nodes, 1, nodes.access)))[0] == 200
+    finally:
+        done.set()
+        writer.join()
+        foreign.unlink()
+    assert "space is used up" not in (nodes.directory / "node1.log").read_text()
 
 
 def test_overwriting_does_not_fill_the_disks(nodes: Cluster) -> None:

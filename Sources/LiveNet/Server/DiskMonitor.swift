@@ -13,6 +13,7 @@ final class DiskMonitor: SpaceManager, @unchecked Sendable {
     private var snapshotBytes: Int?
     fileprivate var ballast: Int32 = -1
     private var keeper = SpaceKeeper()
+    private var hasUnsyncedRelease = false
 
     init(path: String) { self.path = path }
 
@@ -43,13 +44,15 @@ final class DiskMonitor: SpaceManager, @unchecked Sendable {
     }
 
     func release(_ bytes: Int, _ executor: FileExecutor, isStarting: Bool) -> Bool {
-        var volume = LiveVolume(disk: self, executor: executor)
-        guard SpaceKeeper.release(bytes, from: &volume, isStarting: isStarting) else {
-            return false
+        // A journaling file system may reuse the blocks only after a commit. The write tries first,
+        // because a program that is still writing would take them during the sync.
+        if exchange(&hasUnsyncedRelease, with: false) {
+            fsync(ballast)
+            return true
         }
-        // A journaling file system reuses the blocks only after a commit.
-        fsync(ballast)
-        return true
+        var volume = LiveVolume(disk: self, executor: executor)
+        hasUnsyncedRelease = SpaceKeeper.release(bytes, from: &volume, isStarting: isStarting)
+        return hasUnsyncedRelease
     }
 
     /// The size of the ballast. Creates the file if it is missing.
