@@ -271,26 +271,10 @@ public struct OrderedMap<Key: Comparable, Value> {
     mutating func insert(_ key: Key, _ value: Value, at target: Position) -> Position {
         var position = target
         total += 1
-        let size = blocks.isEmpty ? 0 : blocks[position.block].keys.count
-        if blocks.isEmpty || size >= blockLimit {
-            // Start a new block for ascending keys. Splitting would leave every block half full.
-            if position.block >= blocks.count - 1, position.offset == size {
-                var block = Block(keys: [], values: [])
-                if !blocks.isEmpty {
-                    separators.append(key)
-                    block.keys.reserveCapacity(size)
-                    block.values.reserveCapacity(size)
-                }
-                block.keys.append(key)
-                block.values.append(value)
-                blocks.append(block)
-                return (block: blocks.count - 1, offset: 0)
-            }
-            split(position.block)
-            let half = blocks[position.block].keys.count
-            if position.offset > half {
-                position = (block: position.block + 1, offset: position.offset - half)
-            }
+        if blocks.isEmpty {
+            blocks.append(Block(keys: [], values: []))
+        } else if blocks[position.block].keys.count >= blockLimit {
+            position = makeRoom(for: key, at: position)
         }
         if position.offset == blocks[position.block].keys.count {
             // `append` costs a quarter of an `insert` at the end.
@@ -301,22 +285,6 @@ public struct OrderedMap<Key: Comparable, Value> {
             blocks[position.block].values.insert(value, at: position.offset)
         }
         return position
-    }
-
-    @inlinable
-    mutating func split(_ blockIndex: Int) {
-        let half = blocks[blockIndex].keys.count / 2
-        let upper = Block(
-            keys: Array(blocks[blockIndex].keys[half...]),
-            values: Array(blocks[blockIndex].values[half...])
-        )
-        // Copy the lower half too. It may never grow again, and would keep twice the capacity.
-        blocks[blockIndex] = Block(
-            keys: Array(blocks[blockIndex].keys[..<half]),
-            values: Array(blocks[blockIndex].values[..<half])
-        )
-        separators.insert(upper.keys[0], at: blockIndex)
-        blocks.insert(upper, at: blockIndex + 1)
     }
 
     @inlinable
@@ -341,7 +309,43 @@ public struct OrderedMap<Key: Comparable, Value> {
     @inlinable
     mutating func merge(_ blockIndex: Int) {
         let size = blocks[blockIndex].keys.count + blocks[blockIndex + 1].keys.count
-        guard size <= mergedLimit else { return }
+        if size <= mergedLimit { join(blockIndex) }
+    }
+
+    // MARK: - Changing the list of blocks
+
+    // These run about once per block, and are not specialized. Otherwise the compiler would optimize
+    // them, and the array methods that they call, again for each of nearly 200 kinds of map.
+
+    /// Returns the new position of a key that belongs into a full block.
+    @usableFromInline @_semantics("optimize.sil.specialize.generic.never")
+    mutating func makeRoom(for key: Key, at position: Position) -> Position {
+        let size = blocks[position.block].keys.count
+        // Start a new block for ascending keys. Splitting would leave every block half full.
+        if position.block == blocks.count - 1, position.offset == size {
+            var block = Block(keys: [], values: [])
+            block.keys.reserveCapacity(size)
+            block.values.reserveCapacity(size)
+            separators.append(key)
+            blocks.append(block)
+            return (block: blocks.count - 1, offset: 0)
+        }
+        let (full, half) = (blocks[position.block], size / 2)
+        let upper = Block(keys: Array(full.keys[half...]), values: Array(full.values[half...]))
+        // Copy the lower half too. It may never grow again, and would keep twice the capacity.
+        blocks[position.block] = Block(
+            keys: Array(full.keys[..<half]), values: Array(full.values[..<half]))
+        separators.insert(upper.keys[0], at: position.block)
+        blocks.insert(upper, at: position.block + 1)
+        if position.offset > half {
+            return (block: position.block + 1, offset: position.offset - half)
+        }
+        return position
+    }
+
+    /// Moves the pairs of the next block into this one.
+    @usableFromInline @_semantics("optimize.sil.specialize.generic.never")
+    mutating func join(_ blockIndex: Int) {
         let next = blocks.remove(at: blockIndex + 1)
         separators.remove(at: blockIndex)
         blocks[blockIndex].keys.append(contentsOf: next.keys)
@@ -383,7 +387,7 @@ extension OrderedMap: Sequence {
             return nil
         }
 
-        @inlinable
+        @usableFromInline @_semantics("optimize.sil.specialize.generic.never")
         mutating func releaseVisited() {
             blocks = Array(blocks[position.block...])
             (position.block, visited) = (0, 0)

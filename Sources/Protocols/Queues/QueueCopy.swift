@@ -436,9 +436,12 @@ public indirect enum RedisValue: Equatable, Sendable {
 
     fileprivate var firstError: String? {
         switch self {
-        case .error(let text): text
-        case .list(let values): values.lazy.compactMap(\.firstError).first
-        case .text, .number, .missing: nil
+        case .error(let text): return text
+        case .list(let values):
+            // The optimizer would spend seconds on a recursion through `lazy.compactMap`.
+            for value in values { if let text = value.firstError { return text } }
+            return nil
+        case .text, .number, .missing: return nil
         }
     }
 }
