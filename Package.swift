@@ -5,7 +5,9 @@ import PackageDescription
 // of seeds (decision 0001). PARLEY_TRY turns that off, for a build that is ready sooner.
 // A package that depends on this one accepts such flags since tools version 6.2.
 let optimizesDebug = Context.environment["PARLEY_TRY"] == nil
-let optimization = ["-O", "-wmo", "-disable-batch-mode", "-num-threads", "2"]
+let wholeModule = ["-wmo", "-disable-batch-mode", "-num-threads", "2"]
+// SwiftPM passes -g last, so only an option of the frontend can override it.
+let optimization = ["-O", "-Xfrontend", "-gline-tables-only"] + wholeModule
 
 /// - Parameter inlines: Other modules may inline and specialize this module's functions. Without
 ///   that, no edit of a function body recompiles another module.
@@ -35,6 +37,18 @@ func directDependencies(of target: Target) -> [String] {
     }
 }
 
+/// The named targets, followed by all that they depend on.
+func closure(of roots: [String], in modules: [Target]) -> [String] {
+    var names = roots
+    var visited = 0
+    while visited < names.count {
+        let used = modules.filter { $0.name == names[visited] }.flatMap(directDependencies)
+        names += used.filter { !names.contains($0) }
+        visited += 1
+    }
+    return names
+}
+
 /// The name of a C module is a C and a capitalized word.
 func isCModule(_ name: String) -> Bool {
     name.first == "C" && name.prefix(2).allSatisfy(\.isUppercase)
@@ -48,7 +62,8 @@ func pure(_ name: String, _ folder: String, uses: String = "", inlines: Bool = t
 }
 
 /// A module that may use C libraries and the operating system.
-/// - Parameter isHot: It loops over every byte of a request, so it is optimized for tests too.
+/// - Parameter isHot: The nodes of the tests spend much of their time in it, so it is optimized for
+///   tests too.
 func live(_ name: String, _ folder: String, uses: String, isHot: Bool = false) -> Target {
     let debug = isHot && optimizesDebug ? optimization : []
     return .target(
@@ -62,11 +77,17 @@ func program(_ name: String, uses: String, exclude: [String] = []) -> Target {
         swiftSettings: unchecked)
 }
 
-/// The compiler spends seconds on the whole module for each batch of files, so batches are large.
-func tests(_ name: String, uses: String, exclude: [String] = []) -> Target {
-    .testTarget(
-        name: "\(name)Tests", dependencies: targets(uses), path: "Tests/\(name)", exclude: exclude,
-        swiftSettings: [.unsafeFlags(["-driver-batch-size-limit", "100"])])
+/// The tests of one folder: `Simulation/Locks` becomes the module `LocksSimulationTests`.
+///
+/// The time to expand the macros of Swift Testing grows faster than their number, so test modules
+/// are small. Each is compiled by one process, which expands them once. Debug information for the
+/// expansions would take a fifth of the time.
+func tests(_ folder: String, uses: String, name: String? = nil) -> Target {
+    let flags = wholeModule + ["-no-emit-module-separately-wmo", "-Xfrontend", "-gnone"]
+    return .testTarget(
+        name: name ?? folder.split(separator: "/").reversed().joined() + "Tests",
+        dependencies: targets(uses), path: "Tests/\(folder)",
+        swiftSettings: [.unsafeFlags(optimizesDebug ? flags : [])])
 }
 
 /// A C library from a Debian package.
@@ -142,19 +163,21 @@ let modules: [Target] = [
     pure("SimServices", "SimNet/Services", uses: "SimKit", inlines: false),
     // Reference models and checkers of a node.
     pure("SimModels", "SimNet/Models", uses: "SimKit", inlines: false),
+    // Models of a node's single steps.
+    pure("SimSteps", "SimNet/Steps", uses: "SimKit", inlines: false),
     // The permission model, its checker, and fuzzers for tokens and pools.
     pure("SimAccess", "SimNet/Access", uses: "SimKit", inlines: false),
     // Fuzzers for single connections: HTTP, WebSocket, transfers, XML-RPC.
     pure("SimEdge", "SimNet/EdgeFuzzers", uses: "SimCore ParleyEdge", inlines: false),
     // `World`: drives Parley's nodes and clients; scenarios.
-    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels SimAccess SimEdge Protocols"),
+    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels SimSteps SimAccess SimEdge Protocols"),
     // Shrinking, branching, federated clusters; re-exports the simulator.
     pure("SimNet", "SimNet/SimNet", uses: "SimWorld SimExplore"),
 
     // JSON parsing, TLS, encryption, compression (simdjson, OpenSSL, zlib).
     live("LiveCodecs", "LiveNet/Codecs", uses: "ParleyWeb CJSON COpenSSL CZlib", isHot: true),
     // Event loop, sockets, files, links between nodes, HTTP and WebSocket clients (libuv).
-    live("LiveCore", "LiveNet/Core", uses: "LiveCodecs ParleyLog CUV"),
+    live("LiveCore", "LiveNet/Core", uses: "LiveCodecs ParleyLog CUV", isHot: true),
     // `LiveHost`: runs any `HostMachine` on libuv.
     live("ParleyLiveHost", "LiveNet/Host", uses: "LiveCore ParleyHost"),
     // Routes, tokens, chat JSON, XML (Expat); no I/O.
@@ -175,9 +198,34 @@ let modules: [Target] = [
     program("parley-sim", uses: "SimCodecs Console CReport"),
     program("parley-bench", uses: "SimNet LiveNet Console"),
 
-    tests("Simulation", uses: "SimCodecs CReport SimHost ParleyReplication", exclude: ["Scenarios", "Steps"]),
+    tests("Simulation/Support", uses: "SimNet", name: "SimulationSupport"),
+    tests("Simulation/Cache", uses: "SimulationSupport"),
+    tests("Simulation/Chat", uses: "SimulationSupport EdgeCodecs"),
+    tests("Simulation/Edge", uses: "SimEdge EdgeCodecs"),
+    tests("Simulation/Federation", uses: "SimulationSupport EdgeCodecs"),
+    tests("Simulation/Host", uses: "SimHost ParleyReplication"),
+    tests("Simulation/Images", uses: "SimulationSupport"),
+    tests("Simulation/Kernel", uses: "Protocols"),
+    tests("Simulation/Locks", uses: "SimulationSupport"),
+    tests("Simulation/Members", uses: "SimulationSupport"),
+    tests("Simulation/Node", uses: "SimulationSupport EdgeCodecs"),
+    tests("Simulation/Queues", uses: "SimulationSupport EdgeCodecs"),
+    tests("Simulation/Raft", uses: "SimulationSupport SimCodecs"),
+    tests("Simulation/Registers", uses: "SimulationSupport"),
+    tests("Simulation/Seeds", uses: "SimCodecs"),
+    tests("Simulation/SimNet", uses: "SimulationSupport SimCodecs CReport"),
+    tests("Simulation/Tidy", uses: "SimNet"),
     tests("Terminal", uses: "TerminalClient"),
-    tests("Integration", uses: "parley-bench ParleySimulation ParleyLiveHost", exclude: ["peers"]),
+    tests("Integration/Support", uses: "LiveNet Console", name: "IntegrationSupport"),
+    tests("Integration/Access", uses: "IntegrationSupport COpenSSL"),
+    tests("Integration/Chat", uses: "IntegrationSupport"),
+    tests("Integration/Cluster", uses: "IntegrationSupport parley-bench"),
+    tests("Integration/Conformance", uses: "IntegrationSupport parley-bench"),
+    tests("Integration/Driver", uses: "IntegrationSupport COpenSSL"),
+    tests("Integration/Federation", uses: "IntegrationSupport"),
+    tests("Integration/Host", uses: "IntegrationSupport ParleySimulation ParleyLiveHost"),
+    tests("Integration/Programs", uses: "IntegrationSupport parley-bench"),
+    tests("Integration/Services", uses: "IntegrationSupport"),
 
     // Each example is a package of its own, and also part of this one, so that `swift test` runs it.
     .target(name: "TwoPhaseCommit", dependencies: targets("ParleyHost"), path: "examples/two-phase-commit/Sources"),
@@ -215,13 +263,8 @@ let modules: [Target] = [
 // the memory layout of types from indirect ones, and would read the wrong fields after an edit. So
 // all become direct, except C modules, whose object files would trigger needless recompilation.
 for module in modules {
-    var names = directDependencies(of: module)
-    var visited = 0
-    while visited < names.count {
-        let used = modules.filter { $0.name == names[visited] }.flatMap(directDependencies)
-        names += used.filter { !names.contains($0) && !isCModule($0) }
-        visited += 1
-    }
+    let direct = directDependencies(of: module)
+    let names = closure(of: direct, in: modules).filter { direct.contains($0) || !isCModule($0) }
     module.dependencies = names.map { .target(name: $0) }
 }
 
@@ -231,12 +274,17 @@ let libraries = [
 ]
 let programs = ["parley", "parley-node", "parley-sim", "parley-bench"]
 
+// `swift build` builds one product or all. For `make build`, PARLEY_PROGRAMS_ONLY leaves out the
+// libraries and examples that no program uses.
+let hasOnlyPrograms = Context.environment["PARLEY_PROGRAMS_ONLY"] != nil
+let usedByPrograms = closure(of: programs + ["WriteCommit"], in: modules)
+
 let package = Package(
     name: "parley",
     // For `UInt128`. Only the pure modules and `ParleySimulation` are meant to build there.
     platforms: [.macOS(.v15)],
-    products: libraries.map { .library(name: $0, targets: [$0]) }
+    products: (hasOnlyPrograms ? [] : libraries).map { .library(name: $0, targets: [$0]) }
         + programs.map { .executable(name: $0, targets: [$0]) },
-    targets: modules,
+    targets: modules.filter { !hasOnlyPrograms || usedByPrograms.contains($0.name) },
     cxxLanguageStandard: .cxx17
 )

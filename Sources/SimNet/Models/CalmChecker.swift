@@ -245,18 +245,3 @@ extension NodeEvent {
         }.min() ?? 0
     }
 }
-
-extension ServerMessage {
-    /// The error, if this message reports a failed request.
-    package var failure: RequestError? {
-        switch self {
-        case .chat(.createFailed(let error, _)), .chat(.joinFailed(_, let error, _)),
-            .chat(.leaveFailed(_, let error)),
-            .chat(.messageFailed(_, _, let error, _)), .chat(.deletionFailed(_, _, let error, _)),
-            .chat(.requestFailed(_, let error)), .serviceFailed(_, _, let error),
-            .failed(let error):
-            error
-        case .chat, .sessionOpened, .answered, .images: nil
-        }
-    }
-}

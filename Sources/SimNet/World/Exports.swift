@@ -4,3 +4,4 @@
 @_exported import SimEdge
 @_exported import SimModels
 @_exported import SimServices
+@_exported import SimSteps

@@ -5,6 +5,7 @@ import SimNet
 import Synchronization
 import Testing
 
+@testable import IntegrationSupport
 @testable import parley_bench
 
 extension Live {

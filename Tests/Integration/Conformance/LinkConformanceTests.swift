@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import IntegrationSupport
+
 extension Live {
     /// Real links satisfy the link contract, and the simulated link can reproduce everything they
     /// do.

@@ -2,6 +2,7 @@ import Glibc
 import Protocols
 import Testing
 
+@testable import IntegrationSupport
 @testable import LiveNet
 
 /// Two nodes on one loop, with real links through a relay that can stall and cut them.

@@ -2,6 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
+@testable import IntegrationSupport
 @testable import parley_bench
 
 @Suite("Conformance of the simulated disk")

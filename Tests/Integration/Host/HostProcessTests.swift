@@ -1,6 +1,8 @@
 import Glibc
 import Testing
 
+@testable import IntegrationSupport
+
 /// An example program that reads requests from a named pipe, and answers each with one line.
 private final class HostProcess {
     let process: ChildProcess

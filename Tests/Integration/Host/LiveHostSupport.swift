@@ -1,6 +1,8 @@
 import ParleyLiveHost
 import Synchronization
 
+@testable import IntegrationSupport
+
 /// Ports, directories and a common log for the hosts of one test.
 final class HostGroup {
     final class Lines: Sendable {

@@ -1,6 +1,7 @@
 import Glibc
 import Testing
 
+@testable import IntegrationSupport
 @testable import ParleyLiveHost
 
 /// Performs the effects that a request lists, and records its events.

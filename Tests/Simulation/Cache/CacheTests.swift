@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Cache")
 struct CacheTests {
     private func put(

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyCore
+@testable import SimulationSupport
 
 @Suite("Idempotency keys")
 struct IdempotencyKeysTests {

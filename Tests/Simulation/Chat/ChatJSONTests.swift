@@ -2,6 +2,8 @@ import EdgeCodecs
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("chat in JSON")
 struct ChatJSONTests {
     private static let roomText = "0190b2a4-0000-4000-8000-00000000abcd"

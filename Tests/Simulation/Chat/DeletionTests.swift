@@ -4,6 +4,7 @@ import Testing
 @testable import ParleyChat
 @testable import ParleyCore
 @testable import ParleyNode
+@testable import SimulationSupport
 
 @Suite("Rooms are deleted in all clusters or in none")
 struct DeletionTests {

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyChatAgent
+@testable import SimulationSupport
 
 extension FanOut {
     /// The history cursors of the connections that are behind.

@@ -3,6 +3,7 @@ import SimNet
 import Testing
 
 @testable import ParleyChat
+@testable import SimulationSupport
 
 @Suite("Replicated history limits")
 struct HistoryLimitTests {

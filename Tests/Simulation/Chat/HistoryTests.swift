@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Room history")
 struct HistoryTests {
     private func driver(_ limits: StateLimits) -> (StateDriver, SessionID) {

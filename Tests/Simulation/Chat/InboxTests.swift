@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 /// Rooms that are numbered from 1, with one entry per second.
 private struct InboxDriver {
     var chat = Chat()

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 private func publish(_ content: String) -> RoomCommand.Action {
     .publish(content: content, data: nil, clientMessageID: nil)
 }

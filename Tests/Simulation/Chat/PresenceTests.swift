@@ -5,6 +5,7 @@ import Testing
 @testable import ParleyChatAgent
 @testable import ParleyNode
 @testable import SimWorld
+@testable import SimulationSupport
 
 @Suite("Node: idle members")
 struct PresenceTests {

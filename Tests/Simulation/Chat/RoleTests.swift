@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 private func post(_ id: String? = nil) -> RoomCommand.Action {
     .publish(content: "a", data: nil, clientMessageID: id)
 }

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 /// A state with one room, to which commands are applied as a node would have resolved them.
 struct RoomDriver {
     var driver: StateDriver

@@ -2,6 +2,8 @@ import EdgeCodecs
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Room lists: lookup, permissions and pages")
 struct RoomPageTests {
     private func create(

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Rooms")
 struct RoomsTests {
     private func driver() -> (StateDriver, SessionID) {

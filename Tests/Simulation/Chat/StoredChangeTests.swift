@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyChat
+@testable import SimulationSupport
 
 private func post(_ text: String) -> RoomCommand.Action {
     .publish(content: text, data: nil, clientMessageID: nil)

@@ -4,6 +4,7 @@ import Testing
 @testable import ParleyChat
 @testable import ParleyChatAgent
 @testable import ParleyNode
+@testable import SimulationSupport
 
 @Suite("Federated rooms")
 struct FederationTests {

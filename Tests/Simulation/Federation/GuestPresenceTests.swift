@@ -4,6 +4,7 @@ import Testing
 @testable import ParleyChatAgent
 @testable import ParleyCore
 @testable import ParleyNode
+@testable import SimulationSupport
 
 @Suite("What guests are told when they lose a mirror")
 struct GuestPresenceTests {

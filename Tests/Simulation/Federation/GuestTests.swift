@@ -5,6 +5,7 @@ import Testing
 @testable import ParleyChatAgent
 @testable import ParleyCore
 @testable import ParleyNode
+@testable import SimulationSupport
 
 @Suite("Guests after the host has lost track of them")
 struct GuestTests {

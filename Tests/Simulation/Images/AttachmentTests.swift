@@ -5,6 +5,7 @@ import Testing
 @testable import ParleyImages
 @testable import SimAccess
 @testable import SimWorld
+@testable import SimulationSupport
 
 @Suite("Images: attachments, lists by owner and file names")
 struct AttachmentTests {

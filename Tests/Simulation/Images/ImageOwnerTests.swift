@@ -4,6 +4,7 @@ import Testing
 
 @testable import ParleyImageAgent
 @testable import ParleyImages
+@testable import SimulationSupport
 
 @Suite("Images: owners, restricted rights and quotas")
 struct ImageOwnerTests {

@@ -5,6 +5,7 @@ import Testing
 @testable import ParleyImageAgent
 @testable import ParleyNode
 @testable import SimWorld
+@testable import SimulationSupport
 
 @Suite("Images: from pieces to files on a majority")
 struct ImagesTests {

@@ -3,6 +3,7 @@ import SimNet
 import Testing
 
 @testable import SimServices
+@testable import SimulationSupport
 
 @Suite("Lock checker")
 struct LockCheckerTests {

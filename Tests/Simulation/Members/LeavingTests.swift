@@ -3,6 +3,7 @@ import SimNet
 import Testing
 
 @testable import SimWorld
+@testable import SimulationSupport
 
 /// What happens to uploads when a node leaves, and what delays its removal.
 @Suite("Members: removed and replaced while uploads are paused")

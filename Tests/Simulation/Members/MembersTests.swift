@@ -2,6 +2,8 @@ import Protocols
 import SimNet
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Members: added, removed and replaced")
 struct MembersTests {
     private func submit(

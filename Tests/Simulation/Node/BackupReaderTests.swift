@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 /// Builds a backup of one room, whose history is in blocks of a few messages.
 private struct BackupBuilder {
     private var driver: StateDriver

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyCore
+@testable import SimulationSupport
 
 @Suite struct BlockLossTests {
     /// A state whose blocks hold four jobs each.

@@ -2,6 +2,8 @@ import EdgeCodecs
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 private func send(_ size: Int = 0, to queue: String = "jobs") -> ServiceMessage {
     let text = String(repeating: "x", count: size)
     return .queue(queue, .send(NewMessage(Array("{\"data\":\"\(text)\"}".utf8))))

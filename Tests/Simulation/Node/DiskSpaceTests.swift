@@ -1,6 +1,8 @@
 import SimNet
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("disk space")
 struct DiskSpaceTests {
     @Test("a leader with a full disk hands over, if a majority is healthy", arguments: [1, 2])

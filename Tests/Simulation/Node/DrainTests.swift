@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Node: draining")
 struct DrainTests {
     /// When each of these clients was disconnected, in milliseconds after the drain began.

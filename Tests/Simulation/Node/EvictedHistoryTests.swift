@@ -2,6 +2,8 @@ import Protocols
 import SimNet
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Chat history in packs")
 struct EvictedHistoryTests {
     @Test("eviction changes neither the digest nor the messages", arguments: [false, true])

@@ -3,6 +3,7 @@ import Testing
 
 @testable import ParleyCore
 @testable import ParleyServiceKit
+@testable import SimulationSupport
 
 /// A closed three-node cluster that uses a new connection for each request.
 private struct ClosedNet {

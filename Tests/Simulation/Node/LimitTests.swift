@@ -3,6 +3,7 @@ import Testing
 
 @testable import ParleyChatAgent
 @testable import ParleyCore
+@testable import SimulationSupport
 
 @Suite("Node: limits on clients")
 struct LimitTests {

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Node: requests and their outcomes")
 struct NodeRequestTests {
     // MARK: Timeouts

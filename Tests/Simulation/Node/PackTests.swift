@@ -2,6 +2,8 @@ import Protocols
 import SimNet
 import Testing
 
+@testable import SimulationSupport
+
 /// A block whose bytes all equal its number, so that a file shows which blocks it holds.
 private func numberedBlock(_ number: UInt8) -> DataBlock {
     DataBlock(key: UInt64(number), bytes: [UInt8](repeating: number, count: 1_024))

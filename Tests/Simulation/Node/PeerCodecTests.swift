@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 private func decode(_ bytes: [UInt8]) -> Result<PeerMessage, DecodeError> {
     do throws(DecodeError) {
         return .success(try PeerMessage(decoding: bytes))

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 /// One closed node, and a caller who may do everything.
 private struct Fixture {
     var net: NodeNet

@@ -4,6 +4,7 @@ import Testing
 @testable import ParleyChat
 @testable import ParleyCore
 @testable import SimAccess
+@testable import SimulationSupport
 
 @Suite("Releasing thousands of waits and memberships")
 struct ReleaseSliceTests {

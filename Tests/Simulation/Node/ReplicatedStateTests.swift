@@ -3,6 +3,7 @@ import Testing
 
 @testable import ParleyChat
 @testable import ParleyCore
+@testable import SimulationSupport
 
 @Suite("Replicated state")
 struct ReplicatedStateTests {

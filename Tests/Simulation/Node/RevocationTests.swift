@@ -3,6 +3,7 @@ import Testing
 
 @testable import ParleyCore
 @testable import ParleyNode
+@testable import SimulationSupport
 
 @Suite("Revocations")
 struct RevocationTests {

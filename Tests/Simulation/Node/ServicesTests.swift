@@ -3,6 +3,7 @@ import Testing
 
 @testable import ParleyCore
 @testable import ParleyNode
+@testable import SimulationSupport
 
 /// A minimal test service: clients hold a name for a limited time, one after another.
 private struct Holds: Service {

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Sessions")
 struct SessionsTests {
     @Test("a duplicate is answered with the first outcome and not executed again (thesis 6.3)")

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 /// Decisions that a node makes with an old state or an old clock.
 @Suite struct StaleAccessTests {
     /// Before its replay, a node without a snapshot accepts only the oldest services.

@@ -3,6 +3,7 @@ import Protocols
 import Testing
 
 @testable import ParleyNode
+@testable import SimulationSupport
 
 private func send(_ body: String, to queue: String = "jobs") -> ServiceMessage {
     .queue(queue, .send(NewMessage(Array(body.utf8))))

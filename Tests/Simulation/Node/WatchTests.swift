@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Node: watches")
 struct WatchTests {
     private let lock = ServiceMessage.locks(.state, "a")

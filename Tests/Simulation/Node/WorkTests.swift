@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 private func send(group: String = "") -> ServiceMessage {
     var message = NewMessage(Array("{}".utf8))
     (message.options.group, message.attempts) = (group, 1)

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 private let berlin = TimeZoneRules(posix: "CET-1CEST,M3.5.0,M10.5.0/3")!
 
 /// The next due times in UTC, to the minute.

@@ -2,6 +2,8 @@ import EdgeCodecs
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 private let receipt = QueueReceipt(message: 8, delivery: 9)
 
 @Suite("Routes for jobs")

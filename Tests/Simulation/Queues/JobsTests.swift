@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyQueues
+@testable import SimulationSupport
 
 private typealias Table = ServiceLog<Queues>
 

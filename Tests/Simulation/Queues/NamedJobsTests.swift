@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 private func job(
     _ name: String = "k", replaces: Bool = false, _ change: (inout NewMessage) -> Void = { _ in }
 ) -> QueueCommand {

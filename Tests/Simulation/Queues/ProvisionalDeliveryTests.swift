@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Provisional deliveries")
 struct ProvisionalDeliveryTests {
     private var receive: QueueCommand {

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyQueues
+@testable import SimulationSupport
 
 /// An in-memory model of the few Redis commands that the copy uses.
 private struct ModelRedis {

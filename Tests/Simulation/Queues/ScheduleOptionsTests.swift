@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 extension ServiceLog<Queues> {
     var schedule: JobSchedule? { service.schedules.all.first?.value }
 

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 private let everySecond = ScheduleDefinition(Array("{}".utf8), .every(.seconds(1)))
 
 extension NodeNet {

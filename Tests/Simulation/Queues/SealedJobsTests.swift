@@ -3,6 +3,7 @@ import SimNet
 import Testing
 
 @testable import ParleyQueues
+@testable import SimulationSupport
 
 /// A queue whose node evicts every block at once, and loads only those that an answer names.
 private struct Backlog {

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyQueues
+@testable import SimulationSupport
 
 private func put(
     _ id: String = "s", _ rooms: String, limit: Int = Queues.maxLength,

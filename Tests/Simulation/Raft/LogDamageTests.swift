@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Write-ahead log: damage and crashes")
 struct LogDamageTests {
     /// A log of two segments. The last one has synced batches and then two unsynced ones.

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyLog
+@testable import SimulationSupport
 
 @Suite("Write-ahead log")
 struct LogFormatTests {

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 /// Recovery of a log with a damaged tail. The sync mark next to the log records how much was
 /// synced.
 @Suite("Write-ahead log: damage to the last synced batch")

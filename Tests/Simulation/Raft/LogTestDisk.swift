@@ -179,20 +179,3 @@ extension LogTestDisk {
 let logHeaderSize = 108
 /// The size of a batch's header record in bytes.
 let logBatchSize = 41
-
-/// An entry whose content is derived from its index.
-func logEntry(_ index: UInt64, term: UInt64 = 1, bytes: Int = 20) -> Entry {
-    Entry(
-        index: LogIndex(index), term: Term(term),
-        stamp: ClusterTime(nanoseconds: Int64(index) * 1_000), kind: .command,
-        payload: (0..<bytes).map { UInt8(truncatingIfNeeded: Int(index &* 31 &+ term) &+ $0) })
-}
-
-/// A snapshot whose content is derived from its index.
-func logSnapshot(_ index: UInt64, term: UInt64 = 1, chunks: Int = 3) -> Snapshot {
-    Snapshot(
-        point: SnapshotPoint(index: LogIndex(index), term: Term(term)),
-        chunks: (0..<chunks).map { chunk in
-            (0..<chunk * 100).map { UInt8(truncatingIfNeeded: $0 &+ Int(index) &+ chunk) }
-        })
-}

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyLog
+@testable import SimulationSupport
 
 /// The expected content of a log, computed independently of the storage format.
 private struct LogModel {

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 /// Messages that only a faulty member would send are ignored and reported to the operator. They
 /// never cause a trap.
 @Suite("Faulty peers")

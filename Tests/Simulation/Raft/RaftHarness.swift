@@ -1,71 +1,7 @@
 import Protocols
 
 @testable import ParleyRaft
-
-// Helpers for the Raft tests: short constructors, a single member whose inputs all come from the
-// test (`Solo`), and a small network of members with instant disks (`RaftNet`).
-
-func node(_ id: UInt32) -> NodeID { NodeID(id) }
-func index(_ value: UInt64) -> LogIndex { LogIndex(value) }
-func point(_ index: UInt64, _ term: UInt64) -> SnapshotPoint {
-    SnapshotPoint(index: LogIndex(index), term: Term(term))
-}
-
-/// An entry with a zero stamp.
-func entry(
-    _ index: UInt64, _ term: UInt64, _ kind: EntryKind = .command, _ payload: [UInt8] = []
-) -> Entry {
-    Entry(
-        index: LogIndex(index), term: Term(term), stamp: .zero, kind: kind, payload: payload)
-}
-
-/// Consecutive entries with these terms, starting at index `first`.
-func entries(from first: UInt64 = 1, terms: [UInt64]) -> [Entry] {
-    terms.enumerated().map { entry(first + UInt64($0.offset), $0.element) }
-}
-
-func message(_ term: UInt64, _ body: RaftMessage.Body) -> RaftMessage {
-    RaftMessage(group: .main, term: Term(term), body: body)
-}
-
-func sent(_ to: UInt32, _ term: UInt64, _ body: RaftMessage.Body) -> Raft.Effect {
-    .send(node(to), message(term, body))
-}
-
-func append(
-    after previous: SnapshotPoint, commit: UInt64, _ entries: [Entry] = []
-) -> RaftMessage.Body {
-    .append(AppendRequest(previous: previous, commit: LogIndex(commit), entries: entries))
-}
-
-func matched(_ value: UInt64) -> RaftMessage.Body { .appendResponse(.matched(index(value))) }
-
-func voteRequest(_ last: SnapshotPoint, transfer: Bool = false) -> RaftMessage.Body {
-    .voteRequest(VoteRequest(last: last, transfer: transfer))
-}
-
-func preVoteRequest(_ last: SnapshotPoint) -> RaftMessage.Body {
-    .preVoteRequest(VoteRequest(last: last, transfer: false))
-}
-
-func heartbeat(commit: UInt64 = 0, round: UInt64 = 0) -> RaftMessage.Body {
-    .heartbeat(commit: index(commit), round: round)
-}
-
-func hardState(_ term: UInt64, _ vote: UInt32? = nil) -> HardState {
-    HardState(term: Term(term), vote: vote.map { NodeID($0) })
-}
-
-/// A small but valid snapshot. Raft does not read its chunks.
-func snapshot(_ at: SnapshotPoint, chunks: Int = 1) -> Snapshot {
-    Snapshot(point: at, chunks: (0..<chunks).map { [UInt8($0), UInt8(at.index.rawValue & 255)] })
-}
-
-func chunk(_ of: Snapshot, _ number: Int) -> RaftMessage.Body {
-    .snapshotChunk(
-        SnapshotChunk(
-            point: of.point, number: number, count: of.chunks.count, bytes: of.chunks[number]))
-}
+@testable import SimulationSupport
 
 /// A single member whose disk and peers are played by the test. By default, member 1 of 1, 2, 3.
 struct Solo {
@@ -159,20 +95,6 @@ struct Solo {
         }
         return false
     }
-}
-
-func token(_ sequence: UInt64, boot: UInt64 = 1) -> PersistToken {
-    PersistToken(boot: Boot(boot), sequence: sequence)
-}
-
-func persist(
-    _ sequence: UInt64, hardState: HardState? = nil, startAfter: SnapshotPoint? = nil,
-    endsRepair: Bool = false, _ entries: [Entry] = []
-) -> Raft.Effect {
-    .persist(
-        LogWrite(
-            hardState: hardState, startAfter: startAfter, entries: entries, endsRepair: endsRepair),
-        token(sequence))
 }
 
 /// Members 1...n on one clock, with instant disks and links that the test can cut.
@@ -300,15 +222,5 @@ struct RaftNet {
         let log = self[id].log
         return log.slice(from: log.firstIndex, maximumBytes: .max)
             .filter { $0.kind == .command && $0.index <= self[id].commitIndex }.map(\.payload)
-    }
-}
-
-extension DurableState {
-    mutating func apply(_ write: LogWrite) {
-        if let hardState = write.hardState { self.hardState = hardState }
-        if write.startAfter != nil { entries = [] }
-        guard let first = write.entries.first else { return }
-        entries.removeAll { $0.index >= first.index }
-        entries += write.entries
     }
 }

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyRaft
+@testable import SimulationSupport
 
 @Suite("Raft: read leases")
 struct RaftLeaseTests {

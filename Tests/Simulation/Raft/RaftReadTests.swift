@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Raft: linearizable reads (thesis 6.4)")
 struct RaftReadTests {
     let first = ReadID(boot: Boot(1), sequence: 1)

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyRaft
+@testable import SimulationSupport
 
 @Suite("Raft: a state that lacks data")
 struct RaftRejoinTests {

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyRaft
+@testable import SimulationSupport
 
 /// A member whose log may lack entries that it acknowledged. `Raft+Repair.swift` has the rules.
 @Suite("Raft: repair after a damaged log tail")

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Raft: replication on the follower")
 struct RaftFollowerTests {
     @Test("entries are acknowledged when they are durable, and not before (Raft figure 2)")

@@ -1,6 +1,8 @@
 import Protocols
 import Testing
 
+@testable import SimulationSupport
+
 @Suite("Raft: snapshots")
 struct RaftSnapshotTests {
     // MARK: Taking

@@ -4,6 +4,7 @@ import SimNet
 import Testing
 
 @testable import SimWorld
+@testable import SimulationSupport
 
 private let one = NodeID(1)
 private let two = NodeID(2)

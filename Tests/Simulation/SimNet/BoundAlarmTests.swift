@@ -5,6 +5,7 @@ import Testing
 
 @testable import SimModels
 @testable import SimWorld
+@testable import SimulationSupport
 
 @Suite("Limits and refusals that a checker must allow")
 struct BoundAlarmTests {

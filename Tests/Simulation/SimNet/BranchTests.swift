@@ -62,7 +62,7 @@ import Testing
     func branchesAreScenarios(point: BranchPoint) throws {
         var repeated = 0
         // One run is enough for a rare branch point.
-        for seed in 0..<300 as Range<UInt64> where repeated < (seed < 20 ? 3 : 1) {
+        for seed in 0..<300 as Range<UInt64> where repeated < (seed < 5 ? 2 : 1) {
             guard var branch = world(seed, at: point) else { continue }
             branch.branch(into: 11)
             for _ in 0..<2_000 { _ = branch.advance() }

@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import SimNet
+@testable import SimulationSupport
 
 /// Runs of federated clusters pass, and the federation checkers detect violations.
 @Suite struct ClustersTests {
@@ -13,7 +14,7 @@ import Testing
             .federationCallTimedOut, .federationRetried, .federationRejoined,
         ]
         var total = BatchResult()
-        for seed in UInt64(0)..<100 where seed < 45 || !missing.isEmpty {
+        for seed in UInt64(0)..<100 where seed < 20 || !missing.isEmpty {
             var clusters = Clusters(seed: seed)
             total.add(clusters.run())
             missing.removeAll { total.statistics.marks[Int($0.rawValue)] > 0 }

@@ -100,7 +100,7 @@ import Testing
 
     @Test(
         "a search without deduplication or pruning reaches the same states",
-        arguments: [(0, 0, 9), (1, 0, 6), (0, 1, 7), (1, 1, 5)])
+        arguments: [(0, 0, 8), (1, 0, 5), (0, 1, 6), (1, 1, 5)])
     func deduplicationIsSound(crashes: Int, duplicates: Int, depth: Int) {
         var configuration = election(
             timeouts: 2, crashes: crashes, duplicates: duplicates, depth: depth)

@@ -3,6 +3,7 @@ import SimCodecs
 import Testing
 
 @testable import SimNet
+@testable import SimulationSupport
 
 /// A simulated world continues from recorded nodes.
 @Suite("Futures of recorded nodes")

@@ -2,6 +2,8 @@ import Protocols
 import SimNet
 import Testing
 
+@testable import SimulationSupport
+
 /// A single-node cluster whose effects pass through `mutation` before the checker sees them.
 struct ModelHarness {
     var node: Node

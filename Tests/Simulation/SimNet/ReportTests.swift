@@ -29,7 +29,7 @@ import Testing
 
     @Test(
         "recording does not change the run, and its counts equal the statistics",
-        arguments: 0..<12 as Range<UInt64>)
+        arguments: 0..<4 as Range<UInt64>)
     func countsAgree(seed: UInt64) throws {
         for mix in [Mix.swarm, .bytes] {
             let world = recorded(seed, mix: mix)

@@ -4,6 +4,8 @@ import Testing
 
 @testable import SimAccess
 @testable import SimModels
+@testable import SimSteps
+@testable import SimulationSupport
 
 @Suite("Rare requests for which a correct node must pass")
 struct RequestAlarmTests {

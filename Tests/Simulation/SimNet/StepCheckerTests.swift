@@ -3,6 +3,7 @@ import SimNet
 import Testing
 
 @testable import SimModels
+@testable import SimSteps
 
 /// A single node with an instant disk, whose steps are compared with its models.
 private struct CheckedNode {

@@ -4,6 +4,7 @@ import Testing
 
 @testable import ParleyCore
 @testable import SimServices
+@testable import SimulationSupport
 
 /// A single correct server that stands in for every node. The network breaks connections and loses
 /// requests and answers, and the server is sometimes unavailable.

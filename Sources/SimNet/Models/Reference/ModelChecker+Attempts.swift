@@ -87,24 +87,3 @@ extension ServiceMessage {
         return digest?.value
     }
 }
-
-extension ClientRequest {
-    /// True for requests that are served even when the state is full.
-    var addsNothing: Bool {
-        guard case .service(let message, _) = self, !message.isQuery else { return true }
-        guard message.batch?.key == nil else { return false }
-        return (message.batch?.commands ?? [message]).allSatisfy { command in
-            if case .remove? = command.command(to: Cache.self) { return true }
-            if let change = command.command(to: Queues.self) { return change.addsNothing }
-            if command.command(to: Images.self) == .remove { return true }
-            switch command.roomCommand?.action {
-            case .deleteRoom?, .deleteMessage?, .removeUser?: return true
-            default: break
-            }
-            switch command.command(to: Locks.self) {
-            case .renew?, .release?: return true
-            case .acquire?, nil: return false
-            }
-        }
-    }
-}

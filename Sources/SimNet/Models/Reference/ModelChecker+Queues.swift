@@ -118,19 +118,3 @@ extension ServiceMessage {
         return withoutRefund.command(to: Queues.self).map { .queue(key, $0.plain) } ?? self
     }
 }
-
-extension QueueCommand {
-    /// True for commands that must be served even when the state is full.
-    var addsNothing: Bool {
-        switch self {
-        case .receive(let options): options.wait == .zero
-        case .acknowledge, .complete, .giveBack, .fail, .refund, .extend, .report, .revive, .purge,
-            .purgeDead, .cancelJob, .retryJob, .unschedule, .cancelNamed, .releaseJobs,
-            .deleteSource:
-            true
-        case .configure(let change): !RequestRules.storesSettings(change)
-        case .send, .awaitJob, .schedule, .runSchedule, .putSource, .runSource, .allowSourceJobs:
-            false
-        }
-    }
-}

@@ -61,14 +61,6 @@ struct ServiceTables: Sendable {
 }
 
 extension ServiceMessage {
-    /// An answer to this request with the given body.
-    func answer(_ body: [UInt8]) -> ServiceMessage {
-        var answer = self
-        answer.isAnswer = true
-        answer.body = body
-        return answer
-    }
-
     /// True for a query that lists all keys.
     var isListQuery: Bool {
         switch service {

@@ -1,0 +1,63 @@
+// What several checkers need to know about requests and replies.
+
+extension ClientRequest {
+    /// True for requests that are served even when the state is full.
+    package var addsNothing: Bool {
+        guard case .service(let message, _) = self, !message.isQuery else { return true }
+        guard message.batch?.key == nil else { return false }
+        return (message.batch?.commands ?? [message]).allSatisfy { command in
+            if case .remove? = command.command(to: Cache.self) { return true }
+            if let change = command.command(to: Queues.self) { return change.addsNothing }
+            if command.command(to: Images.self) == .remove { return true }
+            switch command.roomCommand?.action {
+            case .deleteRoom?, .deleteMessage?, .removeUser?: return true
+            default: break
+            }
+            switch command.command(to: Locks.self) {
+            case .renew?, .release?: return true
+            case .acquire?, nil: return false
+            }
+        }
+    }
+}
+
+extension QueueCommand {
+    /// True for commands that must be served even when the state is full.
+    fileprivate var addsNothing: Bool {
+        switch self {
+        case .receive(let options): options.wait == .zero
+        case .acknowledge, .complete, .giveBack, .fail, .refund, .extend, .report, .revive, .purge,
+            .purgeDead, .cancelJob, .retryJob, .unschedule, .cancelNamed, .releaseJobs,
+            .deleteSource:
+            true
+        case .configure(let change): !RequestRules.storesSettings(change)
+        case .send, .awaitJob, .schedule, .runSchedule, .putSource, .runSource, .allowSourceJobs:
+            false
+        }
+    }
+}
+
+extension ServerMessage {
+    /// The error, if this message reports a failed request.
+    package var failure: RequestError? {
+        switch self {
+        case .chat(.createFailed(let error, _)), .chat(.joinFailed(_, let error, _)),
+            .chat(.leaveFailed(_, let error)),
+            .chat(.messageFailed(_, _, let error, _)), .chat(.deletionFailed(_, _, let error, _)),
+            .chat(.requestFailed(_, let error)), .serviceFailed(_, _, let error),
+            .failed(let error):
+            error
+        case .chat, .sessionOpened, .answered, .images: nil
+        }
+    }
+}
+
+extension ServiceMessage {
+    /// An answer to this request with the given body.
+    package func answer(_ body: [UInt8]) -> ServiceMessage {
+        var answer = self
+        answer.isAnswer = true
+        answer.body = body
+        return answer
+    }
+}

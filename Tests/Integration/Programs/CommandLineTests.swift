@@ -1,0 +1,118 @@
+import Glibc
+import Testing
+
+@testable import IntegrationSupport
+
+extension Live {
+    @Suite("command lines")
+    struct CommandLines {
+        private func run(
+            _ name: String, _ arguments: [String]
+        ) throws -> (end: ProcessEnd, lines: [String]) {
+            let (end, text) = try runToEnd(try program(name), arguments, within: 120)
+            return (end, text.split(separator: "\n").map(String.init))
+        }
+
+        @Test(
+            "--version prints the version and the commit",
+            arguments: ["parley", "parley-node", "parley-sim", "parley-bench"])
+        func version(name: String) throws {
+            let (end, lines) = try run(name, ["--version"])
+            #expect(end == .exited(0))
+            #expect(lines.count == 1 && lines.first?.hasPrefix("\(name) ") == true, "\(lines)")
+            let form = /.* [0-9]+[.][0-9]+[.][0-9]+, commit ([0-9a-f]{12}( with changes)?|unknown)/
+            #expect(lines.first?.wholeMatch(of: form) != nil, "\(lines)")
+        }
+
+        @Test("a simulation prints a one-line summary, and statistics only with --stats")
+        func outcome() throws {
+            let plain = try run("parley-sim", ["run", "--seeds", "0..<3", "--for", "20s"])
+            #expect(plain.end == .exited(0))
+            #expect(plain.lines.count == 1)
+            #expect(plain.lines.first?.hasPrefix("3 seeds passed in ") == true, "\(plain.lines)")
+            let counted = try run("parley-sim", ["run", "--seeds", "7", "--for", "20s", "--stats"])
+            #expect(counted.lines.last?.hasPrefix("1 seed passed in ") == true)
+            for kind in ["faults:", "checkers:", "marks:"] {
+                #expect(counted.lines.contains(kind))
+            }
+        }
+
+        @Test("Ctrl-C stops a long simulation, which reports how many seeds passed")
+        func interrupted() throws {
+            let directory = TemporaryDirectory()
+            let output = directory.path + "/output"
+            let process = try ChildProcess(
+                try program("parley-sim"),
+                ["run", "--seeds", "0..<1000000", "--for", "5s", "--jobs", "2"], environment: [:],
+                output: output)
+            // The second thread starts after the signal handler is installed.
+            try eventually("it runs seeds", within: 30) {
+                String(decoding: contents(of: "/proc/\(process.id)/status"), as: UTF8.self)
+                    .contains("Threads:\t2")
+            }
+            process.signal(SIGINT)
+            #expect(try process.waitForExit() == .exited(130))
+            let text = String(decoding: contents(of: output), as: UTF8.self)
+            #expect(text.contains(#/[0-9]+ seeds? passed in /#), "\(text)")
+        }
+
+        @Test("--require-all lists the faults and marks that no seed hit")
+        func unhit() throws {
+            let (end, lines) = try run(
+                "parley-sim", ["run", "--mix", "calm", "--seeds", "0..<2", "--require-all", "2"])
+            #expect(end == .exited(6))
+            #expect(lines.contains { $0.hasPrefix("faults that no seed hit: ") }, "\(lines)")
+            // Marks that need two clusters are not expected in a run with one.
+            let marks = lines.first { $0.hasPrefix("marks that no seed hit: ") }
+            #expect(marks?.contains("clusterFailed") == false, "\(lines)")
+        }
+
+        @Test("the simulator explains invalid arguments and says what it expects")
+        func invalidArguments() throws {
+            let cases: [(arguments: [String], expected: String)] = [
+                (["dance"], "unknown command 'dance'"),
+                (["run", "--sedes", "3"], "unknown option '--sedes'"),
+                (["run", "--seeds", "abc"], "give a range such as '0..<1000', or one seed"),
+                (["run", "--seeds", "5..<5"], "there is no seed in it"),
+                (["run", "--mix", "martini"], "give one of swarm, calm, "),
+                (["run", "--plant", "20"], "'make kill-matrix' builds the one that has them"),
+                (["shrink", "3", "--plant", "20"], "'make kill-matrix' builds the one that has"),
+                (["shrink", "3", "--mix", "clusters"], "shrink and branch are for one cluster"),
+                (["run-scenario", "/tmp"], "/tmp cannot be read"),
+                (["run-scenario", "/dev/null"], "/dev/null is empty"),
+            ]
+            for (arguments, expected) in cases {
+                let (end, lines) = try run("parley-sim", arguments)
+                #expect(end == .exited(2), "\(arguments)")
+                #expect(lines.first?.contains(expected) == true, "\(arguments): \(lines)")
+            }
+        }
+
+        @Test("shrinking succeeds even if some smaller scenarios are invalid")
+        func invalidCandidates() throws {
+            let directory = TemporaryDirectory()
+            let (path, small) = ("\(directory.path)/a.scenario", "\(directory.path)/b.scenario")
+            try write(
+                Array("0.000 candidates node2\nexpect leader node2 by 5s\n".utf8), to: path)
+            let (end, lines) = try run("parley-sim", ["shrink", path, "--out", small])
+            #expect(end == .exited(0), "\(lines)")
+            #expect(
+                String(decoding: contents(of: small), as: UTF8.self).contains("expect leader node2")
+            )
+        }
+
+        @Test("each simulator command has its own help")
+        func help() throws {
+            let (end, overview) = try run("parley-sim", ["--help"])
+            #expect(end == .exited(0))
+            for name in [
+                "run", "replay", "shrink", "run-scenario", "branch", "explore", "kill-matrix",
+            ] {
+                #expect(overview.contains { $0.hasPrefix("  \(name) ") }, "\(name)")
+                let (end, lines) = try run("parley-sim", [name, "--help"])
+                #expect(end == .exited(0))
+                #expect(lines.first?.hasPrefix("usage: parley-sim \(name) ") == true, "\(lines)")
+            }
+        }
+    }
+}

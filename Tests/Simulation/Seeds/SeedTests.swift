@@ -1,0 +1,168 @@
+import Protocols
+import SimCodecs
+import SimNet
+import Testing
+
+/// Runs the seeds of a range sequentially.
+func run(
+    seeds: Range<UInt64>, mix: Mix = .swarm, duration: Interval = .seconds(60),
+    codecs: ByteCodecs? = nil
+) -> BatchResult {
+    var result = BatchResult()
+    for seed in seeds {
+        var world = World(seed: seed, mix: mix, duration: duration, codecs: codecs)
+        result.add(world.run())
+    }
+    return result
+}
+
+/// Seeded runs of the whole cluster pass all checkers and are deterministic.
+@Suite struct SeedTests {
+    @Test("2,000 seeds of up to 60 simulated seconds pass, and reach every fault and checker")
+    func seedsHold() async {
+        let progress = SeedProgress(total: 2_000)
+        let batches = await withTaskGroup(of: BatchResult.self) { group in
+            // Small batches keep all cores busy until the end.
+            for first in stride(from: UInt64(0), to: 2_000, by: 10) {
+                group.addTask {
+                    defer { progress.finish(seeds: 10) }
+                    return run(seeds: first..<first + 10, codecs: chatCodecs)
+                }
+            }
+            var batches: [BatchResult] = []
+            for await batch in group { batches.append(batch) }
+            return batches
+        }
+        #expect(batches.map(\.seeds).reduce(0, +) == 2_000)
+        for failure in batches.flatMap(\.failures) {
+            Issue.record(
+                "parley-sim replay \(failure.seed): \(failure.verdict)\n\(failure.options)")
+        }
+        expectCoverage(batches.reduce(into: Statistics()) { $0.add($1.statistics) })
+    }
+
+    private func expectCoverage(_ statistics: Statistics) {
+        for fault in Fault.allCases {
+            #expect(statistics.faults[Int(fault.rawValue)] > 0, "\(fault) never occurred")
+        }
+        for checker in statistics.checkers {
+            #expect(checker.count > 0, "\(checker.name) never compared anything")
+        }
+        #expect(statistics.nodeEvents.filter { $0.count == 0 }.map(\.name) == ["called"])
+        for row in statistics.mechanisms {
+            let isCombination = row.name == "packs, real codecs and tokens"
+            #expect(row.on * 100 >= row.applies * (isCombination ? 10 : 85), "\(row)")
+            #expect(row.acted >= (row.name == "packs" ? row.applies / 3 : 100), "\(row)")
+        }
+        for mark in [Mark.payloadsEvicted, .workDelayed, .diskLimitHit] {
+            #expect(statistics.marks[Int(mark.rawValue)] > 100, "\(mark) is rarely hit")
+        }
+        for mark in [Mark.rewriteDelayed, .applyAwaitedRoom] {
+            #expect(statistics.marks[Int(mark.rawValue)] > 5, "\(mark) is rarely hit")
+        }
+        // The world counts these marks itself, because they occur before there is a node.
+        for mark in [Mark.tornTailCut, .recoveryRefused] {
+            #expect(statistics.marks[Int(mark.rawValue)] > 0, "\(mark) was never hit")
+        }
+        for mark in [Mark.idleMemberRemoved, .historyLimitsChanged, .historyAged] {
+            #expect(statistics.marks[Int(mark.rawValue)] > 5, "\(mark) is rarely hit")
+        }
+    }
+
+    private static let regressions: [(UInt64, Mix)] = [
+        // A bulk filled a disk with its further entries.
+        (7_302_235, .swarm),
+        // A retry waited for a lost block.
+        (7_304_319, .swarm),
+        // A step sent an inbox notice, and then applied a change to the same room.
+        (2_647_609_075_000_068, .swarm),
+        // A client repeated a bulk that took longer than the timeout.
+        (2_046_379_378_001_206, .network),
+        // A leader with a nearly full disk dropped a forged chunk without reporting it.
+        (2_046_379_378_002_020, .swarm),
+        // At its rate limit, a client needed more than the liveness bound to remove its keys.
+        (2_046_379_378_005_294, .network),
+        // The data outgrew a learner's disk, and was deleted while the learner waited for space.
+        (2_046_379_378_009_018, .swarm),
+        // A step used up its work, and left the answer to a watch to the next tick.
+        (2_046_379_378_010_954, .rare),
+        // A request that the cluster version did not support was delayed before it was refused.
+        (2_046_379_378_010_958, .rare),
+        // Evicted blocks took the space of a snapshot in progress, which still contained them.
+        (2_046_379_378_013_423, .disk),
+        // A leader without a majority went on logging commands long after an uncommitted grant.
+        (2_046_379_378_014_952, .rare),
+        // A pack was truncated while an append to it waited for space.
+        (2_046_379_378_016_033, .swarm),
+        // A slice of withdrawn waits ended after it had passed the lock to the session's next waiter.
+        (2_046_379_378_019_485, .disk),
+    ]
+
+    @Test("seeds that have found a bug pass", arguments: regressions)
+    func regressionsHold(seed: UInt64, mix: Mix) {
+        #expect(run(seeds: seed..<seed + 1, mix: mix, codecs: chatCodecs).failures.isEmpty)
+    }
+
+    /// `swarm` draws the same faults, and `make release-check` runs hundreds of seeds of each mix.
+    @Test("every other mix passes", arguments: Mix.allCases.filter { $0 != .swarm })
+    func mixesHold(mix: Mix) {
+        let isSlow = [.hour, .rare, .clusters].contains(mix)
+        let result = run(seeds: isSlow ? 0..<3 : 0..<10, mix: mix, codecs: chatCodecs)
+        for failure in result.failures {
+            Issue.record(
+                "parley-sim replay \(failure.seed) --mix \(mix.rawValue): \(failure.verdict)")
+        }
+    }
+
+    @Test(
+        "the same seed gives the same run twice", arguments: [0, 1, 2, 3, 5, 8, 13, 21] as [UInt64])
+    func runsRepeat(seed: UInt64) {
+        var first = World(seed: seed, codecs: chatCodecs)
+        var second = World(seed: seed, codecs: chatCodecs)
+        #expect(first.run() == second.run())
+    }
+
+    @Test("the time left follows from the latest seeds")
+    func timeLeft() {
+        let now = ContinuousClock.now
+        let times = [now, now + .seconds(20), now + .seconds(60)]
+        #expect(SeedProgress.line(done: 50, of: 2_000, times: [now]) == "Seeds: 50 of 2000 done")
+        #expect(
+            SeedProgress.line(done: 1_000, of: 2_000, times: times)
+                == "Seeds: 1000 of 2000 done, about 10 min left")
+    }
+
+    @Test("different seeds give different runs")
+    func seedsDiffer() {
+        #expect(run(seeds: 1..<2).digest != run(seeds: 2..<3).digest)
+    }
+
+    @Test("a world copied in the middle of a run continues identically")
+    func copiesAreBranches() {
+        var world = World(seed: 4)
+        while world.now < 20_000_000_000, world.advance() {}
+        var copy = world
+        #expect(world.run() == copy.run())
+    }
+
+    @Test("tracing does not change the run")
+    func tracingIsSilent() {
+        var plain = World(seed: 6, duration: .seconds(20))
+        var traced = World(seed: 6, duration: .seconds(20))
+        traced.beginTrace()
+        var lines = 0
+        while traced.advance() { lines += traced.takeTrace().count }
+        #expect(plain.run() == traced.result)
+        #expect(lines > 1_000)
+    }
+
+    @Test("a fault-free cluster keeps its first leader")
+    func calmIsCalm() {
+        let result = run(seeds: 0..<10, mix: .calm)
+        #expect(result.failures.isEmpty)
+        let marks = result.statistics.marks
+        let requested = marks[Int(Mark.leaderReplaced.rawValue)]
+        #expect(marks[Int(Mark.electedLeader.rawValue)] <= 10 + requested)
+        #expect(marks[Int(Mark.steppedDownWithoutQuorum.rawValue)] == 0)
+    }
+}

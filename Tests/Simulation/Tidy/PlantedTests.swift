@@ -1,0 +1,59 @@
+import Foundation
+import SimNet
+import Testing
+
+/// Rules for the planted bugs. `make lint` checks that they apply to the sources and compile.
+@Suite("Planted bugs")
+struct PlantedTests {
+    private static let root = URL(fileURLWithPath: TidyPackage.root)
+
+    private static func read(_ path: String) throws -> String {
+        try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
+    }
+
+    private static func fileNames() throws -> [String] {
+        let folder = root.appendingPathComponent("Tests/Planted").path
+        return try FileManager.default.contentsOfDirectory(atPath: folder).filter {
+            $0.hasSuffix(".bug")
+        }
+    }
+
+    @Test("only a bug that breaks no promise expects a step model")
+    func promisesNeedNoStepModel() throws {
+        let models = Set(StepChecker().exercised.map(\.name))
+        for name in try Self.fileNames() {
+            let lines = try Self.read("Tests/Planted/\(name)").components(separatedBy: "\n")
+            guard !lines.contains(where: { $0.hasPrefix("unpromised: ") }) else { continue }
+            let line = try #require(lines.first { $0.hasPrefix("expect: ") })
+            let expected = line.dropFirst(8).components(separatedBy: ", ")
+            #expect(models.isDisjoint(with: expected), "\(name)")
+        }
+    }
+
+    @Test("every required bug is planted exactly once")
+    func requiredBugsExist() throws {
+        let required = [
+            1...37, 39...56, 60...63, 70...70, 80...95, 110...123, 130...134, 140...147, 200...226,
+            230...246, 260...265, 300...305, 310...315, 320...323, 330...334, 340...345, 350...364,
+            400...414, 420...423, 430...431, 440...443, 450...451, 480...482, 490...490, 520...520,
+            540...542, 550...555, 560...568, 570...578,
+            580...585, 600...603, 610...612, 620...622, 630...633, 640...641, 650...652, 660...663,
+            670...674,
+        ].flatMap { (range: ClosedRange<Int>) in range }
+        let numbers = try Self.fileNames().compactMap { name in Int(name.prefix { $0 != "-" }) }
+        #expect(numbers.sorted() == required)
+    }
+
+    @Test("the sources do not refer to planted bugs")
+    func sourcesAreClean() throws {
+        for folder in ["Sources/Protocols", "Sources/SimNet", "Sources/LiveNet"] {
+            let path = Self.root.appendingPathComponent(folder).path
+            let names = FileManager.default.enumerator(atPath: path)
+            while let name = names?.nextObject() as? String {
+                guard name.hasSuffix(".swift") else { continue }
+                #expect(
+                    !(try Self.read("\(folder)/\(name)")).containsBytes(of: "Planted."), "\(name)")
+            }
+        }
+    }
+}
