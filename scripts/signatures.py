@@ -21,7 +21,7 @@ import griffe
 
 ROOT = Path(__file__).resolve().parents[1]
 #: Move this forward after a release, so that what it has added is protected too.
-RELEASE = "2f949ee9"
+RELEASE = "8d7e51f8"
 
 
 def run(*words: str | Path) -> str:

@@ -51,6 +51,8 @@ class Checkout:
             "PARLEY_NODES": self.localize("localhost:8081,localhost:8082,localhost:8083"),
             "DRAIN_TIME": "0",
             "PYTHONUNBUFFERED": "1",
+            # Most modules of an installed package are never imported.
+            "PIP_COMPILE": "0",
             "TERM": "xterm",
         }
         self._pids: list[str] = []
@@ -63,7 +65,7 @@ class Checkout:
             (folder / program.name).symlink_to(program)
         path = shlex.quote(f"{self.directory}/built:{os.environ['PATH']}")
         # An error status fails the command. The retries simulate a reader's pauses.
-        curl = "--fail-with-body --silent --show-error --retry 30 --retry-delay 1"
+        curl = f"--fail-with-body --silent --show-error --retry {TIMEOUT} --retry-delay 1"
         wrappers = {
             "bin/curl": f'exec {shutil.which("curl")} {curl} --retry-connrefused "$@"',
             "bin/python3": f'exec {sys.executable} "$@"',

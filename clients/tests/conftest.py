@@ -16,6 +16,8 @@ from typing import Any
 
 import openapi
 import pytest
+from browsers import launch
+from playwright.sync_api import Browser
 
 from cluster import ROOT, Cluster
 from driving import DRIVERS, Driver, Start
@@ -25,24 +27,37 @@ from parley._connection import Connection
 from parley._http import Exchange
 from parley._requests import Answer
 
-#: These files start first, so that none of them is left to run alone at the end.
+#: These files keep the cores busy with browsers, compilers or many programs. They run one after the
+#: other, so that the nodes of other tests still answer in time.
+HEAVY_FILES = ["console", "team_chat", "documents", "trial", "packages", "recipes", "signatures"]
+#: These start next, so that none of them is left to run alone at the end.
 SLOW_FILES = [
-    "behaviors",
-    "jobs",
-    "endings",
     "javascript",
     "swift",
-    "console",
-    "team_chat",
-    "trial",
+    "behaviors",
+    "rejoin",
+    "celery",
+    "outages",
+    "jobs",
     "compatibility",
-    "documents",
+    "endings",
+    "backups",
+    "celery_safety",
 ]
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    ranks = {f"test_{name}.py": rank for rank, name in enumerate(SLOW_FILES)}
-    items.sort(key=lambda item: ranks.get(item.path.name, len(ranks)))
+    """Groups and orders the tests. Those of one group run in one process."""
+
+    def group(item: pytest.Item) -> str:
+        name = item.path.stem.removeprefix("test_")
+        return "heavy" if name in HEAVY_FILES else name
+
+    ranks = {name: rank for rank, name in enumerate(["heavy", *SLOW_FILES])}
+    items.sort(key=lambda item: ranks.get(group(item), len(ranks)))
+    for item in items:
+        item.add_marker(pytest.mark.xdist_group(group(item)))
 
 
 @pytest.fixture(autouse=True)
@@ -89,6 +104,20 @@ def closed_cluster(tmp_path: Path) -> Iterator[Cluster]:
     """Nodes for one test that require tokens."""
     with Cluster(tmp_path / "closed", ACCESS="closed") as nodes:
         yield nodes
+
+
+@pytest.fixture(scope="module")
+def shared_browser() -> Iterator[Browser]:
+    with launch() as browser:
+        yield browser
+
+
+@pytest.fixture
+def browser(shared_browser: Browser) -> Iterator[Browser]:
+    """Each tab has a context, and thus cookies, of its own. All are closed after the test."""
+    yield shared_browser
+    for context in shared_browser.contexts:
+        context.close()
 
 
 @pytest.fixture(scope="session")

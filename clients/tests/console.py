@@ -11,13 +11,13 @@ from typing import Any, Literal
 from urllib.parse import quote, urljoin, urlsplit
 
 from axe_playwright_python.sync_playwright import Axe  # type: ignore[import-untyped]
+from browsers import TIMEOUT_MS
 from PIL import Image, ImageOps
 from playwright.sync_api import Browser, ConsoleMessage, Locator, Request, Route, expect
 from websockets.sync.client import ClientConnection, connect
 
 from cluster import PROGRAMS, ROOT, Cluster, chat_request, until
 
-TIMEOUT_MS = 60_000
 MARKUP = "<img src=x onerror=alert(1)> & 100% a/b?#"
 SVG = b"""<svg xmlns="http://www.w3.org/2000/svg" width="300" height="300" onload="alert(1)">
 <script>alert(2)</script><circle cx="150" cy="150" r="120" fill="teal"/></svg>"""

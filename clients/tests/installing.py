@@ -8,6 +8,7 @@ import contextlib
 import fcntl
 import hashlib
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -20,6 +21,12 @@ from cluster import ROOT
 VERSION = (ROOT / "VERSION").read_text().strip()
 #: Only what is committed can be installed from here.
 GIT = ROOT.as_uri()
+#: The commit of the previous release.
+[RELEASE] = re.findall(r'^RELEASE = "(.*)"', (ROOT / "scripts/signatures.py").read_text(), re.M)
+
+#: One compiler process for each module needs less CPU time than batches of files.
+QUICK_BUILD = ["--disable-index-store", "-Xswiftc", "-wmo", "-Xswiftc", "-disable-batch-mode"]
+QUICK_BUILD += ["-Xswiftc", "-num-threads", "-Xswiftc", "1"]
 
 MANIFEST = """// swift-tools-version: 6.0
 import PackageDescription
@@ -47,6 +54,23 @@ def run(*command: str | Path, directory: Path = ROOT, **variables: str) -> str:
     )
     assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
     return done.stdout
+
+
+def extract_release(directory: Path) -> None:
+    """The libraries, the examples and their tests, as they were released."""
+    archive = directory / "release.tar"
+    run(
+        "git",
+        "archive",
+        "--output",
+        archive,
+        RELEASE,
+        "VERSION",
+        "clients",
+        "examples",
+        "package.json",
+    )
+    run("tar", "-xf", archive, directory=directory)
 
 
 @dataclass
@@ -78,9 +102,18 @@ class Installations:
 
     def swift_scenarios(self) -> Path:
         """The program in swift/."""
-        files = sorted((ROOT / "clients/tests/swift").glob("*.swift"))
-        sources = {file.name: file.read_text() for file in files}
-        return self._build_swift(self.install("swift", "archive"), sources)
+        return self._build_swift(self.install("swift", "archive"), _scenario_sources(ROOT))
+
+    def released_swift_scenarios(self) -> Path:
+        """The same program and its library, both from the previous release."""
+        folder = self._directory / "swift-release"
+
+        def install() -> None:
+            extract_release(folder)
+            _create_swift_package(folder, '.package(path: "clients/swift")', "swift")
+
+        _create_once(folder, install)
+        return self._build_swift(folder, _scenario_sources(folder))
 
     def install(self, language: str, origin: str) -> Path:
         folder, archives = self._directory / f"{language}-{origin}", str(self._archives)
@@ -100,7 +133,7 @@ class Installations:
                 for name, source in sources.items():
                     (folder / name).write_text(source)
                 # At a lower priority, so that the compiler does not delay the nodes of other tests.
-                run("nice", "swift", "build", "--disable-index-store", directory=package)
+                run("nice", "swift", "build", *QUICK_BUILD, directory=package)
                 (package / ".build/debug/program").rename(program)
         return program
 
@@ -121,9 +154,17 @@ class Installations:
         else:
             run("tar", "-xzf", self._archives / f"ParleyClient-{VERSION}.tar.gz", directory=folder)
             dependency, package = '.package(path: "ParleyClient")', "ParleyClient"
-        (folder / "Sources/program").mkdir(parents=True)
-        manifest = MANIFEST.format(dependency=dependency, package=package)
-        (folder / "Package.swift").write_text(manifest)
+        _create_swift_package(folder, dependency, package)
+
+
+def _create_swift_package(folder: Path, dependency: str, package: str) -> None:
+    (folder / "Sources/program").mkdir(parents=True)
+    (folder / "Package.swift").write_text(MANIFEST.format(dependency=dependency, package=package))
+
+
+def _scenario_sources(root: Path) -> dict[str, str]:
+    files = sorted((root / "clients/tests/swift").glob("*.swift"))
+    return {file.name: file.read_text() for file in files}
 
 
 def _program_name(source: str) -> str:
@@ -153,10 +194,11 @@ def _create_once(folder: Path, fill: Callable[[], object]) -> None:
 def main() -> None:
     installations = Installations(Path(sys.argv[1]))
     for language in ["python", "javascript"]:
-        for origin in ["archive", "git"]:
-            installations.install(language, origin)
+        installations.install(language, "archive")
     installations.swift_scenarios()
-    installations.program("swift", "git", (ROOT / "clients/tests/trial/main.swift").read_text())
+    trial = (ROOT / "clients/tests/trial/main.swift").read_text()
+    installations.program("swift", "archive", trial)
+    installations.released_swift_scenarios()
 
 
 if __name__ == "__main__":

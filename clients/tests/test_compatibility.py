@@ -1,47 +1,37 @@
-"""The libraries and examples of an earlier commit work with today's nodes and libraries.
+"""The libraries and examples of the previous release work with today's nodes and libraries.
 
 That commit's tests are taken from git and run again.
 """
 
-import io
 import os
 import shutil
 import subprocess
 import sys
-import tarfile
 from pathlib import Path
 
 import pytest
 
 from cluster import PROGRAMS, ROOT
-
-RELEASE = "85862ad"
+from installing import RELEASE, Installations, extract_release
 
 
 @pytest.fixture
 def release(tmp_path: Path) -> Path:
-    """The libraries, the examples and their tests, as they were released."""
-    command = ["git", "archive", RELEASE, "VERSION", "package.json", "clients", "examples"]
-    archive = subprocess.run(command, cwd=ROOT, capture_output=True)
-    if archive.returncode:
+    if subprocess.run(["git", "cat-file", "-e", RELEASE], cwd=ROOT, capture_output=True).returncode:
         reason = f"commit {RELEASE} is missing; this test needs the whole git history"
         (pytest.fail if os.environ.get("CI") else pytest.skip)(reason)
-    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        files.extractall(tmp_path / "release")
-    # The released tests pick ports at random, which could take those of a concurrent test.
-    tests = tmp_path / "release/clients/tests"
-    shutil.copy(ROOT / "clients/tests/ports.py", tests)
-    with (tests / "cluster.py").open("a") as file:
-        file.write("from ports import free_ports\n")
-    return tmp_path / "release"
+    extract_release(tmp_path)
+    return tmp_path
 
 
-def run_tests(release: Path, file: str, names: list[str]) -> None:
+def run_tests(release: Path, file: str, names: list[str], **variables: str) -> None:
     tests = [f"clients/tests/{file}::{name}" for name in names]
+    # INSTALLATIONS has today's libraries.
+    inherited = {name: value for name, value in os.environ.items() if name != "INSTALLATIONS"}
     subprocess.run(
         [sys.executable, "-m", "pytest", "-q", f"--basetemp={release}/temp", *tests],
         cwd=release,
-        env=os.environ | {"PROGRAMS": str(PROGRAMS)},
+        env=inherited | {"PROGRAMS": str(PROGRAMS)} | variables,
         check=True,
         timeout=900,
     )
@@ -50,12 +40,12 @@ def run_tests(release: Path, file: str, names: list[str]) -> None:
 def test_the_released_python_library_works(release: Path) -> None:
     names = [
         "test_values_have_versions_under_any_name",
-        "test_a_batch_is_done_whole_or_not_at_all",
+        "test_a_batch_is_atomic",
         "test_a_lock_excludes_others_and_guards_its_commits",
         "test_a_job_returns_after_a_failure_and_ends_with_its_commit",
-        "test_after_the_grace_a_handler_is_cancelled_and_its_job_given_back",
+        "test_after_the_grace_period_a_handler_is_cancelled_and_its_job_requeued",
         "test_a_room_has_each_message_once_and_in_order",
-        "test_an_upload_goes_on_where_it_stopped",
+        "test_an_upload_resumes_where_it_stopped",
         "test_the_other_methods_can_be_awaited",
         "test_closed_nodes_are_reached_over_tls_with_fresh_tokens",
     ]
@@ -64,20 +54,22 @@ def test_the_released_python_library_works(release: Path) -> None:
 
 def test_the_released_javascript_library_works(release: Path) -> None:
     cases = [
-        "calls.js-valuesAreWrittenOnConditions",
-        "calls.js-aBatchIsDoneWholeOrNotAtAll",
-        "calls.js-imagesComeBackAsTheyWere",
+        "calls.js-conditionalWritesWork",
+        "calls.js-aBatchIsAtomic",
+        "calls.js-imagesRoundTrip",
         "leases.js-locksAreSharedAndKept",
-        "leases.js-aFailedJobComesAgainAndCommitsOnce",
+        "leases.js-aFailedJobIsRedeliveredAndCommitsOnce",
         "rooms.js-aUserMayBeInARoomTwice",
     ]
     run_tests(release, "test_javascript.py", [f"test_with_shared_nodes[{case}]" for case in cases])
 
 
-def test_the_released_swift_library_works(release: Path) -> None:
+def test_the_released_swift_library_works(release: Path, installations: Installations) -> None:
     scenarios = ["values", "calls", "locks", "jobs", "chat"]
     names = [f"test_scenario[{scenario}]" for scenario in scenarios]
-    run_tests(release, "test_swift.py", [*names, "test_a_file_is_uploaded_in_pieces"])
+    names += ["test_a_file_is_uploaded_in_pieces"]
+    program = installations.released_swift_scenarios()
+    run_tests(release, "test_swift.py", names, SWIFT_SCENARIOS=str(program))
 
 
 def test_the_released_examples_work_with_todays_library(release: Path) -> None:

@@ -8,7 +8,6 @@ import base64
 import contextlib
 import json
 import re
-import shutil
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -20,7 +19,6 @@ import pytest
 from console import (
     MARKUP,
     SVG,
-    TIMEOUT_MS,
     Console,
     add_dead_letters,
     add_waiter,
@@ -29,20 +27,13 @@ from console import (
     png,
     stats,
 )
-from playwright.sync_api import Browser, FilePayload, Locator, Route, expect, sync_playwright
+from playwright.sync_api import Browser, FilePayload, Locator, Route, expect
 from test_attachments import begin, create_room, user_token
 
 from cluster import NODES, Cluster, until
 from parley import Parley
 
 Opener = Callable[[Cluster], Console]
-
-
-@pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
-    expect.set_options(timeout=TIMEOUT_MS)
-    with sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=shutil.which("chromium"))
 
 
 @pytest.fixture

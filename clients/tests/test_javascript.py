@@ -6,14 +6,13 @@ import http.server
 import json
 import os
 import re
-import shutil
 import subprocess
 import threading
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import sync_playwright
+from browsers import launch
 
 from cluster import PROGRAMS, ROOT, Cluster, Proxy
 
@@ -98,12 +97,9 @@ def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> Non
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), files) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
-            with sync_playwright() as playwright:
-                # A page from 127.0.0.1 would count as secure, and have all of `crypto`.
-                browser = playwright.chromium.launch(
-                    executable_path=shutil.which("chromium"),
-                    args=["--host-resolver-rules=MAP page.test 127.0.0.1", "--no-proxy-server"],
-                )
+            # A page from 127.0.0.1 would count as secure, and have all of `crypto`.
+            alias = "--host-resolver-rules=MAP page.test 127.0.0.1"
+            with launch(alias, "--no-proxy-server") as browser:
                 page = browser.new_page()
                 page.goto(f"http://page.test:{server.server_port}/tests/javascript/")
                 seen = page.evaluate(

@@ -11,7 +11,9 @@ import pytest
 from cluster import PROGRAMS, ROOT, Cluster, until
 from installing import VERSION, Installations, run
 
-ORIGINS = pytest.mark.parametrize("origin", ["archive", "git"])
+ORIGINS = pytest.mark.parametrize(
+    "origin", ["archive", pytest.param("git", marks=pytest.mark.release)]
+)
 #: Only the shipped programs contain their libraries.
 IS_PORTABLE = (PROGRAMS / "THIRD-PARTY-LICENSES").exists()
 
@@ -123,6 +125,7 @@ def test_documented_photo_jobs_have_the_field_that_the_readme_worker_reads(page:
     assert [line for line in lines if not re.search(r'\bfile"?:', line)] == []
 
 
+@pytest.mark.release
 def test_the_debian_package_has_programs_that_run(tmp_path: Path) -> None:
     # The tests' programs need the Swift runtime, which belongs to no package. `make test-deb`
     # installs the real package on a clean Debian.
@@ -148,6 +151,7 @@ def test_the_debian_package_has_programs_that_run(tmp_path: Path) -> None:
     assert ("== openssl ==" in licenses) == IS_PORTABLE
 
 
+@pytest.mark.release
 def test_the_wheel_has_programs_that_run(tmp_path: Path) -> None:
     dist, environment = tmp_path / "with space", tmp_path / "env"
     run("nice", "scripts/package", "wheel", DIST=str(dist), PROGRAMS=str(PROGRAMS))

@@ -3,7 +3,6 @@
 import contextlib
 import functools
 import itertools
-import shutil
 import sqlite3
 import threading
 from collections.abc import Callable, Iterator
@@ -14,9 +13,10 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
+from browsers import launch
 from console import Console, png
 from documents import blocks
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import expect
 
 from cluster import NODES, Cluster, until
 from parley import Conflict, Parley, ParleyError
@@ -298,8 +298,8 @@ def test_a_page_shows_an_attachment_after_its_node_has_failed(
         const [message] = (await room.history()).messages;
         globalThis.showIt = () => show(parley, message);
     }}"""
-    with sync_playwright() as playwright:
-        tab = Console(playwright.chromium.launch(executable_path=shutil.which("chromium")), cluster)
+    with launch() as browser:
+        tab = Console(browser, cluster)
         urls: list[str] = []
         tab.page.on("request", lambda request: urls.append(request.url))
         tab.page.goto(f"{cluster.url(1)}/health")

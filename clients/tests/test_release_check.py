@@ -10,6 +10,8 @@ import pytest
 
 from cluster import ROOT
 
+pytestmark = pytest.mark.release
+
 #: Stands in for every script and program. A file of its name in $STATE adds commands to it.
 STUB = """#!/usr/bin/env bash
 [[ $* != *--help ]] || exec printf '%s\\n' '  --mix NAME' '    swarm, rare' '  --plant N'

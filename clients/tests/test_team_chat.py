@@ -4,15 +4,14 @@ import contextlib
 import http.client
 import json
 import re
-import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
-from console import MARKUP, TIMEOUT_MS, Console, png
-from playwright.sync_api import Browser, Locator, expect, sync_playwright
+from console import MARKUP, Console, png
+from playwright.sync_api import Browser, Locator, expect
 from test_search_index import EXAMPLE, REMINDERS, Worker, example_environment
 
 from cluster import NODES, Cluster, until
@@ -38,13 +37,6 @@ def address(closed_cluster: Cluster) -> Iterator[str]:
             yield address
         finally:
             backend.kill()
-
-
-@pytest.fixture
-def browser() -> Iterator[Browser]:
-    expect.set_options(timeout=TIMEOUT_MS)
-    with sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=shutil.which("chromium"))
 
 
 class User(Console):

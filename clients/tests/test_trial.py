@@ -13,19 +13,19 @@ from job_verdict import find_job_violations
 from verdict import find_violations
 
 PROGRAMS = {
-    "blocking": ("python", "archive", "blocking.py"),
-    "asyncio": ("python", "git", "concurrent_tasks.py"),
-    "javascript": ("javascript", "git", "trial.mjs"),
-    "swift": ("swift", "git", "main.swift"),
+    "blocking": ("python", "blocking.py"),
+    "asyncio": ("python", "concurrent_tasks.py"),
+    "javascript": ("javascript", "trial.mjs"),
+    "swift": ("swift", "main.swift"),
 }
 
 
 def test_trial(closed_cluster: Cluster, installations: Installations) -> None:
     programs = {
         kind: installations.program(
-            language, origin, (ROOT / "clients/tests/trial" / file).read_text()
+            language, "archive", (ROOT / "clients/tests/trial" / file).read_text()
         )
-        for kind, (language, origin, file) in PROGRAMS.items()
+        for kind, (language, file) in PROGRAMS.items()
     }
     seed = int(os.environ.get("SEED", 1))
     print(f"\nseed {seed}; the logs are in {closed_cluster.directory}")
