@@ -129,8 +129,9 @@ refresh_commit() {
 # busy than one after the other. They include the Swift runtime, so they run where no Swift is.
 build_release() {
     local product build=(swift build -c release --static-swift-stdlib)
+    local -x PARLEY_PROGRAMS_ONLY=1
     for product in "${products[@]}"; do
-        # A symbolic link is a placeholder from build_quickly.
+        # A symbolic link is a placeholder from link_program.
         [[ -L $release/$product && " ${*:-$product} " == *" $product "* ]] && rm "$release/$product"
     done
     say "Building ${*:-${products[*]}} (optimized; the first time takes some minutes)"
@@ -141,6 +142,19 @@ build_release() {
 
 is_optimized() { [[ -x $release/$1 && ! -L $release/$1 ]]; }
 
+# plan_debug_build OPTION...: sets `debug_build` to a `swift build` that reuses the objects of `swift test`.
+# In a terminal SwiftPM adds an option for colors, and any change of options recompiles everything.
+# So the command has a terminal if the previous build had one or, without one, if this script has.
+plan_debug_build() {
+    local plan=.build/debug.yaml
+    refresh_commit
+    if grep -qs '"-color-diagnostics"' "$plan" || [[ ! -e $plan && -t 1 && -t 2 && ${TERM:-dumb} != dumb ]]; then
+        debug_build=(env TERM=xterm script --quiet --flush --return --command "swift build $*" /dev/null)
+    else
+        debug_build=(env TERM=dumb swift build "$@")
+    fi
+}
+
 # Builds one program into $quick. That takes a fraction of the time, but the program is slow.
 build_unoptimized() {
     say "Building $1 (not optimized; the first time takes a minute or two)"
@@ -149,17 +163,24 @@ build_unoptimized() {
         --disable-index-store --product "$1" </dev/null
 }
 
-# For the first start: builds the programs that have no optimized version yet. Symbolic links in the
-# release directory point to them, so that each program has one path.
-build_quickly() {
-    local product directory
+# link_program FILE: stands in for the program of that name in the release directory, so that each
+# program has one path.
+link_program() {
+    local directory
+    [[ ! $release/${1##*/} -ef $1 ]] || return 0
     directory=$(swift build -c release --show-bin-path)
     mkdir -p "$directory"
     [[ -e $release ]] || ln -sfrn "$directory" "$release"
+    ln -sfr "$1" "$directory"
+}
+
+# For the first start: builds the programs that have no optimized version yet.
+build_quickly() {
+    local product
     for product in "$@"; do
         is_optimized "$product" && continue
         build_unoptimized "$product"
-        ln -sfr "$quick/$product" "$directory"
+        link_program "$quick/$product"
     done
 }
 
