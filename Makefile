@@ -38,7 +38,7 @@ build: ## build all programs with optimization
 build-node: ## build only parley-node and parley with optimization, which is quicker
 	@scripts/build node
 
-test: ## run all tests; PARTS=simulation, integration or clients selects a part
+test: ## run the tests; PARTS=simulation, integration or clients selects a part, PARTS=release tests the packages
 	@scripts/test
 
 try: ## run some tests quickly after an edit: TESTS=LocksTests

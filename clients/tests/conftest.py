@@ -12,12 +12,10 @@ import sys
 import weakref
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import openapi
 import pytest
-from browsers import launch
-from playwright.sync_api import Browser
 
 from cluster import ROOT, Cluster
 from driving import DRIVERS, Driver, Start
@@ -26,6 +24,9 @@ from installing import Installations
 from parley._connection import Connection
 from parley._http import Exchange
 from parley._requests import Answer
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Browser
 
 #: These files keep the cores busy with browsers, compilers or many programs. They run one after the
 #: other, so that the nodes of other tests still answer in time.
@@ -107,13 +108,16 @@ def closed_cluster(tmp_path: Path) -> Iterator[Cluster]:
 
 
 @pytest.fixture(scope="module")
-def shared_browser() -> Iterator[Browser]:
+def shared_browser() -> Iterator["Browser"]:
+    # `make test-pythons` has no Playwright.
+    from browsers import launch
+
     with launch() as browser:
         yield browser
 
 
 @pytest.fixture
-def browser(shared_browser: Browser) -> Iterator[Browser]:
+def browser(shared_browser: "Browser") -> Iterator["Browser"]:
     """Each tab has a context, and thus cookies, of its own. All are closed after the test."""
     yield shared_browser
     for context in shared_browser.contexts:

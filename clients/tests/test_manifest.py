@@ -40,6 +40,7 @@ def test_a_build_has_a_terminal_if_the_previous_one_had(tmp_path: Path, had_term
         return (tmp_path / ".build/debug.yaml").read_text()
 
     before = plan_after("swift build", had_terminal)
+    assert ('"-color-diagnostics"' in before) == had_terminal
     build = """bash -c 'source scripts/lib.sh; plan_debug_build; "${debug_build[@]}"'"""
     assert plan_after(build, not had_terminal) == before
 
