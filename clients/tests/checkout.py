@@ -51,8 +51,6 @@ class Checkout:
             "PARLEY_NODES": self.localize("localhost:8081,localhost:8082,localhost:8083"),
             "DRAIN_TIME": "0",
             "PYTHONUNBUFFERED": "1",
-            # Most modules of an installed package are never imported.
-            "PIP_COMPILE": "0",
             "TERM": "xterm",
         }
         self._pids: list[str] = []
@@ -64,10 +62,11 @@ class Checkout:
         for program in PROGRAMS.glob("parley*"):
             (folder / program.name).symlink_to(program)
         path = shlex.quote(f"{self.directory}/built:{os.environ['PATH']}")
-        # An error status fails the command. The retries simulate a reader's pauses.
+        # An error status fails the command. The retries simulate a reader's pauses. They come last,
+        # so that a command's own --retry does not limit how long a server may take to start.
         curl = f"--fail-with-body --silent --show-error --retry {TIMEOUT} --retry-delay 1"
         wrappers = {
-            "bin/curl": f'exec {shutil.which("curl")} {curl} --retry-connrefused "$@"',
+            "bin/curl": f'exec {shutil.which("curl")} "$@" {curl} --retry-connrefused',
             "bin/python3": f'exec {sys.executable} "$@"',
             "bin/make": f"for word; do case $word in {TARGETS}) ;; *) exit 127 ;; esac; done\n"
             f'PATH={path} exec make "$@"',
