@@ -174,7 +174,7 @@ extension ChatAgent {
             if before.notice(by: nil).encoded() != room.notice(by: nil).encoded() {
                 notices = [room.notice(by: nil)]
             }
-            if before.users != room.users || before.roles != room.roles {
+            if !room.hasSameUsers(as: before) {
                 notices.append(.users(user: nil, role: nil, by: nil))
             }
             for notice in notices {
@@ -270,5 +270,13 @@ extension NodeCore {
         guard let session else { return false }
         return state.rooms.hasMembership(
             MemberConnection(session: session, connection: connection), in: room)
+    }
+}
+
+extension Room {
+    /// Avoids the maps' `==`, which is not specialized: a room can have very many users.
+    fileprivate func hasSameUsers(as other: Room) -> Bool {
+        users?.map(\.key) == other.users?.map(\.key)
+            && roles.elementsEqual(other.roles) { $0.key == $1.key && $0.value == $1.value }
     }
 }

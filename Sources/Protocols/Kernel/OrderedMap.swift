@@ -414,7 +414,10 @@ extension OrderedMap: Sendable where Key: Sendable, Value: Sendable {}
 
 extension OrderedMap: Equatable where Value: Equatable {
     /// Compares the pairs, regardless of how they are divided into blocks.
-    @inlinable
+    ///
+    /// Not specialized: nearly every kind of map is part of an `Equatable` state, but only tests and
+    /// invariants compare them.
+    @_semantics("optimize.sil.specialize.generic.never")
     public static func == (a: OrderedMap, b: OrderedMap) -> Bool {
         guard a.count == b.count else { return false }
         let isCopy = a.blocks.withUnsafeBufferPointer { buffer in
