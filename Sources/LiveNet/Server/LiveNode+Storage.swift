@@ -33,8 +33,7 @@ extension LiveNode {
         usage.holdsImages = images.sharesDataDisk
         let wasFull = isDiskFull
         step(.diskUsage(usage))
-        // The state of a node that is still replaying its log may be much smaller than it will be.
-        if let bytes = withNode({ $0.core.session == nil ? nil : $0.core.nextSnapshotBytes }) {
+        if let bytes = withNode({ $0.expectedSnapshotBytes }) {
             storage.diskMonitor?.expectSnapshot(of: bytes)
         }
         guard isDiskFull != wasFull else { return }

@@ -326,7 +326,7 @@ public final class LiveNode: PeerLinkOwner {
         if let recorder, recorder.stepped(outbox.effects) { recorder.endBlock(node) }
         counters.count(outbox.marks)
         var performed = 0
-        for hit in withNode({ $0.core.limitHits }) {
+        for hit in node.limitHits {
             for position in performed..<hit.effectCount { perform(outbox.effects[position]) }
             performed = hit.effectCount
             explainer.record(hit, at: now)

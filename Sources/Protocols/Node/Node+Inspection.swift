@@ -74,6 +74,20 @@ extension Node {
         evictedPayloads(readBy: query).isEmpty ? core.localAnswer(query, at: now) : nil
     }
 
+    // The next members are read after most steps. They are `mutating` only to get the node by
+    // reference: their callers would copy it.
+
+    package mutating func hasSpace(for message: RaftMessage) -> Bool { core.hasSpace(for: message) }
+
+    /// The limits that requests hit in the last step.
+    package var limitHits: [LimitHit] { mutating get { core.limitHits } }
+
+    /// The size of the next snapshot. Nil while the node still replays its log, because its state
+    /// may be much smaller than it will be.
+    package var expectedSnapshotBytes: Int? {
+        mutating get { core.session == nil ? nil : core.nextSnapshotBytes }
+    }
+
     /// How stale the local state may be. Nil until the node first catches up.
     public func copyAge(at now: Instant) -> Interval? { core.freshness.asOf.map { now - $0 } }
 

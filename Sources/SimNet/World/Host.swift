@@ -65,6 +65,13 @@ package struct Host: Sendable {
     /// Clients cannot reach it before this time.
     var unreachableUntil: Int64 = 0
 
+    /// Remembers, when the log has begun a segment, which indexes the earlier ones can hold.
+    mutating func recordSegmentBound(before write: LogWrite) {
+        if let segment = storage.logEnd?.segment, segment != storage.segmentBounds.last?.segment {
+            storage.segmentBounds.append((segment, highestWritten))
+        }
+        if let last = write.entries.last?.index { highestWritten = max(highestWritten, last) }
+    }
 }
 
 /// A copy of a data directory, with the node's term and vote at that time.

@@ -13,8 +13,7 @@ extension World {
     @inline(__always)
     mutating func noteMessageFaults(before event: NodeEvent, _ host: Int) {
         if case .peer(_, .raft(let message)) = event, options.mayLackSpace {
-            var core = nodes[host].core
-            if !core.hasSpace(for: message) { disturb() }
+            if !nodes[host].hasSpace(for: message) { disturb() }
         }
         guard options.hasMessageFaults else { return }
         func count(_ fault: Fault) -> UInt64 { statistics.faults[Int(fault.rawValue)] }

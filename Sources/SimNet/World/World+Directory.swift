@@ -96,19 +96,6 @@ extension World {
 
     // MARK: Compaction
 
-    /// Remembers, when the log has begun a segment, which indexes the earlier ones can hold.
-    mutating func recordSegmentBound(before write: LogWrite, _ host: Int) {
-        if let segment = hosts[host].storage.logEnd?.segment,
-            segment != hosts[host].storage.segmentBounds.last?.segment
-        {
-            let bound = hosts[host].highestWritten
-            hosts[host].storage.segmentBounds.append((segment, bound))
-        }
-        if let last = write.entries.last?.index, last > hosts[host].highestWritten {
-            hosts[host].highestWritten = last
-        }
-    }
-
     /// A compaction must remove all snapshots but the newest and those that are `kept`, and the
     /// segments that `index` covers. A backup keeps only files that existed when it began.
     mutating func checkCompaction(through index: LogIndex, keeping kept: [LogIndex], _ host: Int) {

@@ -9,7 +9,7 @@ extension World {
     /// the iteration ends, and none of them reaches the disk before that.
     package mutating func persist(_ write: LogWrite, _ token: PersistToken, _ host: Int) {
         closeBatch(host, ifIterationEndsBefore: now)
-        recordSegmentBound(before: write, host)
+        hosts[host].recordSegmentBound(before: write)
         hosts[host].storage.queued.append(write)
         hosts[host].storage.queuedToken = token.sequence
         if !hosts[host].storage.isLogBusy { beginLogWrite(host) }

@@ -160,7 +160,7 @@ struct NodeNet {
         let slot = Int(id) - 1
         nodes[slot].step(event, at: now, into: &out)
         marks.formUnion(out.marks)
-        reachedLimits += nodes[slot].core.limitHits.map(\.limit)
+        reachedLimits += nodes[slot].limitHits.map(\.limit)
         maxEffectsPerStep = max(maxEffectsPerStep, out.effects.count)
         var completions: [NodeEvent] = []
         for effect in out.effects {
@@ -243,9 +243,11 @@ struct NodeNet {
     }
 
     mutating func tickDue() {
+        // Without optimization, `nodes[slot].deadline` would copy the node.
+        func deadline(of node: inout Node) -> Instant? { node.deadline }
         for slot in nodes.indices {
             var limit = 64
-            while let deadline = nodes[slot].deadline, deadline <= now {
+            while let due = deadline(of: &nodes[slot]), due <= now {
                 guard limit > 0 else {
                     hasSpun = true
                     break

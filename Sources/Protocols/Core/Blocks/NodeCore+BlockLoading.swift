@@ -126,8 +126,7 @@ extension NodeCore {
         guard case .service(let command) = late.command.operation,
             case .answered(let answer) = late.outcome
         else { return [] }
-        return state.services.blocks(
-            readByAnswer: command.answered(answer), isUnavailable: isUnavailable)
+        return state.services.blocks(readByAnswer: command.answered(answer)) { isUnavailable($0) }
     }
 
     /// Starts the next read of the disk, unless one is in progress.

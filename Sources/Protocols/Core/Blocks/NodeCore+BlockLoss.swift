@@ -22,6 +22,7 @@ extension NodeCore {
 
     /// The unrecoverable ones come first.
     package func damagedBlocks(limit: Int) -> [DamagedBlock] {
+        guard !blocks.damage.records.isEmpty else { return [] }
         let first = unrecoverableBlocks.prefix(limit)
         let others = blocks.damage.records.prefix(limit).map(\.key).filter { !first.contains($0) }
         return (first + others).prefix(limit).compactMap(damagedBlock)

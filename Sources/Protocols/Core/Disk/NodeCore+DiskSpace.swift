@@ -226,7 +226,8 @@ extension NodeCore {
 
     /// Like `DiskBudget.logRoom`, for the current state.
     @inline(__always)
-    var localLogRoom: Int { disk.usage.map(logRoom) ?? .max }
+    // Not `map(logRoom)`: a reference to a method captures a copy of the core.
+    var localLogRoom: Int { if let usage = disk.usage { logRoom(usage) } else { .max } }
 
     /// How much may be added to the packs now. Blocks may take the space for the next snapshot: an
     /// eviction makes that smaller by as much, and a leader's snapshot replaces it.

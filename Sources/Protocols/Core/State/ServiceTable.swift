@@ -24,6 +24,7 @@ public struct ServiceTable: Sendable {
         let type: any Service.Type
         var byteCount = 0
         var nominalByteCount = 0
+        var snapshotExcess = 0
         var nextExpiry: ClusterTime?
         var followsRooms = false
     }
@@ -50,7 +51,7 @@ public struct ServiceTable: Sendable {
     var nominalByteCount: Int { chat.nominalByteCount + otherNominalByteCount }
 
     /// See `Service.snapshotExcess`.
-    var snapshotExcess: Int { others.reduce(0) { $0 + $1.snapshotExcess } }
+    var snapshotExcess: Int { summaries.reduce(0) { $0 + $1.snapshotExcess } }
 
     public var sizes: [ServiceSize] {
         all.map { ServiceSize(name: Swift.type(of: $0).name, count: $0.count, bytes: $0.byteCount) }
@@ -273,6 +274,7 @@ public struct ServiceTable: Sendable {
         let nominal = service.nominalByteCount
         otherNominalByteCount +=
             nominal - exchange(&summaries[index].nominalByteCount, with: nominal)
+        summaries[index].snapshotExcess = service.snapshotExcess
         if payloadOwner ?? index == index {
             payloadSizes = service.payloads.sizes
             payloadOwner = payloadSizes == BlockSizes() ? nil : index

@@ -291,7 +291,7 @@ struct BatchAtomicityChecker: ServiceChecker {
     private(set) var exercised = 0
 
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
-        guard let cache = node.pointee.state.services.state(of: Cache.self) else { return }
+        guard let cache = node.withNode({ $0.state.services.state(of: Cache.self) }) else { return }
         let values = BatchWorkload.pairKeys.map { cache[$0] }
         guard values[0] != nil || values[1] != nil else { return }
         exercised += 1

@@ -153,7 +153,7 @@ extension World {
 
     /// The nodes that must serve are healthy, and reach each other. Messages may still be lost.
     private var isClusterHealthy: Bool {
-        let serving = hosts.indices.filter(mustServe)
+        let serving = hosts.indices.filter { mustServe($0) }
         return rules.isEmpty && candidates == nil && (phase == .chaos || !hasLostQuorum)
             && serving.allSatisfy { host in
                 isHealthy(host) && serving.allSatisfy { $0 == host || isOpen(from: host, to: $0) }

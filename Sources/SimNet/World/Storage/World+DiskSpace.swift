@@ -173,8 +173,8 @@ extension World {
     mutating func sendDiskUsage(_ host: Int) {
         guard let usage = exchange(&hosts[host].storage.space.usage, with: nil) else { return }
         step(host, .diskUsage(usage))
-        guard nodes[host].core.session != nil else { return }
-        hosts[host].storage.space.snapshotBytes = nodes[host].core.nextSnapshotBytes
+        guard let bytes = nodes[host].expectedSnapshotBytes else { return }
+        hosts[host].storage.space.snapshotBytes = bytes
     }
 
     // MARK: Other programs
