@@ -2,6 +2,7 @@
 """Copies the simulator's sources with all planted bugs in them, each behind a number.
 
     scripts/plant.py check                       every bug fits the sources
+    scripts/plant.py compile BUILD               and compiles with a current build's modules
     scripts/plant.py copy FOLDER                 writes the package of the planted build
     scripts/plant.py tables [--markdown] [FILE]  prints the tables of the kill matrix
 
@@ -12,11 +13,17 @@ Tests/Planted/README.md describes the form of the bugs' files.
 """
 
 import itertools
+import json
+import os
 import pathlib
 import re
+import subprocess
 import sys
+import tempfile
 from collections import Counter
 from collections.abc import Iterable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 COPIED = ["Sources", "Plugins"]
@@ -25,6 +32,8 @@ LINKED = ["Tests", "clients", "examples", "scripts"]
 # The fields that the simulator gets, in the order of PlantedBug.
 PASSED_ON = ["expect", "missed", "mix", "with", "explore", "branch", "unpromised"]
 FIELDS = {"number", "title", "note", *PASSED_ON}
+# A module in SwiftPM's description of a build.
+Module = dict[str, Any]
 
 
 class Misfit(Exception):
@@ -156,9 +165,8 @@ enum Plant {
 """
 
 
-def copy(bugs: list[Bug], folder: pathlib.Path) -> None:
-    """Writes the planted package."""
-    changed: dict[str, str | bytes] = {**planted_sources(bugs)}
+def replaced_files(bugs: list[Bug]) -> dict[str, str]:
+    """The changed files, and the simulator's list of the bugs."""
     rows = ",\n".join(
         "        PlantedBug(number: {}, title: {}, {})".format(
             bug.number,
@@ -167,9 +175,13 @@ def copy(bugs: list[Bug], folder: pathlib.Path) -> None:
         )
         for bug in bugs
     )
-    changed["Sources/Protocols/Kernel/Planted.swift"] = PLANTED
-    changed["Sources/bins/parley-sim/Plant.swift"] = PLANT % rows
-    write_package(folder, changed)
+    return planted_sources(bugs) | {"Sources/bins/parley-sim/Plant.swift": PLANT % rows}
+
+
+def copy(bugs: list[Bug], folder: pathlib.Path) -> None:
+    """Writes the planted package."""
+    switch = {"Sources/Protocols/Kernel/Planted.swift": PLANTED}
+    write_package(folder, {**replaced_files(bugs), **switch})
 
 
 def write_package(folder: pathlib.Path, changed: dict[str, str | bytes]) -> None:
@@ -198,6 +210,52 @@ def write_package(folder: pathlib.Path, changed: dict[str, str | bytes]) -> None
     for name in LINKED:
         (folder / name).unlink(missing_ok=True)
         (folder / name).symlink_to(ROOT / name)
+
+
+def compile_bugs(bugs: list[Bug], build: pathlib.Path) -> None:
+    """Compiles the changed files far enough to get all errors, but generates no code."""
+    # SwiftPM lists the sources and options of each module there.
+    modules = json.loads((build / "description.json").read_text())["swiftCommands"].values()
+    with tempfile.TemporaryDirectory() as folder:
+        pathlib.Path(folder, "Planted.swift").write_text(PLANTED)
+        copies = {}
+        for name, text in replaced_files(bugs).items():
+            copies[str(ROOT / name)] = name
+            pathlib.Path(folder, name).parent.mkdir(parents=True, exist_ok=True)
+            pathlib.Path(folder, name).write_text(text)
+        changed = [module for module in modules if copies.keys() & module["sources"]]
+        built = {file for module in changed for file in module["sources"]}
+        if copies.keys() - built or not all(map(os.path.exists, built)):
+            raise Misfit(f"files have moved since the build in {build}: build it again")
+
+        # An edit may use what an edit in another module declares.
+        def emit_declarations(module: Module) -> None:
+            options = ["-emit-module", "-experimental-skip-all-function-bodies"]
+            options += ["-o", f"modules/{module['moduleName']}.swiftmodule"]
+            options += [copies.get(file, file) for file in module["sources"]]
+            run_compiler(module, options, folder)
+
+        def check_bodies(module: Module) -> None:
+            options = ["-emit-sil", "-I", "modules"]
+            for file in module["sources"]:
+                name = copies.get(file)
+                options += ["-primary-file", name, "-o", f"{name}.sil"] if name else [file]
+            run_compiler(module, options, folder)
+
+        with ThreadPoolExecutor(os.cpu_count()) as pool:
+            list(pool.map(emit_declarations, changed))
+            list(pool.map(check_bodies, changed))
+
+
+def run_compiler(module: Module, options: list[str], folder: str) -> None:
+    command = ["swiftc", "-frontend", *options, "Planted.swift", "-suppress-warnings"]
+    command += ["-module-name", module["moduleName"], "-I", module["importPath"]]
+    for option, value in itertools.pairwise(module["otherArguments"]):
+        if option in {"-package-name", "-swift-version", "-module-cache-path", "-Xcc"}:
+            command += [option, value]
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True)
+    if done.returncode:
+        raise Misfit(f"the bugs in {module['moduleName']} do not compile:\n{done.stderr}")
 
 
 # The least widths of columns whose cells are longer than their heads.
@@ -246,6 +304,8 @@ def main(arguments: list[str]) -> int:
             bugs = read_bugs()
             planted_sources(bugs)
             print(f"{len(bugs)} bugs fit the sources")
+        elif len(arguments) == 2 and arguments[0] == "compile":
+            compile_bugs(read_bugs(), pathlib.Path(arguments[1]))
         elif len(arguments) == 2 and arguments[0] == "copy":
             copy(read_bugs(), pathlib.Path(arguments[1]))
         elif arguments[:1] == ["tables"] and len(arguments) <= 2 + markdown:
