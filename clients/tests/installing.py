@@ -139,9 +139,10 @@ class Installations:
 
     def _install_python(self, folder: Path, from_git: bool) -> None:
         wheel = self._archives / f"parley_client-{VERSION}-py3-none-any.whl"
-        run(sys.executable, "-m", "venv", folder / "env")
+        # Installing pip there would take longer than all the rest.
+        run(sys.executable, "-m", "venv", "--without-pip", folder / "env")
         source = f"git+{GIT}#subdirectory=clients/python" if from_git else wheel
-        run(folder / "env/bin/pip", "install", source, directory=folder)
+        run(sys.executable, "-m", "pip", "--python", "env", "install", source, directory=folder)
 
     def _install_javascript(self, folder: Path, from_git: bool) -> None:
         source = f"git+{GIT}" if from_git else self._archives / f"parley-client-{VERSION}.tgz"

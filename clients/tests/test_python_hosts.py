@@ -166,6 +166,7 @@ def test_processes_of_a_handler_get_the_programs_signal_handlers(cluster: Cluste
         import multiprocessing, os, signal, threading, time, parley
         p, stop = parley.Parley(), threading.Event()
         signal.signal(signal.SIGINT, signal.default_int_handler)
+        signal.pthread_sigmask(signal.SIG_SETMASK, [])
         def is_default(_):
             return signal.getsignal(signal.SIGINT) is signal.default_int_handler
         def handle(job):
