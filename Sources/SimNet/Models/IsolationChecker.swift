@@ -13,6 +13,8 @@ package struct IsolationChecker: Checker {
         var access: Access?
         /// Service clients have one request in flight at a time.
         var request: ClientRequest?
+        /// The node's `exhaustedSteps` when the request arrived.
+        var exhaustedSteps = 0
     }
 
     private var connections = PerConnection(Connection())
@@ -29,6 +31,9 @@ package struct IsolationChecker: Checker {
     /// forgotten its share. It may then have taken the reserve.
     private var mayHaveTakenReserve = false
     private var hasForgottenShares = PerNode(false)
+    /// How many steps refused something while no reserve was left. The answer to a bulk may come
+    /// seconds after one of its operations was refused, when there is space again.
+    private var exhaustedSteps = PerNode(0)
 
     package init() {}
 
@@ -45,7 +50,10 @@ package struct IsolationChecker: Checker {
         case .disconnected(let connection): connections.remove(id, connection)
         case .request(let connection, let request):
             guard let access = connections[id, connection].access else { return }
-            connections.update(id, connection) { $0.request = request }
+            let steps = exhaustedSteps[id]
+            connections.update(id, connection) {
+                ($0.request, $0.exhaustedSteps) = (request, steps)
+            }
             isGreedyStep = access.user == SimUsers.greedyUser
             guard case .service(let message, _) = request, let batch = message.batch,
                 let key = batch.key, keys[[access.caller, key]]?.contains(batch.commands) != true
@@ -72,9 +80,12 @@ package struct IsolationChecker: Checker {
                 mayHaveTakenReserve = true
             }
         }
+        let isFull = node.pointee.core.limitHits.contains { $0.limit.info.error == .stateFull }
+        if isFull, isExhausted(node) { exhaustedSteps[id] += 1 }
         for case .reply(let connection, let message) in effects {
             let known = connections[id, connection]
             guard let access = known.access, let request = known.request else { continue }
+            let wasExhausted = exhaustedSteps[id] > known.exhaustedSteps
             switch message {
             case .answered(let answer):
                 try checkKey(answer, request, access)
@@ -85,26 +96,31 @@ package struct IsolationChecker: Checker {
                 for case (.message(let part), .refused(.stateFull)) in zip(
                     sent.bulk?.items ?? [], results)
                 {
-                    try checkRefusal(of: .service(part, request: nil), access, id, node)
+                    try checkRefusal(of: .service(part, request: nil), access, id, wasExhausted)
                 }
-            case .serviceFailed(_, _, .stateFull): try checkRefusal(of: request, access, id, node)
+            case .serviceFailed(_, _, .stateFull):
+                try checkRefusal(of: request, access, id, wasExhausted)
             default: break
             }
         }
     }
 
-    private mutating func checkRefusal(
-        of request: ClientRequest, _ access: Access, _ id: NodeID, _ node: UnsafePointer<Node>
-    ) throws(Violation) {
-        exercised += 1
-        if access.user == SimUsers.greedyUser { wasGreedyRefused = true }
+    /// True if the state is so full that even the modest caller may be refused.
+    private func isExhausted(_ node: UnsafePointer<Node>) -> Bool {
         let limit = node.withNode { $0.core.stateLimit }
         // A disk's limit may also fall below what is already used.
         let mayLackReserve =
             mayHaveTakenReserve || limit < node.pointee.configuration.limits.stateBytes
-        let isExhausted = mayLackReserve && node.pointee.state.byteCount > limit - limit / 64
+        return mayLackReserve && node.pointee.state.byteCount > limit - limit / 64
+    }
+
+    private mutating func checkRefusal(
+        of request: ClientRequest, _ access: Access, _ id: NodeID, _ wasExhausted: Bool
+    ) throws(Violation) {
+        exercised += 1
+        if access.user == SimUsers.greedyUser { wasGreedyRefused = true }
         try Self.require(
-            (access.user != SimUsers.modestUser || isExhausted) && !request.isRecovery,
+            (access.user != SimUsers.modestUser || wasExhausted) && !request.isRecovery,
             "\(id) refuses \(request) of \(access.caller), because others filled the state")
     }
 

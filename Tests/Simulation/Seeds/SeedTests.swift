@@ -96,6 +96,10 @@ func run(
         (2_046_379_378_016_033, .swarm),
         // A slice of withdrawn waits ended after it had passed the lock to the session's next waiter.
         (2_046_379_378_019_485, .disk),
+        // A full disk refused part of a modest caller's bulk, and had space again at the answer.
+        (1_798_820_040_979, .swarm),
+        // A node that lacked blocks installed a snapshot of entries that it kept in its log.
+        (40, .members),
     ]
 
     @Test("seeds that have found a bug pass", arguments: regressions)

@@ -149,11 +149,9 @@ extension ModelChecker {
         chat.applied[id] = applied
         let isFirst = applied != before && applied == model.index
         let difference = isFirst ? model.rooms.recentDifference(from: node) : nil
-        let start = node.pointee.raft.log.start.index
         let step = ChatStep(
             id: id, node: node, model: model.rooms, liveNodes: model.liveNodes,
-            entries: before...applied,
-            snapshot: start > before && applied > before ? min(start, applied) : nil,
+            entries: before...applied, snapshot: effects.installedSnapshot,
             now: localTime, sessions: (chat.sessions[id], node.pointee.core.session),
             delaysRequest: marks.delaysRequest)
         chat.sessions[id] = step.sessions.after

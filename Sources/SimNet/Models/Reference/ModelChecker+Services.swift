@@ -244,7 +244,6 @@ extension ModelChecker.ClientViews {
         if didApply {
             appliedAt = now
             stamp = node.pointee.state.stamp
-            if node.pointee.raft.log.start.index > appliedIndex { snapshotAt = now }
             appliedIndex = node.pointee.state.applied.index
         }
         timing.isOpen = node.pointee.configuration.access == .open

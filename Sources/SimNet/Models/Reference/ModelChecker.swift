@@ -165,9 +165,10 @@ package struct ModelChecker: Checker {
         clientViews.update(id) { swap(&$0, &clients) }
         defer { clientViews.update(id) { swap(&$0, &clients) } }
         try advance(to: applied, id, node)
+        let didInstallSnapshot = effects.installedSnapshot != nil
+        if didInstallSnapshot { clients.snapshotAt = now }
         var step = Step(
-            id: id, entries: before...applied,
-            didInstallSnapshot: node.pointee.raft.log.start.index > before && applied > before,
+            id: id, entries: before...applied, didInstallSnapshot: didInstallSnapshot,
             timing: clients.beginStep(now, node, didApply: applied != before))
         let session = node.withNode { $0.core.session }
         step.hasLostSession =
@@ -335,5 +336,18 @@ extension ModelChecker.ClientViews {
                 connections[index].pendingRequests[number].isSuperseded = true
             }
         }
+    }
+}
+
+extension [NodeEffect] {
+    /// The index of the snapshot that replaced the node's state in this step.
+    ///
+    /// The start of the log does not tell: a node that lacks blocks gets a snapshot of entries that
+    /// it has, and keeps them.
+    var installedSnapshot: LogIndex? {
+        for position in indices.reversed() {
+            if case .note(.snapshotInstalled(let point, _)) = self[position] { return point.index }
+        }
+        return nil
     }
 }
