@@ -64,7 +64,7 @@ recording: ### record a chat during which the leader is killed: docs/pictures/ch
 sim: ## simulate many seeds: SEEDS=10000 or SEEDS='100..<200', FOR=60s, MIX=swarm, JOBS=2
 	@scripts/sim run
 
-replay: ## replay one seed: SEED=7, TRACE=- or TRACE=file; OPTIMIZE=1 for a long run
+replay: ## replay one seed: SEED=7, TRACE=- or TRACE=file, FROM=2s UNTIL=3s ONLY=client3 VERBOSE=1; OPTIMIZE=1 for a long run
 	@scripts/sim replay
 
 demo-bug: ## plant a known bug, let the simulator find it, and draw the run; BUG=11 for another

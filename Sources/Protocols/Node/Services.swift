@@ -28,6 +28,8 @@ typealias QueueAgents = AgentPair<ScheduleAgent, AgentPair<JobAgent, QueueReview
 extension ServiceMessage: CustomStringConvertible {
     public var description: String {
         if let bulk { return "bulk \(bulk.items)" }
+        if let batch { return "batch \(batch)" }
+        if let batchAnswer { return "batch \(batchAnswer)" }
         if let bulkAnswer { return "bulk \(bulkAnswer)" }
         return Services.empty.type(of: service)?.describe(self)
             ?? "service \(service), \(key): \(body.count) bytes"

@@ -26,6 +26,7 @@ extension World {
 
         var out = Outbox<NodeEffect>()
         swap(&out, &outbox)
+        let applied = trace == nil ? .zero : nodes[host].state.applied.index
         var violation: Violation?
         do throws(Violation) {
             environment.hosts[host].deadline = try World.stepAndCheck(
@@ -36,7 +37,7 @@ extension World {
         if violation == nil { violation = checkInvariants(host) }
         shrinkBlocks(host)
         if !out.marks.isEmpty { onMarks(of: out, host, &violation) }
-        if trace != nil { traceStep(host, event, out.effects) }
+        if trace != nil { traceStep(host, event, out.effects, after: applied) }
         if recorder != nil { recordStep(host, event, out.effects) }
         if pairs != nil { recordPairs(after: out.effects, host) }
         if let violation { fail(violation) }

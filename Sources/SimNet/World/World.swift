@@ -69,6 +69,8 @@ public struct World: Sendable {
     let codecs: ByteCodecs?
     /// The lines of the trace since the last `takeTrace`; nil without a trace.
     var trace: [String]?
+    /// Empty without a trace.
+    var entryTrace = EntryTrace()
     /// What scripted clients saw since the last `takeObservations`; nil before the first call.
     var observations: [(client: Int, what: Observation)]?
     /// The number of messages that matched each rule, including skipped ones, by the rule's index
@@ -353,7 +355,7 @@ public struct World: Sendable {
     /// Adds a line to the trace and to the report, if they are enabled.
     mutating func note(_ line: (World) -> String) {
         guard trace != nil || recorder != nil else { return }
-        let text = line(self)
+        let text = Trace.readable(line(self))
         trace?.append("\(Trace.time(environment.now)) \(text)")
         recorder?.record(-1, .note, text, at: environment.now)
     }

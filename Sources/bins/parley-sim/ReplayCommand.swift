@@ -6,16 +6,15 @@ import SimNet
 struct ReplayCommand {
     private var settings = RunSettings()
     private let seed: UInt64
-    /// The path of the trace; `-` is standard output.
-    private var trace: String?
+    private var trace = TraceOptions()
     /// The path of the HTML report.
     private var report: String?
 
     init(_ arguments: inout Arguments) throws(UsageError) {
         var seed: UInt64?
         while let option = arguments.next() {
+            if try trace.parse(option, &arguments) { continue }
             switch option {
-            case "--trace": trace = try arguments.value(of: option)
             case "--report": report = try arguments.value(of: option)
             case _ where !option.hasPrefix("-"):
                 guard seed == nil, let number = UInt64(option) else {
@@ -36,14 +35,16 @@ struct ReplayCommand {
         CrashGuard.setCurrentSeed(seed)
         if settings.mix == .clusters {
             var clusters = settings.clusters(seed)
-            guard writeTrace(of: &clusters, to: trace) else {
-                return reportWriteFailure(trace ?? "")
+            guard writeTrace(of: &clusters, to: trace.path, trace.filter) else {
+                return reportWriteFailure(trace.path ?? "")
             }
             return printResult(of: clusters.run())
         }
         var world = settings.world(seed)
         if report != nil { world.beginRecording() }
-        guard writeTrace(of: &world, to: trace) else { return reportWriteFailure(trace ?? "") }
+        guard writeTrace(of: &world, to: trace.path, trace.filter) else {
+            return reportWriteFailure(trace.path ?? "")
+        }
         let code = printResult(of: world.run())
         guard let report else { return code }
         return writeReport(of: world, replayCommand(seed, settings), to: report) ? code : 2
@@ -59,9 +60,10 @@ struct ReplayCommand {
             printFailure(result)
         }
         print("  digest:  \(hex(result.digest))")
-        if result.verdict != .held, settings.isShrinkable {
-            print("To reduce it to a minimal failing run:")
-            print("  \(program) shrink \(seed)\(settings.options)")
+        // A reader who asked for the trace has just seen the events.
+        if result.verdict != .held {
+            if trace.path != "-" { explain(result, settings) }
+            printShrinkCommand(seed, settings)
         }
         return exitCode([result])
     }

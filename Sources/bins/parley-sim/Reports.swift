@@ -3,33 +3,52 @@ import Protocols
 import SimNet
 
 /// The path that this program was invoked with, quoted for the shell, for use in printed commands.
-let program: String = {
-    let name = CommandLine.arguments[0]
-    let isShellSafe = name.utf8.allSatisfy { byte in
-        switch byte {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-            UInt8(ascii: "0")...UInt8(ascii: "9"):
-            true
-        default: "/._-+".utf8.contains(byte)
-        }
-    }
-    return isShellSafe ? name : "'\(name)'"
-}()
+let program = shellQuoted(CommandLine.arguments[0])
 
-/// The command that replays a seed with a full trace.
+func shellQuoted(_ word: String) -> String {
+    let isSafe = word.allSatisfy {
+        $0.isASCII && ($0.isLetter || $0.isNumber || "/._-+,".contains($0))
+    }
+    return isSafe ? word : "'\(word.replacing("'", with: #"'\''"#))'"
+}
+
+/// The command that replays a seed with a trace.
 func replayCommand(_ seed: UInt64, _ settings: RunSettings) -> String {
     "\(program) replay \(seed)\(settings.options) --trace -"
 }
 
 func printFailure(_ run: RunResult) {
     print("seed \(run.seed) failed after \(decimal(run.simulated)) simulated seconds")
+    printViolation(run.verdict.checker, run.verdict.failureMessage)
     print("  options: \(run.options)")
     print("  commit:  \(buildCommit)")
-    print("  checker: \(run.verdict.checker)")
-    print("  saw:     \(run.verdict.failureMessage)")
 }
 
-/// Prints how many seeds passed or failed. After a failure, the last line is the replay command.
+func printViolation(_ checker: String, _ message: String) {
+    if let promise = Promises.sentence(of: checker) { print("  promise: \(promise)") }
+    print("  saw:     \(ReadableText.of(message))")
+    print("  checker: \(checker)\(checker == ModelChecker.name ? " (the reference model)" : "")")
+}
+
+/// Prints the events that concern the failure of a seed, and the commands that replay it.
+func explain(_ run: RunResult, _ settings: RunSettings) {
+    let replay = replayCommand(run.seed, settings)
+    if settings.mix == .clusters {
+        explain(run, byRepeating: settings.clusters(run.seed), replay: replay)
+    } else {
+        explain(run, byRepeating: settings.world(run.seed), replay: replay)
+    }
+}
+
+func printShrinkCommand(_ seed: UInt64, _ settings: RunSettings) {
+    if settings.isShrinkable {
+        print("To reduce it to a minimal failing run:")
+        print("  \(program) shrink \(seed)\(settings.options)")
+    }
+    print("The options and the trace are explained in docs/internals/Simulation.md#read-a-failure.")
+}
+
+/// Prints how many seeds passed or failed, and explains the first failure.
 func printOutcome(_ batch: BatchResult, wall: Double, _ settings: RunSettings) {
     let seeds = "\(batch.seeds) seed\(batch.seeds == 1 ? "" : "s")"
     guard let first = batch.failures.first else {
@@ -37,9 +56,10 @@ func printOutcome(_ batch: BatchResult, wall: Double, _ settings: RunSettings) {
         return
     }
     print(
-        "\n\(batch.failures.count) of \(seeds) failed in \(duration(wall)). To replay seed \(first.seed):"
+        "\n\(batch.failures.count) of \(seeds) failed in \(duration(wall)). The first is seed \(first.seed)."
     )
-    print("  \(replayCommand(first.seed, settings))")
+    explain(first, settings)
+    printShrinkCommand(first.seed, settings)
 }
 
 /// Formats wall-clock time, such as "0.4 s", "75 s" or "12 minutes".

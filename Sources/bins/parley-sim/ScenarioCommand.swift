@@ -7,18 +7,14 @@ import SimNet
 struct ScenarioCommand {
     private var paths: [String] = []
     private var settings = RunSettings()
-    private var trace: String?
+    private var trace = TraceOptions()
     private var report: String?
-    private var from = Interval.zero
-    private var until = Interval.seconds(1_000_000)
 
     init(_ arguments: inout Arguments) throws(UsageError) {
         while let argument = arguments.next() {
+            if try trace.parse(argument, &arguments) { continue }
             switch argument {
-            case "--trace": trace = try arguments.value(of: argument)
             case "--report": report = try arguments.value(of: argument)
-            case "--from": from = try arguments.duration(of: argument)
-            case "--until": until = try arguments.duration(of: argument)
             case "--plant": try settings.parseOption(argument, &arguments)
             case _ where argument.hasPrefix("--"): throw .unknown(argument)
             default: paths.append(argument)
@@ -43,20 +39,34 @@ struct ScenarioCommand {
         CrashGuard.install(command: command)
         CrashGuard.setCurrentSeed(scenario.seed)
         if report != nil { run.beginRecording() }
-        let traceWindow = from.nanoseconds...until.nanoseconds
-        guard writeTrace(of: &run, to: trace, where: { traceWindow.contains($0.world.now) }) else {
-            throw UsageError("\(trace ?? "") cannot be written")
+        guard writeTrace(of: &run, to: trace.path, trace.filter) else {
+            throw UsageError("\(trace.path ?? "") cannot be written")
         }
         let result = run.run()
         CrashGuard.setCurrentSeed(nil)
         if let report, !writeReport(of: run.world, "\(command) --trace -", to: report) { return 2 }
-        for line in run.story { print(line) }
-        for line in run.unmetExpectations { print("NOT AS EXPECTED: \(line)") }
+        for line in run.story { print(withReadableViolation(line)) }
+        if result.verdict != .held {
+            printViolation(result.verdict.checker, result.verdict.failureMessage)
+            if trace.path != "-" {
+                let repetition = ScenarioRun(scenario, codecs: chatCodecs)
+                explain(result, byRepeating: repetition, replay: "\(command) --trace -")
+            }
+            print("To reduce it to a minimal failing run:")
+            print("  \(program) shrink \(path)\(settings.options)")
+        }
+        for line in run.unmetExpectations {
+            print("NOT AS EXPECTED: \(withReadableViolation(line))")
+        }
         print(
             "\(path): \(run.unmetExpectations.isEmpty ? "as expected" : "not as expected"),"
                 + " digest \(hex(result.digest))")
         if run.unmetExpectations.isEmpty { return 0 }
         return result.verdict == .held ? 1 : max(1, exitCode([result]))
+    }
+
+    private func withReadableViolation(_ line: String) -> String {
+        line.contains("violated ") ? Trace.readable(line) : line
     }
 
     /// Runs a step-by-step scenario. Returns 0 if it went as expected, 3 on a liveness failure, and
@@ -67,6 +77,7 @@ struct ScenarioCommand {
         let run = StepsRun(steps)
         CrashGuard.setCurrentSeed(nil)
         for line in run.story { print(line) }
+        if let violation = run.violation { printViolation(violation.checker, violation.message) }
         if let unmetExpectation = run.unmetExpectation {
             print("NOT AS EXPECTED: \(unmetExpectation)")
         }

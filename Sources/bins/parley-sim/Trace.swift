@@ -1,3 +1,4 @@
+import Console
 @preconcurrency import Glibc
 import SimNet
 
@@ -12,22 +13,87 @@ extension World: Traceable {}
 extension Clusters: Traceable {}
 extension ScenarioRun: Traceable {}
 
-/// Runs the simulation to its end and writes the trace lines for which `isWanted` holds. Does
+/// The options of `replay` and `run-scenario` that ask for a trace and select its lines.
+struct TraceOptions {
+    /// `-` is standard output.
+    private(set) var path: String?
+    private(set) var filter = TraceFilter()
+
+    /// Returns false if the option is not one of these.
+    mutating func parse(_ option: String, _ arguments: inout Arguments) throws(UsageError) -> Bool {
+        switch option {
+        case "--trace": path = try arguments.value(of: option)
+        case "--from":
+            let text = try arguments.value(of: option)
+            filter.from =
+                text == "0" || Interval(text) == .zero
+                ? .zero : try Arguments.duration(text, of: option, upTo: .seconds(86_400))
+        case "--until": filter.until = try arguments.duration(of: option)
+        case "--only":
+            // Keys may contain spaces.
+            let names = try arguments.value(of: option).split(separator: ",")
+                .map { String($0.drop(while: \.isWhitespace)) }
+            guard !names.isEmpty, !names.contains("") else {
+                throw UsageError("--only: give a node, a client or a key, such as node2,client3")
+            }
+            filter.names += names.map { ReadableText.of($0) }
+        case "--verbose": filter.isVerbose = true
+        default: return false
+        }
+        guard filter.from <= filter.until else {
+            throw UsageError("--from \(filter.from.text) is after --until \(filter.until.text)")
+        }
+        path = path ?? "-"
+        return true
+    }
+}
+
+/// Runs the simulation to its end and writes the lines of its trace that pass the filter. Does
 /// nothing if `path` is nil. Returns false if the file cannot be opened.
-func writeTrace<Run: Traceable>(
-    of run: inout Run, to path: String?, where isWanted: (Run) -> Bool = { _ in true }
+func writeTrace(
+    of run: inout some Traceable, to path: String?,
+    _ filter: TraceFilter = TraceFilter(isVerbose: true)
 ) -> Bool {
     guard let path else { return true }
     guard let file = openTrace(path) else { return false }
+    var isEmpty = true
+    runTraced(&run) { lines in
+        for line in filter.select(from: lines) {
+            fputs(line + "\n", file)
+            isEmpty = false
+        }
+    }
+    fflush(file)
+    if file != stdout { fclose(file) }
+    if isEmpty { fputs("parley-sim: no line of the trace matches the options\n", stderr) }
+    return true
+}
+
+/// Runs the simulation to its end, and passes the lines of each event to `body`.
+private func runTraced(_ run: inout some Traceable, _ body: ([String]) -> Void) {
     run.beginTrace()
     var isRunning = true
     while isRunning {
         isRunning = run.advance()
-        for line in run.takeTrace() where isWanted(run) { fputs(line + "\n", file) }
+        body(run.takeTrace())
     }
-    fflush(file)
-    if file != stdout { fclose(file) }
-    return true
+}
+
+/// Repeats a failed run with a trace, and prints the events that concern the failure. Then prints
+/// `replay` with the options that show more of them.
+func explain(_ result: RunResult, byRepeating run: some Traceable, replay: String) {
+    var run = run
+    var lines: [String] = []
+    runTraced(&run) { lines += $0 }
+    let excerpt = FailureExcerpt(of: lines, message: result.verdict.failureMessage)
+    let subjects = excerpt.subjects.isEmpty ? "" : " that concern \(joinedNames(excerpt.subjects))"
+    print("\nThe last events\(subjects):")
+    for line in excerpt.lines { print("  \(line)") }
+    print("\nTo replay it with a trace:")
+    if !excerpt.subjects.isEmpty {
+        print("  \(replay) --only \(shellQuoted(excerpt.subjects.joined(separator: ",")))")
+    }
+    print("  \(replay) --from \(max(0, result.simulated.milliseconds / 1_000 - 1))s")
 }
 
 /// Opens a trace file; `-` is standard output.

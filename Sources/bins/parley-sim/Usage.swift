@@ -28,7 +28,8 @@ enum Usage {
     static let run = """
         usage: parley-sim run [options]
 
-        Runs seeds until one fails, and prints the command that replays it.
+        Runs seeds until one fails. Prints the broken promise, the events that concern it, and the
+        commands that replay and shrink the run.
 
           --seeds A..<B     seeds to run (default 0..<1000); also A...B or a single seed
           --with TEXT,...   only those whose 'options:' line contains each text: tokens,focus=queue
@@ -51,7 +52,7 @@ enum Usage {
 
         Reruns one seed. Pass the same options as in the run where it failed.
 
-          --trace -|FILE    write one line per event and effect; - is standard output
+        \(trace)
           --report FILE     write an HTML report of the run
         \(common)
 
@@ -89,6 +90,15 @@ enum Usage {
           --jobs N          parallel jobs (default: one per core)
         """
 
+    private static let trace = """
+          --trace -|FILE    write a line per event, effect and applied command; - is standard
+                            output, which the next three options imply
+          --from, --until TIME          limit the trace, such as --from 2s --until 2.1s
+          --only NAME,...   only the steps of these nodes, and the lines that name these clients,
+                            keys or other words, such as --only 'node2,client3,entry 41'
+          --verbose         also heartbeats, ticks, and each node's copy of an applied command
+        """
+
     private static let common = """
           --for TIME        longest simulated time per run, such as 90s (default 60s)
           --mix NAME        the mix of faults and clients (default swarm):
@@ -122,8 +132,7 @@ enum Usage {
 
         Runs scenarios (docs/internals/Scenarios.md), prints what happened, and checks their expectations.
 
-          --trace -|FILE    write one line per event and effect; - is standard output
-          --from, --until TIME          limit the trace, such as --from 2s --until 2.1s
+        \(trace)
           --report FILE     write an HTML report of the run
           --plant N         enable a planted bug
         """

@@ -176,7 +176,7 @@ public struct Clusters: Sendable {
     private mutating func fail(_ violation: Violation) {
         guard !muted.contains(violation.checker) else { return }
         if verdict == nil { verdict = .violated(violation) }
-        trace?.append("VIOLATION \(violation.checker): \(violation.message)")
+        trace?.append(Trace.readable("VIOLATION \(violation.checker): \(violation.message)"))
     }
 
     /// Passes the output of one cluster's event to the checkers, and forwards its calls.

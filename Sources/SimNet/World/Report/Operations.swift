@@ -22,11 +22,13 @@ struct Operations: Sendable {
     ) {
         switch observation {
         case .invoked(let operation, let request):
-            begin(Key(client: client, text: "op\(operation)"), "\(request)", host, now)
+            begin(
+                Key(client: client, text: "op\(operation)"), Trace.readable("\(request)"), host, now
+            )
         case .returned(let operation, let answer):
             end(
                 Key(client: client, text: "op\(operation)"), answer == nil ? .refused : .done,
-                answer.map { "\($0)" } ?? "surely not done", now)
+                answer.map { Trace.readable("\($0)") } ?? "surely not done", now)
         case .abandoned(let operation):
             end(Key(client: client, text: "op\(operation)"), .unknown, "given up", now)
         case .submitted(let room, let id):

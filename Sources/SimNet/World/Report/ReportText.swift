@@ -7,7 +7,7 @@ enum ReportText {
         case .hello, .images, .assignID, .removed, .signal, .diskBudget, .deliveries, .blockRequest,
             .repairRequest, .repairReply, .blocks,
             .snapshotRequest, .applied, .blocksUnavailable:
-            Trace.text(message)
+            Trace.readable(Trace.text(message))
         case .raft(let message): Trace.text(message.body)
         }
     }
@@ -25,14 +25,14 @@ enum ReportText {
         case .chat(.sendMessage(let room, _, let content, let name)):
             "send \(name ?? "unnamed") to \(text(room)): \(text(content))"
         case .chat(.deleteRoom(let room, let user)): "delete \(text(room)) as \(user)"
-        case .chat(.call(let call, _)): "call \(call)"
+        case .chat(.call(let call, _)): Trace.readable("call \(call)")
         case .openSession: "open a session"
         case .service(let message, let request):
-            "\(message)" + (request.map { " (#\($0.sequence))" } ?? "")
-        case .watch(let message, _, _): "\(message), when it has changed"
+            Trace.readable("\(message)") + (request.map { " (#\($0.sequence))" } ?? "")
+        case .watch(let message, _, _): Trace.readable("\(message), when it has changed")
         case .images(.piece(let bytes, _)): "a piece of an image, \(bytes.count) bytes"
-        case .images(let request): "image: \(request)"
-        case .chat(let request): "\(request)"
+        case .images(let request): Trace.readable("image: \(request)")
+        case .chat(let request): Trace.readable("\(request)")
         }
     }
 
@@ -64,13 +64,13 @@ enum ReportText {
         case .chat(.memberLeft(let room, let user, _, let reason, _)):
             "\(user) leaves \(text(room)), \(reason)"
         case .sessionOpened(let session): "session \(session.rawValue)"
-        case .answered(let answer): "\(answer)"
+        case .answered(let answer): Trace.readable("\(answer)")
         case .serviceFailed(_, let key, let error): "\(key) failed: \(error)"
         case .failed(let error): "failed: \(error)"
-        case .chat(.answer(let answer)): "\(answer)"
+        case .chat(.answer(let answer)): Trace.readable("\(answer)")
         case .images(.bytes(let bytes)): "\(bytes.count) bytes of an image"
-        case .images(let reply): "image: \(reply)"
-        case .chat(let reply): "\(reply)"
+        case .images(let reply): Trace.readable("image: \(reply)")
+        case .chat(let reply): Trace.readable("\(reply)")
         }
     }
 

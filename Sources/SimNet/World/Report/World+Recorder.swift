@@ -70,10 +70,11 @@ extension World {
                 recording.record(
                     host, .told, "closes client \(connection.slot): \(reason)", at: now)
             case .note(.roleChanged): break
-            case .note(let note): recording.record(host, .told, "\(note)", at: now)
-            case .halt(let reason): recording.record(host, .told, "halts: \(reason)", at: now)
+            case .note(let note): recording.record(host, .told, Trace.readable("\(note)"), at: now)
+            case .halt(let reason):
+                recording.record(host, .told, Trace.readable("halts: \(reason)"), at: now)
             case .call(_, let cluster, let call, _):
-                recording.record(host, .told, "asks \(cluster): \(call)", at: now)
+                recording.record(host, .told, Trace.readable("asks \(cluster): \(call)"), at: now)
             case .send, .compactLog, .abandonCall, .imageFile, .storage: break
             }
         }

@@ -1,24 +1,64 @@
 /// Formats the events of a world. Lines are built only while tracing is enabled.
+///
+/// The `text` functions may interpolate any value, because each line then passes `readable`.
 package enum Trace {
+    /// In characters, without the time.
+    package static let maxLineLength = 400
+
     /// Virtual time in seconds, with microsecond precision.
     package static func time(_ now: Int64) -> String { Environment.timeText(now) }
+
+    package static func readable(_ line: String) -> String {
+        ReadableText.shortened(ReadableText.of(line, maxItems: 8), to: maxLineLength)
+    }
+
+    static func name(_ connection: ConnectionID) -> String {
+        ClusterCalls.isCaller(connection)
+            ? "caller\(connection.generation)" : "client\(connection.slot)"
+    }
+
+    /// Names an item as `ServiceMessage.description` does.
+    static func name(_ service: UInt8, _ key: String) -> String {
+        if let type = Services.empty.type(of: service) { return "\(type.name) \(key)" }
+        return service == 0 ? "batch" : service == Bulk.service ? "bulk" : "service \(service)"
+    }
+
+    static func text(_ request: ClientRequest) -> String {
+        switch request {
+        case .service(let message, let numbering?):
+            "\(message), request \(numbering.sequence) of session \(numbering.session.rawValue)"
+        case .service(let message, nil): "\(message)"
+        case .chat(let request): "\(request)"
+        case .openSession, .watch, .images: "\(request)"
+        }
+    }
+
+    static func text(_ message: ServerMessage) -> String {
+        switch message {
+        case .answered(let answer): "\(answer)"
+        case .serviceFailed(let service, let key, let error):
+            "\(name(service, key)): failed(\(error))"
+        case .chat(let reply): "\(reply)"
+        case .sessionOpened, .failed, .images: "\(message)"
+        }
+    }
 
     static func text(_ event: NodeEvent) -> String {
         switch event {
         case .peer(let peer, let message): "from \(peer): \(text(message))"
-        case .request(let connection, let request): "client \(connection.slot): \(request)"
+        case .request(let connection, let request): "\(name(connection)): \(text(request))"
         case .persisted(let token): "persisted \(token.sequence)"
         case .snapshotSaved(let token): "snapshotSaved \(token.sequence)"
         case .storage(.entries(let entries)): "read \(text(LogWrite(entries: entries)))"
         case .storage(let result): "\(result)"
         case .tick: "tick"
         case .access(let connection, let access, _):
-            "client \(connection.slot) shows a token: \(access?.caller ?? "none")"
+            "\(name(connection)) shows a token: \(access?.caller ?? "none")"
         case .peerUp(let peer): "peerUp \(peer)"
         case .peerDown(let peer): "peerDown \(peer)"
-        case .connected(let connection): "client \(connection.slot) connected"
-        case .disconnected(let connection): "client \(connection.slot) disconnected"
-        case .backlog(let connection, let bytes): "client \(connection.slot) backlog \(bytes)"
+        case .connected(let connection): "\(name(connection)) connected"
+        case .disconnected(let connection): "\(name(connection)) disconnected"
+        case .backlog(let connection, let bytes): "\(name(connection)) backlog \(bytes)"
         case .wallClock(let wall): "wallClock \(wall.milliseconds)"
         case .drain: "drain"
         case .imageFile(let number, .bytes(let bytes, _)):
@@ -47,10 +87,10 @@ package enum Trace {
         case .storage(.replaceFirstChunk): "replaceFirstChunk"
         case .storage(let request): "\(request)"
         case .compactLog(let index): "compactLog through \(index.rawValue)"
-        case .reply(let connection, let message): "reply to \(connection.slot): \(message)"
+        case .reply(let connection, let message): "reply to \(name(connection)): \(text(message))"
         case .deliver(let connections, let message):
-            "deliver to \(connections.map(\.slot)): \(message)"
-        case .close(let connection, let reason): "close \(connection.slot): \(reason)"
+            "deliver to [\(connections.map(name).joined(separator: ", "))]: \(text(message))"
+        case .close(let connection, let reason): "close \(name(connection)): \(reason)"
         case .note(let note): "note \(note)"
         case .call(let id, let cluster, let call, _): "call \(id.rawValue) to \(cluster): \(call)"
         case .abandonCall(let id): "abandon \(id.rawValue)"
@@ -141,15 +181,37 @@ package enum Trace {
 }
 
 extension World {
-    /// Writes one step of a node.
-    mutating func traceStep(_ host: Int, _ event: NodeEvent, _ effects: [NodeEffect]) {
+    /// Writes one step of a node. `applied` is its applied index before the step.
+    mutating func traceStep(
+        _ host: Int, _ event: NodeEvent, _ effects: [NodeEffect], after applied: LogIndex
+    ) {
         note { "\($0.hosts[host].id) \(Trace.text(event))" }
-        for effect in effects { trace?.append("          -> \(Trace.text(effect))") }
+        var index = applied
+        for case .note(.snapshotInstalled(let point, _)) in effects { index = point.index }
+        var lines: [String] = []
+        while index < nodes[host].state.applied.index {
+            index = index.next
+            lines += entryTrace.lines(for: index, of: nodes[host])
+        }
+        entryTrace.recordRequests(of: nodes[host], after: event, connectionNames)
+        for line in lines + effects.map(Trace.text) {
+            trace?.append("          -> \(Trace.readable(line))")
+        }
     }
 
     /// Writes one step of a client.
     mutating func traceClient(_ client: Int, _ event: ClientEvent, _ effects: [ClientEffect]) {
-        note { _ in "client\(client) \(event)" }
-        for effect in effects { trace?.append("          => \(effect)") }
+        let text =
+            if case .message(let message) = event { "gets \(Trace.text(message))" } else {
+                "\(event)"
+            }
+        note { _ in "client\(client) \(text)" }
+        for effect in effects {
+            let text =
+                if case .request(let request) = effect { "sends \(Trace.text(request))" } else {
+                    "\(effect)"
+                }
+            trace?.append("          => \(Trace.readable(text))")
+        }
     }
 }

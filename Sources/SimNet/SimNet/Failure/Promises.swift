@@ -1,0 +1,8 @@
+/// What each checker promises, in the words of its documentation.
+package enum Promises {
+    /// Nil for a name that no checker reports.
+    package static func sentence(of checker: String) -> String? {
+        table.split(separator: "\n").first { $0.hasPrefix("\(checker): ") }
+            .map { String($0.dropFirst(checker.count + 2)) }
+    }
+}
