@@ -37,6 +37,10 @@ public struct Cache: Service {
         table.shrinkBlocks(to: length)
     }
 
+    package func checkInvariants(_ check: inout Invariants) {
+        table.checkInvariants(&check, lastVersion: lastVersion > 0 ? lastVersion : .max)
+    }
+
     public var count: Int { table.count }
     public var byteCount: Int { table.byteCount }
     public var nominalByteCount: Int { table.nominalByteCount }

@@ -130,6 +130,32 @@ struct CacheTable: Equatable, Sendable {
     }
 }
 
+extension CacheTable {
+    func checkInvariants(_ check: inout Invariants, lastVersion: UInt64) {
+        var (sums, items, timers) = (CacheTable(), 0, 0)
+        var firstEnd: ClusterTime?
+        func add(_ shape: Shape, version: UInt64) {
+            check("versions are not reused", version > 0 && version <= lastVersion)
+            sums.account(shape, sign: 1)
+            firstEnd = earliest(firstEnd, shape.end)
+            items += 1
+        }
+        for (key, value) in small { add(Shape(key, value), version: value.afterVersion.version) }
+        for (key, value) in large {
+            add(Shape(key, value), version: value.version)
+            check("a key has one value", small[key] == nil)
+            check("a large value expires on time", largeExpiries.time(of: key) == value.end)
+            if value.end != nil { timers += 1 }
+        }
+        check("a removed value leaves no timer", largeExpiries.count == timers)
+        check("the cache knows its next expiry", nextExpiry == firstEnd)
+        check(
+            "the sizes of the cached values add up",
+            count == items && byteCount == sums.byteCount
+                && nominalByteCount == sums.nominalByteCount)
+    }
+}
+
 extension CachedValue: Unpackable {
     public init(_ packed: PackedValue) {
         let (version, reader) = packed.afterVersion

@@ -54,6 +54,12 @@ extension Rooms {
         check("the sizes of the rooms add up", byteCount == bytes && membershipCount == memberships)
     }
 
+    /// The room whose message keys are swept next, if that is due.
+    package func dueKeySweep(at stamp: ClusterTime) -> (room: UniqueID, keys: Int)? {
+        guard let (id, time) = keyExpiry.first, time <= stamp else { return nil }
+        return (id, table.read(id) { $0.keys.count } ?? 0)
+    }
+
     private func checkMembers(of room: Room, _ check: inout Invariants) {
         var (counts, indexed) = (OrderedMap<TextKey, Int>(), 0)
         for key in keys(in: room.id) {

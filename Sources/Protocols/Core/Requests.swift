@@ -97,16 +97,16 @@ package struct Requests: Equatable, Sendable {
     /// The commands and reads that end a wait. They count as waits, not as new requests: when thousands of waits
     /// end at once, other clients must not be refused.
     package private(set) var endingWaits = 0
-    private var numbers: OrderedMap<Ticket, UInt64> = OrderedMap()
+    private(set) var numbers: OrderedMap<Ticket, UInt64> = OrderedMap()
     /// The commands that are numbered in the node's own session, ascending.
-    private var sessionCommands = OrderedMap<UInt64, Nothing>()
+    private(set) var sessionCommands = OrderedMap<UInt64, Nothing>()
     private var lastNumber: UInt64 = 0
     /// Commands up to this number never time out.
-    private var noTimeoutThrough: UInt64 = 0
-    private var proposalRetries = RetryQueue()
-    private var readRetries = RetryQueue()
+    private(set) var noTimeoutThrough: UInt64 = 0
+    private(set) var proposalRetries = RetryQueue()
+    private(set) var readRetries = RetryQueue()
     /// Commands held back until older ones have their outcome, ascending.
-    private var heldBack = OrderedMap<UInt64, Nothing>()
+    private(set) var heldBack = OrderedMap<UInt64, Nothing>()
     /// Reads that may be answered once an index is applied.
     private var confirmed = TimerHeap<LogIndex, UInt64>()
     private let passing = PassedByAddress()
@@ -349,9 +349,9 @@ extension RequestNumbering {
 package struct WaitingCommands: Equatable, Sendable {
     package static let limit = 65_536
 
-    private var commands = OrderedMap<Ticket, PendingCommand>()
-    private var deadlines = TimerHeap<Instant, Ticket>()
-    private var clients = OrderedMap<Pair<ConnectionID, Ticket>, Nothing>()
+    private(set) var commands = OrderedMap<Ticket, PendingCommand>()
+    private(set) var deadlines = TimerHeap<Instant, Ticket>()
+    private(set) var clients = OrderedMap<Pair<ConnectionID, Ticket>, Nothing>()
     package private(set) var bytes = 0
 
     package var count: Int { commands.count }

@@ -24,6 +24,12 @@ struct RetryQueue: Equatable, Sendable {
         attempts.append(Attempt(number: number, at: now))
     }
 
+    /// True if `takeDue` will return a request whose last attempt was at `time`. Takes linear time.
+    func willRetry(_ number: UInt64, attemptedAt time: Instant?) -> Bool {
+        due.contains(number)
+            || attempts[head...].reversed().contains { $0.number == number && $0.at == time }
+    }
+
     /// The numbers that are due, including those whose last attempt was at or before `before` and
     /// is still pending.
     mutating func takeDue(

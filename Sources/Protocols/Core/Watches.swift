@@ -17,9 +17,9 @@ package struct Watches: Equatable, Sendable {
         var key: ServiceKey { ServiceKey(query.service, TextKey(query.key)) }
     }
 
-    private var table = OrderedMap<ConnectionID, Watch>()
-    private var byKey = OrderedMap<Pair<ServiceKey, ConnectionID>, Nothing>()
-    private var deadlines = TimerHeap<Instant, ConnectionID>()
+    private(set) var table = OrderedMap<ConnectionID, Watch>()
+    private(set) var byKey = OrderedMap<Pair<ServiceKey, ConnectionID>, Nothing>()
+    private(set) var deadlines = TimerHeap<Instant, ConnectionID>()
     /// The number of watches of each caller.
     private(set) var loads = CallerLoads()
 

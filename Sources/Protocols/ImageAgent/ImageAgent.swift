@@ -141,7 +141,7 @@ public struct ImageAgent: Equatable, Sendable {
     /// The last client read that timed out. The local disk is considered hung until it completes.
     var overdueRead: UInt64?
     /// The pending command that appoints this node.
-    private var appointing: UInt64?
+    private(set) var appointing: UInt64?
     /// The log has appointed this node since it won the election.
     private var wasAppointed = false
     /// The next image to scrub, and the next entry of `copies` to reconcile.

@@ -25,17 +25,17 @@ public struct Images: Service {
     package private(set) var lengthByOwner = OwnerTotals()
     /// How many images are complete, and how many of those each node has. Empty images have no file
     /// and are not counted.
-    private var completeCount = 0
-    private var heldCounts = SortedMap<NodeID, Int>()
+    private(set) var completeCount = 0
+    private(set) var heldCounts = SortedMap<NodeID, Int>()
     /// The ids of the unfinished uploads.
-    private var unfinished = OrderedMap<TextKey, Nothing>()
+    private(set) var unfinished = OrderedMap<TextKey, Nothing>()
     /// The ids of the other images, so that a list need not skip the uploads.
-    private var complete = OrderedMap<TextKey, Nothing>()
+    private(set) var complete = OrderedMap<TextKey, Nothing>()
     /// The ids of each caller's images, and of each room's.
-    private var byOwner = OrderedMap<Pair<TextKey, TextKey>, Nothing>()
-    private var byRoom = OrderedMap<Pair<UniqueID, TextKey>, Nothing>()
+    private(set) var byOwner = OrderedMap<Pair<TextKey, TextKey>, Nothing>()
+    private(set) var byRoom = OrderedMap<Pair<UniqueID, TextKey>, Nothing>()
     /// The deleted rooms that still have images in `table`, and when they were deleted.
-    private var deletedRooms = OrderedMap<UniqueID, ClusterTime>()
+    private(set) var deletedRooms = OrderedMap<UniqueID, ClusterTime>()
     private var listLimit = StateLimits().imagesPerPage
 
     public static let number: UInt8 = 7
@@ -270,7 +270,7 @@ public struct Images: Service {
         image.room.map(deletedRooms.contains) ?? false
     }
 
-    private func firstImage(of room: UniqueID) -> TextKey? {
+    func firstImage(of room: UniqueID) -> TextKey? {
         var images = byRoom.elements(from: Pair(room, TextKey("")))
         return images.next().flatMap { $0.key.first == room ? $0.key.second : nil }
     }

@@ -14,15 +14,15 @@ public struct Locks: Service {
     /// The locks that are held.
     private(set) var table = OrderedMap<TextKey, Lock>()
     /// The claims of each named owner, for deadlock detection.
-    private var claimsByOwner = OrderedMap<Pair<TextKey, LockClaimID>, Nothing>()
+    private(set) var claimsByOwner = OrderedMap<Pair<TextKey, LockClaimID>, Nothing>()
     /// The holders of shared locks by owner, including anonymous ones.
-    private var sharedHolders = OrderedMap<Pair<TextKey, LockClaimID>, Nothing>()
+    private(set) var sharedHolders = OrderedMap<Pair<TextKey, LockClaimID>, Nothing>()
     /// The shared locks with more grantable waiters than one entry had time for.
-    private var backlog = OrderedMap<TextKey, Nothing>()
+    private(set) var backlog = OrderedMap<TextKey, Nothing>()
     /// The claims by the command that created them.
-    private var claimsByTicket = OrderedMap<Pair<Ticket, LockClaimID>, Nothing>()
+    private(set) var claimsByTicket = OrderedMap<Pair<Ticket, LockClaimID>, Nothing>()
     /// When leases expire and waits time out.
-    private var expiries = TimerHeap<ClusterTime, LockClaimID>()
+    private(set) var expiries = TimerHeap<ClusterTime, LockClaimID>()
     /// The last number assigned to a claim. A holder's number is its fence.
     private(set) var lastNumber: UInt64 = 0
     /// Estimated memory use.
@@ -275,7 +275,7 @@ public struct Locks: Service {
         }
     }
 
-    private static func size(_ claim: LockClaim, _ id: LockClaimID) -> Int {
+    static func size(_ claim: LockClaim, _ id: LockClaimID) -> Int {
         400 + 2 * (claim.owner.utf8.count + id.name.text.utf8.count)
     }
 

@@ -5,17 +5,19 @@ extension Node {
 
     /// The invariants that are cheap enough to check often. A halted node need not satisfy them.
     package func checkInvariants(_ check: inout Invariants) {
-        core.raft.checkInvariants(&check)
-        check(
-            "only committed entries are applied", core.state.applied.index <= core.raft.commitIndex)
+        core.checkInvariants(&check, wakeAt: deadline ?? .distantFuture)
     }
 
-    /// The invariants of the log and the replicated state. Takes time in proportion to their size.
+    /// The invariants of the log, the replicated state and the node's own tables. Takes time in
+    /// proportion to their size.
     package func checkDataInvariants(_ check: inout Invariants) {
         core.raft.checkLogInvariants(&check)
-        core.state.sessions.checkInvariants(&check, at: core.state.stamp)
-        core.state.services.chat.rooms.checkInvariants(&check)
+        core.state.checkInvariants(&check, log: core.raft.log)
+        core.state.services.state(of: Locks.self)?.checkInvariants(&check)
         core.state.services.state(of: Queues.self)?.checkInvariants(&check)
+        core.state.services.state(of: Cache.self)?.checkInvariants(&check)
+        core.checkTableInvariants(&check, wakeAt: deadline ?? .distantFuture)
+        agents.rest.first.checkInvariants(&check, core)
     }
 
     /// Limits the blocks of the log, sessions, rooms, queues and cache to `length` items, from 2 to

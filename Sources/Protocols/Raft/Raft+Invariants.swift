@@ -68,6 +68,19 @@ extension Raft {
         check(
             "reads are deferred only until the term's first commit",
             reads.deferred.isEmpty || log.term(at: commitIndex) != term)
+        check("queued reads have a flush", reads.queued.isEmpty || flushAt != nil)
+        if let transfer = pendingTransfer {
+            check("leadership goes only to a voter", quorum.contains(transfer.target))
+            check(
+                "no lease is granted once the successor may campaign",
+                !transfer.hasSentTimeoutNow || leases.hasStoppedGranting)
+        }
+        // A new membership may form a majority that only the next acknowledgment notices.
+        if case let match = quorumMatchIndex, match > commitIndex, log.term(at: match) == term,
+            memberships[memberships.count - 1].index <= commitIndex
+        {
+            check("only a lease delays the commit of what a majority has", leases.checkAt != nil)
+        }
         for follower in progress.values {
             check("acknowledged entries are not sent again", follower.match < follower.next)
             check("no follower is ahead of its leader", follower.next <= log.lastIndex.next)

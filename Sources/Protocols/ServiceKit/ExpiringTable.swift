@@ -123,3 +123,17 @@ extension ExpiringTable: Equatable {
     /// The other fields are derived from the values.
     public static func == (a: ExpiringTable, b: ExpiringTable) -> Bool { a.values == b.values }
 }
+
+extension ExpiringTable {
+    package func checkInvariants(_ check: inout Invariants) {
+        var (timers, bytes) = (0, 0)
+        for (key, value) in values {
+            bytes += value.weight + key.text.utf8.count
+            guard let end = value.end else { continue }
+            check("a value expires on time", expiries.contains(Pair(end, key)))
+            timers += 1
+        }
+        check("a removed value leaves no expiry", expiries.count == timers)
+        check("the sizes of the values add up", byteCount == bytes)
+    }
+}

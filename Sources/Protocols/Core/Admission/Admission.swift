@@ -201,3 +201,12 @@ package struct Admission: Equatable, Sendable {
         if stateLimit == maxStateBytes { updateLedger([change], isMetered: true) }
     }
 }
+
+extension Admission {
+    func checkInvariants(_ check: inout Invariants, clients: Clients) {
+        rates.checkInvariants(&check, clients: clients)
+        budgets.checkInvariants(&check)
+        ledger.checkInvariants(&check)
+        sourceLedger.checkInvariants(&check)
+    }
+}

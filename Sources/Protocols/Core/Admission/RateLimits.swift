@@ -70,3 +70,20 @@ struct RateLimits: Equatable, Sendable {
         }
     }
 }
+
+extension RateLimits {
+    func checkInvariants(_ check: inout Invariants, clients: Clients) {
+        var open = OwnerTotals()
+        for (_, client) in clients.table { open.add(1, to: client.access?.callerKey.text) }
+        var counted = OwnerTotals()
+        for (key, caller) in callers {
+            counted.add(caller.connections, to: key.text)
+            check(
+                "a caller without connections is forgotten",
+                caller.connections > 0 || idleExpiries.time(of: key) != nil)
+        }
+        check("callers are charged for their connections", counted == open)
+        check(
+            "a closed connection has no bucket", connections.allSatisfy { clients.isOpen($0.key) })
+    }
+}

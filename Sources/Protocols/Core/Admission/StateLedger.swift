@@ -102,3 +102,18 @@ package struct StateLedger: Equatable, Sendable {
         return KeyHash(service) << 56 | digest.value >> 8
     }
 }
+
+extension StateLedger {
+    func checkInvariants(_ check: inout Invariants) {
+        var sums = OrderedMap<TextKey, Holdings>()
+        for (charge, held) in charges {
+            // `credit` would never finish with an empty one.
+            check("a charge that is paid back is removed", held.bytes > 0)
+            check(
+                "transient bytes are part of their charge",
+                held.transientBytes >= 0 && held.transientBytes <= held.bytes)
+            sums.update(charge.second, default: Holdings()) { $0.add(held) }
+        }
+        check("an account is the sum of its charges", accounts == sums)
+    }
+}

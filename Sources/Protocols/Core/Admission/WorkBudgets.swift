@@ -152,3 +152,17 @@ package struct WorkBudgets: Equatable, Sendable {
         return nil
     }
 }
+
+extension WorkBudgets {
+    func checkInvariants(_ check: inout Invariants) {
+        var (sums, total) = (CallerLoads(), 0)
+        for (key, request) in delayed {
+            sums.change(key.first, pendingBytes: request.bytes)
+            total += request.bytes
+        }
+        check("the sizes of the delayed requests add up", loads == sums && bytes == total)
+        check(
+            "exactly the callers with a delayed request have a timer",
+            retries.ids == sums.table.map(\.key))
+    }
+}

@@ -10,6 +10,8 @@ struct BlockPreloads: Equatable, Sendable {
     var pinned: [BlockName] { pins.map(\.key.second) }
 
     var isEmpty: Bool { held.isEmpty && pins.isEmpty }
+
+    func isHeld(_ number: UInt64) -> Bool { held.contains(number) }
 }
 
 extension NodeCore {

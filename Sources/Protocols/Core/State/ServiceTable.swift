@@ -293,6 +293,22 @@ public struct ServiceTable: Sendable {
     }
 }
 
+extension ServiceTable {
+    /// The cached values agree with the services.
+    func checkInvariants(_ check: inout Invariants) {
+        var (bytes, nominalBytes, expiry) = (0, 0, nil as ClusterTime?)
+        for service in others {
+            bytes += service.byteCount
+            nominalBytes += service.nominalByteCount
+            expiry = earliest(expiry, service.nextExpiry)
+        }
+        check(
+            "the sizes of the services add up",
+            otherByteCount == bytes && otherNominalByteCount == nominalBytes)
+        check("the leader knows the next expiry of any service", nextExpiry == expiry)
+    }
+}
+
 extension ServiceTable: Equatable {
     public static func == (a: ServiceTable, b: ServiceTable) -> Bool {
         a.all.elementsEqual(b.all) { isEqual($0, $1) }

@@ -122,6 +122,8 @@ package struct Tickets: Equatable, Sendable {
 // MARK: - Simulation
 
 extension Tickets {
+    var nextExpiry: ClusterTime? { expiries.next }
+
     func checkInvariants(_ check: inout Invariants) {
         var (waiting, bytes, answered) = (0, 0, 0)
         for (ticket, held) in table {

@@ -1,0 +1,61 @@
+// What is true of the image agent between two steps.
+
+extension ImageAgent {
+    package func checkInvariants(_ check: inout Invariants, _ node: NodeCore) {
+        check(
+            "only the winner of an election names itself",
+            (bully.role == .coordinator) == (bully.coordinator == node.configuration.id))
+        checkCommands(&check, node)
+        checkUploads(&check, limit: node.configuration.limits.uploadsPerCaller)
+        var writing = 0
+        for case (_, .copy(_, _, let range, _)) in fileOperations { writing += range.count }
+        check("the pending writes add up", pendingWriteBytes == writing)
+        check(
+            "a disk counts as hung only during a read",
+            overdueRead.map(fileOperations.contains) ?? true)
+        for (_, copy) in copies {
+            // Fetching continues only when the two are equal.
+            check("only written bytes are on disk", copy.synced <= copy.written)
+        }
+    }
+
+    /// Each of these flags blocks further work until its command ends.
+    private func checkCommands(_ check: inout Invariants, _ node: NodeCore) {
+        var holds = 0
+        for (number, purpose) in pendingCommands {
+            check("the agent learns how a command ends", node.requests.commands.contains(number))
+            guard case .hold(let id) = purpose else { continue }
+            check("a report is not repeated", pendingHolds.contains(TextKey(id)))
+            holds += 1
+        }
+        check("a report is pending only with its command", pendingHolds.count == holds)
+        check(
+            "an appointment is pending only with its command",
+            appointing.map(pendingCommands.contains) ?? true)
+    }
+
+    private func checkUploads(_ check: inout Invariants, limit: Int) {
+        var counts = OwnerTotals()
+        for (connection, upload) in uploads {
+            if let caller = upload.caller?.text {
+                counts.add(1, to: caller)
+                check("a caller's uploads are within their limit", counts[caller] <= limit)
+            }
+            guard let lease = upload.lease else {
+                check(
+                    "an upload without a lease has requested one",
+                    pendingCommands[upload.request] == .lease(connection))
+                continue
+            }
+            var end = lease.start
+            for piece in upload.pieces {
+                check("an upload continues its safe bytes without a gap", piece.offset == end)
+                end = piece.end
+            }
+            let adding = pendingCommands.count {
+                if case .add(connection, lease.number, _) = $0.value { true } else { false }
+            }
+            check("an upload adds one entry at a time", adding == (upload.isAdding ? 1 : 0))
+        }
+    }
+}
