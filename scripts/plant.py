@@ -31,7 +31,7 @@ COPIED = ["Sources", "Plugins"]
 LINKED = ["Tests", "clients", "examples", "scripts"]
 # The fields that the simulator gets, in the order of PlantedBug.
 PASSED_ON = ["expect", "missed", "mix", "with", "explore", "branch", "unpromised"]
-FIELDS = {"number", "title", "note", *PASSED_ON}
+FIELDS = {"number", "title", "note", "test", *PASSED_ON}
 # A module in SwiftPM's description of a build.
 Module = dict[str, Any]
 

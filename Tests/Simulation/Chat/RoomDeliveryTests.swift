@@ -78,6 +78,18 @@ struct RoomDeliveryTests {
         #expect(net.events(3, other) == ["listening"])
     }
 
+    @Test("a node holds a signal until it has applied what its sender had")
+    func heldSignal() throws {
+        var net = NodeNet.newest()
+        let room = try net.createRoom("tea", users: ["ann", "ben"])
+        let ben = net.connectClient(2)
+        _ = net.send(2, ben, .joinWithUpdates(room: room, user: "ben", DeliveryStart()))
+        let signal = Signal(to: .room(room), from: "ann", name: "typing")
+        net.step(2, .peer(node(1), .signal(signal, after: net[2].state.applied.index.next)))
+        net.run(publish("a"), in: room, by: "ann")
+        #expect(net.events(2, ben) == ["joined", "a", "signal typing"])
+    }
+
     @Test("older members get no signal")
     func olderVersion() {
         var net = NodeNet.ready()

@@ -203,6 +203,16 @@ struct FederationTests {
         #expect(texts(net.received(0, ann)) == ["1 ann: missed", "2 bob: back"])
     }
 
+    @Test("one missed heartbeat does not make a cluster away")
+    func oneMiss() {
+        var net = FederationNet.ready([1, 1]) { $0.federation.heartbeatInterval = .seconds(2) }
+        net.cut(0, 1)
+        net.run(2_000)
+        #expect(!net.marks.contains(.clusterFailed))
+        net.run(2_000)
+        #expect(net.marks.contains(.clusterFailed))
+    }
+
     @Test("the users of a cluster that is no longer a peer are removed")
     func formerPeer() {
         final class Peers { var areLeftOut = false }

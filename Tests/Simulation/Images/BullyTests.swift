@@ -71,6 +71,15 @@ struct BullyTests {
         #expect(net.coordinators == [3, 3, 3])
     }
 
+    @Test("a coordinator answers a lower node that claims its role at once")
+    func rival() {
+        var net = BullyNet(3)
+        net.run(500)
+        var out = Outbox<Bully.Effect>()
+        net.members[2].step(.received(NodeID(2), .coordinator), at: net.now, into: &out)
+        #expect(out.effects == [.send(NodeID(2), .coordinator)])
+    }
+
     @Test("a node that cannot reach the highest one does not elect itself")
     func partial() {
         var net = BullyNet(3)

@@ -79,6 +79,19 @@ struct ImagesTests {
                 == [.reply(.images(.bytes(Array(content[90...]))))])
     }
 
+    @Test("a client waits while four of its pieces are on no majority")
+    func flowControl() {
+        var net = ready()
+        make(&net, "a")
+        let client = net.connectClient(1)
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: false)))
+        for offset in 0..<4 { net.step(1, piece(offset..<offset + 1, from: client)) }
+        let next = NodeNet.Received.reply(.images(.readyForPiece(1 << 20)))
+        #expect(net.received(1, client) == Array(repeating: next, count: 4))
+        net.deliverImages()
+        #expect(net.received(1, client) == Array(repeating: next, count: 5))
+    }
+
     @Test("when the state is full, an upload cannot continue in tiny pieces")
     func smallPieces() {
         var net = NodeNet.newest {

@@ -226,6 +226,18 @@ struct MembersTests {
         #expect(net[2].members == [node(1), node(2)] && net[2].isReady)
     }
 
+    @Test("a name keeps its directory, and a node that is unknown or gone cannot be added")
+    func refusedCommands() {
+        var log = ServiceLog<Members>()
+        let commands: [MemberCommand] = [
+            .add(replacing: nil), .announce(Incarnation(1), address: "here"),
+            .announce(Incarnation(2), address: "there"), .add(replacing: node(4)), .remove,
+            .add(replacing: nil),
+        ]
+        let answers = commands.map { log.apply($0, to: "node4") }
+        #expect(answers == [.unknown, .accepted, .refused, .refused, .accepted, .unknown])
+    }
+
     @Test("a leadership transfer can be requested through any node")
     func leadershipTransfer() {
         var net = NodeNet.newest()

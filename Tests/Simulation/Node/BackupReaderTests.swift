@@ -8,7 +8,7 @@ private struct BackupBuilder {
     private var driver: StateDriver
     private let session: SessionID
     private var snapshot: Snapshot?
-    private var entries: [Entry] = []
+    var entries: [Entry] = []
     private var blocks: [DataBlock] = []
 
     var state: ReplicatedState { driver.state }
@@ -53,6 +53,20 @@ private struct BackupBuilder {
 }
 
 struct BackupReaderTests {
+    @Test("a backup that lacks an entry is refused")
+    func gap() {
+        var builder = BackupBuilder(messages: 0, size: 0)
+        for text in ["a", "b", "c"] { builder.publish(text) }
+        func isRestored() -> Bool {
+            var backup = Backup()
+            try? backup.add(sections: builder.bytes)
+            return (try? backup.state()) != nil
+        }
+        #expect(isRestored())
+        builder.entries.remove(at: 1)
+        #expect(!isRestored())
+    }
+
     @Test(
         "a log that changes every block twice is replayed within the cache",
         arguments: [true, false])

@@ -108,6 +108,15 @@ struct ReplicatedStateTests {
         #expect(restored.outcome(old, 1, .keepAlive) == .refused(.sessionExpired))
     }
 
+    @Test("each restore of a backup founds a cluster of its own")
+    func restoredTwice() {
+        let ids = [NodeID(1), NodeID(2)]
+        let founders = [1, 2].flatMap {
+            ReplicatedState().restoredAsNewCluster(by: ids, images: [], round: $0).founders
+        }
+        #expect(founders.map(\.id) == ids + ids && Set(founders.map(\.incarnation)).count == 4)
+    }
+
     @Test("two program versions restore a backup under different incarnations")
     func restoredByTwo() {
         let newest = NodeConfiguration.newestVersion

@@ -1,5 +1,4 @@
 import Foundation
-import SimNet
 import Testing
 
 /// Rules for the planted bugs. `make lint` checks that they apply to the sources and compile.
@@ -18,15 +17,29 @@ struct PlantedTests {
         }
     }
 
-    @Test("only a bug that breaks no promise expects a step model")
-    func promisesNeedNoStepModel() throws {
-        let models = Set(StepChecker().exercised.map(\.name))
+    /// Looks for `Suite/function` in the file of `Tests/Simulation` that is named after the suite.
+    private static func exists(test: String) throws -> Bool {
+        let parts = test.components(separatedBy: "/")
+        let folder = root.appendingPathComponent("Tests/Simulation").path
+        guard parts.count == 2,
+            let file = try FileManager.default.subpathsOfDirectory(atPath: folder).first(where: {
+                $0.hasSuffix("/\(parts[0]).swift")
+            })
+        else { return false }
+        let suite = try read("Tests/Simulation/\(file)").components(
+            separatedBy: "struct \(parts[0]) ")
+        return suite.count == 2 && suite[1].containsBytes(of: "func \(parts[1])(")
+    }
+
+    @Test("a bug that is left to a unit test breaks no promise, and names a test that exists")
+    func namedTestsExist() throws {
         for name in try Self.fileNames() {
             let lines = try Self.read("Tests/Planted/\(name)").components(separatedBy: "\n")
-            guard !lines.contains(where: { $0.hasPrefix("unpromised: ") }) else { continue }
-            let line = try #require(lines.first { $0.hasPrefix("expect: ") })
-            let expected = line.dropFirst(8).components(separatedBy: ", ")
-            #expect(models.isDisjoint(with: expected), "\(name)")
+            let test = lines.first { $0.hasPrefix("test: ") }?.dropFirst(6)
+            #expect(lines.contains("expect: test") == (test != nil), "\(name)")
+            guard let test else { continue }
+            let exists = try Self.exists(test: String(test))
+            #expect(exists && lines.contains { $0.hasPrefix("unpromised: ") }, "\(name)")
         }
     }
 
