@@ -18,6 +18,8 @@ package struct JobProposalChecker: Checker {
     }
 
     private var leaders = PerNode(Leader())
+    /// The last command of a client that was checked at each node, and when.
+    private var lastRequests = PerNode((at: Instant.zero, number: UInt64(0)))
     /// The last wall-clock reading that each node was given, and the time on its own clock then.
     private var readings = PerNode<(time: WallTime, at: Instant)?>(nil)
 
@@ -57,13 +59,20 @@ package struct JobProposalChecker: Checker {
         _ message: ServiceMessage, _ id: NodeID, _ node: UnsafePointer<Node>, _ now: Instant
     ) throws(Violation) {
         guard var sent = message.command(to: Queues.self),
-            let pending = node.withNode({ $0.core.requests.commands.last?.value }),
+            let (number, pending) = node.withNode({ $0.core.requests.commands.last }),
             pending.deadline == now + node.pointee.configuration.limits.requestTimeout,
             case .service(let proposal) = pending.operation, proposal.key == message.key,
             let logged = proposal.command(to: Queues.self), logged.plain == sent.plain
         else { return }
+        // If this request was refused, the command is that of an earlier one at the same instant.
+        guard lastRequests[id] != (now, number) else { return }
+        lastRequests[id] = (now, number)
         exercised += 1
-        if node.withNode({ $0.state.effectiveVersion }) < 14 { sent = sent.withoutOptionalFields }
+        // A node that is starting or has no leader may have missed an upgrade, so it drops nothing.
+        let version = node.withNode {
+            $0.core.session != nil && $0.raft.leader != nil ? $0.state.effectiveVersion : .max
+        }
+        if version < 14 { sent = sent.withoutOptionalFields }
         var allowed = [sent]
         if case .schedule(let name, let definition, _, _) = sent {
             guard let dueTimes = DueTimes(definition.timing),
@@ -89,7 +98,7 @@ package struct JobProposalChecker: Checker {
             return try Self.require(
                 moderated != nil || node.pointee.configuration.access != .closed,
                 "\(id) deletes source \(name) whatever its rooms")
-        } else if node.withNode({ $0.state.effectiveVersion }) < 12 {
+        } else if version < 12 {
             allowed = [sent.plain]
         } else {
             let room = Self.room(node)
