@@ -135,6 +135,18 @@ extension ScenarioRun {
             ("expect violation chat", "expected violation chat, and it held"),
             ("expect mark snapshotSent", "expected mark snapshotSent"),
             ("expect no mark electedLeader", "expected no mark electedLeader"),
+            ("expect fault crash", "expected fault crash"),
+            ("expect error stateFull", "expected error stateFull"),
+            ("expect state writeAwaitsSpace", "expected state writeAwaitsSpace"),
+            // Both occur, but never in the same event.
+            (
+                "expect mark electedLeader with input request",
+                "expected mark electedLeader with input request"
+            ),
+            (
+                "expect mark electedLeader without input peer",
+                "expected mark electedLeader without input peer"
+            ),
             (
                 "expect client0 reads r0 A B",
                 "expected client0 reads r0 A B, and the answers were: nothing A"
@@ -167,6 +179,8 @@ extension ScenarioRun {
             2.300 client0 read r0
             2.400 client1 say lobby hello
             expect leader node1 by 2s
+            expect mark electedLeader with input peer without input request
+            expect response chat.newMessage
             expect client0 reads r0 nothing A
             expect client0 writes r0 done
             expect client1 says lobby done

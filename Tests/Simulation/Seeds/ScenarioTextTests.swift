@@ -94,6 +94,8 @@ import Testing
             ["expect held"], ["expect stuck"], ["expect violation chat"],
             ["expect leader node2 by 1.5s"], ["expect no leader at 12s"],
             ["expect mark snapshotKeptSuffix"], ["expect no mark snapshotKeptSuffix"],
+            ["expect fault crash"], ["expect mark blockLoaded with response chat.inboxChanged"],
+            ["expect request bulk with error stateFull without input tick without mark campaigned"],
             ["1.000 client0 read r0", "expect client0 reads r0 A nothing unknown"],
             ["1.000 client0 write r0", "expect client0 writes r0"],
             ["1.000 client0 say attic hi", "expect client0 says attic done"],
@@ -175,9 +177,18 @@ import Testing
             ("outside node4 down", "node4 does not exist: there are 3 nodes"),
             ("expect mark luck", "line 1: 'luck' is not a mark; Kernel/Marks.swift lists them"),
             (
+                "expect state luck",
+                "line 1: state luck: write one of writeAwaitsSpace, packAwaitsSpace, watchOverdue"
+            ),
+            (
+                "expect fault crash with luck",
+                "line 1: 'luck': write one of mark, fault, input, request, response, error, state"
+            ),
+            (
                 "expect luck",
                 "line 1: expect luck: write held, stuck, violation CHECKER, leader node1 by"
-                    + " 20s, no leader at 20s, mark NAME, no mark NAME or client0 reads r0 A"
+                    + " 20s, no leader at 20s, mark NAME, no mark NAME, fault NAME, error NAME or"
+                    + " client0 reads r0 A"
             ),
             (
                 "latencies 2ms",

@@ -22,6 +22,9 @@ public struct Scenario: Equatable, Sendable {
         case mark(Mark)
         /// No node took this rare path.
         case noMark(Mark)
+        /// All facts in `with`, and none in `without`, are true of one event. A fact is a kind and
+        /// a name, such as `fault messageForged`.
+        case event(with: [String], without: [String])
         /// The answers that a scripted client got about a key or a room until the faults stop,
         /// complete and in order.
         case answers(client: Int, Answers.Question, about: String, [String])
@@ -61,7 +64,7 @@ public struct Scenario: Equatable, Sendable {
         for expectation in expectations {
             switch expectation {
             case .held, .violation, .stuck: return expectation
-            case .leader, .noLeader, .mark, .noMark, .answers: continue
+            case .leader, .noLeader, .mark, .noMark, .event, .answers: continue
             }
         }
         return .held

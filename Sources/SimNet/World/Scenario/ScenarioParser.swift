@@ -160,12 +160,32 @@ extension ScenarioScanner {
             try expect("at", "expect no leader at 20s")
             return .noLeader(at: try interval())
         case "mark":
-            return .mark(try mark())
+            let mark = try mark()
+            return isAtEnd ? .mark(mark) : try event("mark \(mark)")
         default:
+            if let kind = Fact.Kind(rawValue: String(name)) { return try event(try fact(kind)) }
             throw syntaxError(
                 "expect \(name): write held, stuck, violation CHECKER, leader node1 by 20s,"
-                    + " no leader at 20s, mark NAME, no mark NAME or client0 reads r0 A")
+                    + " no leader at 20s, mark NAME, no mark NAME, fault NAME, error NAME or"
+                    + " client0 reads r0 A")
         }
+    }
+
+    private mutating func event(_ first: String) throws(ScenarioError) -> Scenario.Expectation {
+        var (with, without) = ([first], [String]())
+        while accept("with") { with.append(try fact(try choice("a kind of fact"))) }
+        while accept("without") { without.append(try fact(try choice("a kind of fact"))) }
+        return .event(with: with, without: without)
+    }
+
+    private mutating func fact(_ kind: Fact.Kind) throws(ScenarioError) -> String {
+        if kind == .mark { return "mark \(try mark())" }
+        let text = "\(kind) \(try word("a name"))"
+        guard Fact(text) != nil else {
+            throw syntaxError(
+                "\(text): write one of \(Fact.names(of: kind).joined(separator: ", "))")
+        }
+        return text
     }
 
     private mutating func mark() throws(ScenarioError) -> Mark {

@@ -28,12 +28,18 @@ public struct ScenarioRun: Sendable {
     private var reportedFaults = 0
     private var phase = World.Phase.chaos
     private var expectations: [(expectation: Scenario.Expectation, isMet: Bool?)]
+    /// By the position of their expectations; nil for the other kinds.
+    private var situations: [Situation?]
 
     public init(_ scenario: Scenario, codecs: ByteCodecs? = nil) {
         self.scenario = scenario
         world = scenario.world(codecs: codecs)
         nodeStates = Array(repeating: NodeState(), count: scenario.options.nodes)
         expectations = scenario.expectations.map { ($0, nil) }
+        situations = scenario.expectations.map {
+            guard case .event(let with, let without) = $0 else { return nil }
+            return Situation(with: with, without: without)
+        }
         _ = world.takeObservations()
     }
 
@@ -105,6 +111,7 @@ public struct ScenarioRun: Sendable {
 
     private mutating func inspect() {
         checkTimedExpectations()
+        checkSituations()
         while reportedFaults < world.environment.injectedFaults {
             let planned = world.plan.faults[reportedFaults]
             record("\(planned.action)", at: planned.at)
@@ -190,7 +197,7 @@ public struct ScenarioRun: Sendable {
                 expectations[position].isMet = marks[Int(mark.rawValue)] == 0
             case .answers(let client, let question, let about, let words):
                 expectations[position].isMet = answers.words(of: client, question, about) == words
-            case .leader, .noLeader:
+            case .leader, .noLeader, .event:
                 if expectations[position].isMet == nil { expectations[position].isMet = false }
             case .held, .violation, .stuck: break
             }
@@ -213,7 +220,15 @@ public struct ScenarioRun: Sendable {
             case .noLeader(let at):
                 guard world.now >= at.nanoseconds else { return }
                 expectations[position].isMet = !nodeStates.indices.contains { leads($0) }
-            case .held, .violation, .stuck, .mark, .noMark, .answers: continue
+            case .held, .violation, .stuck, .mark, .noMark, .event, .answers: continue
+            }
+        }
+    }
+
+    private mutating func checkSituations() {
+        for position in situations.indices where expectations[position].isMet == nil {
+            if situations[position]?.isReached(in: world) == true {
+                expectations[position].isMet = true
             }
         }
     }

@@ -45,6 +45,8 @@ extension Scenario.Expectation {
         case .noLeader(let at): "no leader at \(at.text)"
         case .mark(let mark): "mark \(mark)"
         case .noMark(let mark): "no mark \(mark)"
+        case .event(let with, let without):
+            with.joined(separator: " with ") + without.map { " without \($0)" }.joined()
         case .answers(let client, let question, let about, let words):
             ["client\(client)", question.rawValue, about].joined(separator: " ")
                 + words.map { " \($0)" }.joined()

@@ -7,7 +7,8 @@ extension World {
                 && nodes[$0].raft.log.lastIndex == checkers.lastCommitted
         }
         guard isIdle else { return }
-        let rooms = Self.archiveRooms.compactMap(nodes[host].state.rooms.room(named:))
+        let names = Self.archiveRooms + (0..<options.load.scripted).flatMap(plan.rooms(of:))
+        let rooms = names.compactMap(nodes[host].state.rooms.room(named:))
         let candidates = nodes[host].state.services.storedBlocks.filter { block in
             if case .history(let room) = block.owner, !rooms.contains(room) { return false }
             return nodes.allSatisfy { $0.state.services.isEvicted(block) }
