@@ -163,14 +163,12 @@ let modules: [Target] = [
     pure("SimServices", "SimNet/Services", uses: "SimKit", inlines: false),
     // Reference models and checkers of a node.
     pure("SimModels", "SimNet/Models", uses: "SimKit", inlines: false),
-    // Models of a node's single steps.
-    pure("SimSteps", "SimNet/Steps", uses: "SimKit", inlines: false),
     // The permission model, its checker, and fuzzers for tokens and pools.
     pure("SimAccess", "SimNet/Access", uses: "SimKit", inlines: false),
     // Fuzzers for single connections: HTTP, WebSocket, transfers, XML-RPC.
     pure("SimEdge", "SimNet/EdgeFuzzers", uses: "SimCore ParleyEdge", inlines: false),
     // `World`: drives Parley's nodes and clients; scenarios.
-    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels SimSteps SimAccess SimEdge Protocols"),
+    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels SimAccess SimEdge Protocols"),
     // Shrinking, branching, federated clusters; re-exports the simulator.
     pure("SimNet", "SimNet/SimNet", uses: "SimWorld SimExplore"),
 

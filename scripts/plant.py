@@ -30,8 +30,8 @@ COPIED = ["Sources", "Plugins"]
 # Package.swift names these too, but the simulator is not built from them.
 LINKED = ["Tests", "clients", "examples", "scripts"]
 # The fields that the simulator gets, in the order of PlantedBug.
-PASSED_ON = ["expect", "missed", "mix", "with", "explore", "branch", "unpromised"]
-FIELDS = {"number", "title", "note", "test", *PASSED_ON}
+PASSED_ON = ["expect", "missed", "mix", "with", "explore", "branch", "fuzz"]
+FIELDS = {"number", "title", "note", "unpromised", "test", *PASSED_ON}
 # A module in SwiftPM's description of a build.
 Module = dict[str, Any]
 

@@ -37,7 +37,6 @@ public struct Checkers: Sendable {
     private var access = AccessChecker()
     private var isolation = IsolationChecker()
     private var failover = FailoverChecker()
-    private var imageAgents = ImageAgentChecker()
     private var deletion = DeletionChecker()
     /// Nil for a cluster that was not observed from its start.
     private var modelChecker: ModelChecker?
@@ -45,9 +44,6 @@ public struct Checkers: Sendable {
     var calm = CalmChecker(CalmChecker.Bounds())
     /// The world tells it which version each node starts with.
     var rollback: RollbackChecker
-    private var steps = StepChecker()
-    /// Whether the step models and the chat views run. Set it before the first node starts.
-    var usesStepModels = true { didSet { modelChecker?.usesChatViews = usesStepModels } }
     private var answersChecked = 0
     /// What clients and nodes have sent to each other.
     private(set) var messages = MessageCounts()
@@ -90,7 +86,7 @@ public struct Checkers: Sendable {
         return first.map { (type(of: $0).name, $0.exercised) } + [
             (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
             ("answers", answersChecked),
-        ] + steps.exercised
+        ] + Statistics.retiredCheckers.map { ($0, 0) }
     }
 
     /// How many histories were too hard for their checker to decide.
@@ -111,7 +107,6 @@ public struct Checkers: Sendable {
     /// Enables the comparison with the reference model.
     mutating func enableModelChecker(_ limits: StateLimits, _ connectionIDs: ConnectionIDMap) {
         modelChecker = ModelChecker(limits: limits, connectionIDs: connectionIDs)
-        modelChecker?.usesChatViews = usesStepModels
     }
 
     // MARK: Nodes
@@ -202,9 +197,6 @@ public struct Checkers: Sendable {
         try muted.filter(access.stepped(id, node.pointer, event, effects, at: localTime))
         try muted.filter(isolation.stepped(id, node.pointer, effects))
         try muted.filter(failover.stepped(id, node.pointer, event, localTime: localTime))
-        try muted.filter(
-            imageAgents.stepped(
-                id, node.pointer, event, effects, didApply: applied != before?.applied))
         guard memory.isDue() else { return }
         try muted.filter(memory.check(id, node.pointer))
         // The report of a pause does no other work, so the next step evicts the tail.
@@ -212,26 +204,10 @@ public struct Checkers: Sendable {
         if let before { try muted.filter(memory.checkTail(id, node.pointer, before: before)) }
     }
 
-    /// Steps a node and compares the step with its models. Returns a violation, which the caller
-    /// reports only if no other checker objects: the others name the harm, and this one its cause.
-    @inline(__always)
-    mutating func step(
-        _ node: inout Node, _ id: NodeID, _ event: NodeEvent, at localTime: Instant,
-        into out: inout Outbox<NodeEffect>
-    ) -> Violation? {
-        guard let violation = steps.step(&node, id, event, at: localTime, into: &out) else {
-            return nil
-        }
-        return isMuted(violation.checker) ? nil : violation
-    }
-
-    /// Creates the models of a node that has just started from `durable`.
-    mutating func started(
-        _ node: NodeRef, from durable: DurableState, at localTime: Instant
-    ) {
-        if usesStepModels { steps.started(node.pointer, from: durable, at: localTime) }
+    /// A node has just started from `durable`.
+    mutating func started(_ id: NodeID, from durable: DurableState) {
         let log = RaftLog(start: durable.snapshot?.point ?? .zero, entries: durable.entries)
-        setWrittenLog(log, of: node.pointer.pointee.configuration.id)
+        setWrittenLog(log, of: id)
     }
 
     func writtenLog(of id: NodeID) -> RaftLog { written[id] }
@@ -315,7 +291,6 @@ public struct Checkers: Sendable {
         access.crashed(id)
         isolation.crashed(id)
         failover.crashed(id)
-        imageAgents.crashed(id)
         deletion.crashed(id)
         modelChecker?.crashed(id)
     }

@@ -4,4 +4,3 @@
 @_exported import SimEdge
 @_exported import SimModels
 @_exported import SimServices
-@_exported import SimSteps

@@ -135,9 +135,6 @@ public struct Options: Equatable, Sendable {
     public var ablation = Ablation()
     /// The driver tells a node when it has not run for a while.
     var reportsPauses = false
-    /// The step models and the chat views judge the run too, unless it has packs. They never change
-    /// it.
-    package var usesStepModels = true
 
     /// The shortest time that a message takes from one node to another.
     public var latency = Interval.microseconds(200)
@@ -516,7 +513,6 @@ extension Options: CustomStringConvertible {
         if bytes { parts.append("bytes") }
         if upgrades { parts.append("upgrades") }
         if imageDiskFactor > 1 { parts.append("imageDisk=\(imageDiskFactor)x") }
-        if usesStepModels, !usesPacks { parts.append("stepModels") }
         if sealsJobs { parts.append("jobBlock=\(state.jobBlockBytes)") }
         if limits.blockCacheBytes > 0 { parts.append("blockCache=\(limits.blockCacheBytes)") }
         if leaves { parts.append("leaves") }

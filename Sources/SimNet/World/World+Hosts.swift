@@ -55,7 +55,7 @@ extension World: Driver {
         }
         do throws(Violation) {
             try withUnsafePointer(to: nodes[host]) { (node) throws(Violation) in
-                checkers.started(NodeRef(pointer: node), from: recovered.durable, at: reading)
+                checkers.started(hosts[host].id, from: recovered.durable)
                 checkers.rollback.started(
                     hosts[host].id, supporting: hosts[host].version, at: Instant(nanoseconds: now))
                 try checkers.restarted(hosts[host].id, NodeRef(pointer: node))

@@ -106,14 +106,13 @@ extension World {
     ) throws(Violation) -> Instant? {
         let world = Instant(nanoseconds: world)
         checkers.willStep(id, event, at: world)
-        let deviation = checkers.step(&node, id, names.toNode(event, id), at: reading, into: &out)
+        node.step(names.toNode(event, id), at: reading, into: &out)
         names.translateToWorld(&out, id)
         checkers.marked(id, event, out.marks, at: world)
         try withUnsafePointer(to: &node) { (node) throws(Violation) in
             try checkers.stepped(
                 id, NodeRef(pointer: node), event, out.effects, localTime: reading, at: world)
         }
-        if let deviation { throw deviation }
         return node.deadline
     }
 

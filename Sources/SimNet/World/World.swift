@@ -189,7 +189,6 @@ public struct World: Sendable {
         }
         checkers = Checkers(drift: options.clockDrift, muted: options.ablation.checkers)
         checkers.calm = CalmChecker(options.calm)
-        checkers.usesStepModels = options.usesStepModels && options.limits.blockCacheBytes == 0
         checkers.chat.limits = options.state
         let clientCount = clients.count
         connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))
@@ -224,13 +223,6 @@ public struct World: Sendable {
 
     private mutating func begin() {
         digest.combine(seed)
-        // The step models do not predict what a node does when it is short of space.
-        let fillsDisk = plan.faults.contains {
-            if case .fillDisk = $0.action { true } else { false }
-        }
-        if options.mayLackSpace || options.managesSpace && fillsDisk {
-            checkers.usesStepModels = false
-        }
         imageChecks.clients = clients.indices.filter {
             if case .images = clients[$0] { true } else { false }
         }

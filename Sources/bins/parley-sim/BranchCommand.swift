@@ -57,7 +57,6 @@ struct BranchCommand {
             throw UsageError("give one scenario file or --seeds, not both")
         }
         brancher = Brancher(points: points, futures: futures, perRun: perRun, within: within)
-        if let isOn = settings.usesStepModels { scenario?.options.usesStepModels = isOn }
         if let range { seeds = range }
         if let scenario { seeds = scenario.seed..<scenario.seed + 1 }
     }

@@ -4,7 +4,7 @@ import SimNet
 
 /// The arguments of `kill-matrix`.
 struct KillMatrixArguments {
-    /// The bugs to plant. When empty, all except those that seeds are known to miss.
+    /// The bugs to plant. When empty, all that seeds should find.
     var bugs: [Int] = []
     /// How many seeds a bug may survive from each start.
     var limit: UInt64 = 2_000
@@ -37,7 +37,7 @@ struct KillMatrix {
     init(_ arguments: KillMatrixArguments) throws(UsageError) {
         self.arguments = arguments
         let chosen = try Plant.find(arguments.bugs)
-        bugs = arguments.bugs.isEmpty ? Plant.bugs.filter(\.missed.isEmpty) : chosen
+        bugs = arguments.bugs.isEmpty ? Plant.bugs.filter(\.isForSeeds) : chosen
     }
 
     /// Prints one table, or three with `--ablate`. Returns 0 if every bug was caught, and in
@@ -90,8 +90,6 @@ struct BugSearch: Sendable {
         var settings = arguments.settings
         if settings.mix == .swarm { settings.mix = Mix(rawValue: bug.mix) ?? .swarm }
         settings.plant = bug.number
-        // A step model would hide that the checker of a promise has stopped working.
-        settings.usesStepModels = settings.usesStepModels ?? !bug.unpromised.isEmpty
         self.settings = settings
         for start in 0..<arguments.starts {
             results.append(
@@ -155,6 +153,5 @@ struct BugSearch: Sendable {
         return "\(names.isEmpty ? "**nobody**" : names) | \(number(seeds[seeds.count / 2])) | "
             + "\(number(seeds[seeds.count - 1]))"
             + (settings.mix == .swarm ? "" : " (--mix \(settings.mix.rawValue))")
-            + (settings.usesStepModels == true ? " (--step-models on)" : "")
     }
 }

@@ -79,7 +79,6 @@ struct MutantsCommand {
             survey.filter { $0.reached.contains(site.number) }.prefix(limit)
         }
         var outcomes: [Outcome] = []
-        var caught: [(site: MutantSite, runs: ArraySlice<SurveyRun>)] = []
         pool.work { index in
             guard index < sites.count else { return nil }
             return Self.job(sites[index].number, runs[index].map(\.number))
@@ -87,48 +86,21 @@ struct MutantsCommand {
             let (outcome, detail) = Self.judge(reply, runs[index])
             let site = sites[index]
             outcomes.append(outcome)
-            if outcome == .caught {
-                caught.append((site, runs[index].dropFirst(reply.notes.count)))
-            }
             print(
                 "\(site.number)\t\(outcome.rawValue)\t\(site.location)\t\(site.change)\t\(detail)")
             return true
         }
-        let withoutModels = countCaughtWithoutModels(caught, pool)
         let counts = Outcome.allCases.map { kind in
             "\(outcomes.count { $0 == kind }) \(kind.rawValue)"
         }
         print("\n\(sites.count) mutants in \(duration(seconds() - start)): \(joinedNames(counts))")
-        print("Caught with the step models: \(rate(caught.count)); without: \(rate(withoutModels))")
-        print("Replay with a mutant: \(program) replay SEED --mix NAME --mutant N --step-models on")
+        print("Caught: \(rate(outcomes.count { $0 == .caught }))")
+        print("Replay with a mutant: \(program) replay SEED --mix NAME --mutant N")
         return 0
     }
 
     private func rate(_ count: Int) -> String {
         "\(count) of \(sites.count) (\((100 * count + sites.count / 2) / sites.count)%)"
-    }
-
-    /// Continues each mutant from the run that caught it. The models do not change a run, so one
-    /// that has passed with them would also pass without them.
-    private func countCaughtWithoutModels(
-        _ caught: [(site: MutantSite, runs: ArraySlice<SurveyRun>)], _ pool: WorkerPool
-    ) -> Int {
-        var count = 0
-        pool.work { index in
-            guard index < caught.count else { return nil }
-            let (site, runs) = caught[index]
-            return Self.job(site.number, runs.map(\.number), usesStepModels: false)
-        } onReply: { index, reply in
-            let (site, runs) = caught[index]
-            let (outcome, detail) = Self.judge(reply, runs)
-            if outcome == .caught {
-                count += 1
-            } else {
-                print("\(site.number)\tmodels only\t\(site.location)\t\(site.change)\t\(detail)")
-            }
-            return true
-        }
-        return count
     }
 
     /// The runs that pass without a mutant.
@@ -171,8 +143,8 @@ struct MutantsCommand {
 
     // MARK: Workers
 
-    private static func job(_ mutant: Int, _ runs: [Int], usesStepModels: Bool = true) -> String {
-        ([mutant, usesStepModels ? 1 : 0] + runs).map { "\($0)" }.joined(separator: " ")
+    private static func job(_ mutant: Int, _ runs: [Int]) -> String {
+        ([mutant] + runs).map { "\($0)" }.joined(separator: " ")
     }
 
     /// Performs a job's runs until one fails, and answers with its checker, or else with nothing.
@@ -183,13 +155,11 @@ struct MutantsCommand {
         // A mutant may allocate in an endless loop.
         var memory = rlimit(rlim_cur: 4 << 30, rlim_max: 4 << 30)
         setrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &memory)
-        for run in numbers.dropFirst(2) {
+        for run in numbers.dropFirst() {
             var timer = itimerval()
             timer.it_value.tv_sec = timeoutSeconds
             setitimer(__itimer_which_t(ITIMER_VIRTUAL.rawValue), &timer, nil)
-            let settings = RunSettings(
-                mix: mixes[run % mixes.count], usesStepModels: numbers[1] == 1)
-            let result = settings.run(UInt64(run))
+            let result = RunSettings(mix: mixes[run % mixes.count]).run(UInt64(run))
             let reached = MutantSwitch.takeReached().map { "\($0)" }
             guard result.verdict == .held else { return result.verdict.checker }
             note("\(result.digest) " + reached.joined(separator: " "))

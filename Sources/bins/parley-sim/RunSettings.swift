@@ -10,14 +10,11 @@ struct RunSettings {
     var plant = 0
     var mutant = 0
     var ablation = Ablation()
-    /// Nil if the seed decides.
-    var usesStepModels: Bool?
     var recordsPairs = false
 
     func world(_ seed: UInt64) -> World {
         var options = Options.draw(mix: mix, seed: seed, duration: duration)
         options.leaveOut(ablation)
-        if let usesStepModels { options.usesStepModels = usesStepModels }
         return World(seed: seed, options: options, codecs: chatCodecs)
     }
 
@@ -33,9 +30,7 @@ struct RunSettings {
     }
 
     func clusters(_ seed: UInt64) -> Clusters {
-        Clusters(
-            seed: seed, duration: duration, ablation: ablation,
-            usesStepModels: usesStepModels ?? true)
+        Clusters(seed: seed, duration: duration, ablation: ablation)
     }
 
     /// Reports, `shrink` and `branch` do not support several clusters.
@@ -59,7 +54,6 @@ struct RunSettings {
         if duration != .seconds(60) { text += " --for \(duration.milliseconds)ms" }
         text += plantOption
         if mutant != 0 { text += " --mutant \(mutant)" }
-        if let usesStepModels { text += " --step-models \(usesStepModels ? "on" : "off")" }
         let faults = ablation.faults.map { "\($0)" }.joined(separator: ",")
         if !faults.isEmpty { text += " --without \(faults)" }
         let checkers = ablation.checkers.joined(separator: ",")
@@ -83,11 +77,11 @@ struct RunSettings {
             mutant = try MutantsCommand.site(arguments.number(of: option, in: 1...999_999)).number
             MutantSwitch.select(mutant)
         case "--step-models":
+            // Accepted for earlier scripts; it has no effect.
             let value = try arguments.value(of: option)
             guard value == "on" || value == "off" else {
                 throw UsageError("--step-models \(value): give on or off")
             }
-            usesStepModels = value == "on"
         case "--without":
             for name in try arguments.list(of: option) {
                 for fault in try RunSettings.faults(name) { ablation.leaveOut(fault) }

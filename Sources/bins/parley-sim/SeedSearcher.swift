@@ -20,8 +20,11 @@ struct PlantedBug: Sendable {
     var explore: String
     /// The `branch` options that find it if it is too rare for plain seeds, otherwise empty.
     var branch: String
-    /// Why it breaks no promise, so that the step models may catch it; empty if it breaks one.
-    var unpromised: String
+    /// The fuzzer that finds it if the seeds do not, otherwise empty.
+    var fuzz: String
+
+    /// False if seeds are known to miss it, or if it is left to a unit test.
+    var isForSeeds: Bool { missed.isEmpty && expect != "test" }
 
     var searchCommand: String {
         guard branch.isEmpty else { return "branch --out /dev/null \(branch)" }

@@ -55,7 +55,6 @@ struct ShrinkCommand {
             let file = operands[0].split(separator: "/").last ?? ""
             self.path = path ?? "\(file.prefix { $0 != "." })-small.scenario"
         }
-        if let isOn = settings.usesStepModels { scenario.options.usesStepModels = isOn }
         scenario.expectations += expectations
         self.scenario = scenario
     }

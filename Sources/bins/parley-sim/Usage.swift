@@ -65,7 +65,6 @@ enum Usage {
         usage: parley-sim kill-matrix [options]
 
         Enables each planted bug in turn, and reports which checker caught it after how many seeds.
-        The step models are off, unless the bug's file says why it breaks no promise.
         'make kill-matrix' builds a simulator that contains the bugs, and runs this command.
 
           --bugs 7,12       only these bugs
@@ -80,8 +79,7 @@ enum Usage {
         usage: parley-sim mutants [options]
 
         Runs each mutant on seeds that reach it, and prints one line about it: its number, the
-        outcome, the file and line, the change, and the run that shows the outcome. Then it
-        repeats the caught mutants without the step models, and prints both rates.
+        outcome, the file and line, the change, and the run that shows the outcome.
         'make mutants' builds a simulator that contains the mutants, and runs this command.
 
           --mutants 7,12    only these mutants
@@ -108,8 +106,7 @@ enum Usage {
           --without FAULT,...           disable these kinds of faults, or these groups:
                             \(Fault.groups.map(\.name).joined(separator: ", "))
           --without-checker NAME,...    ignore violations that these checkers find
-          --step-models on|off          compare each step with models of the code, in seeds
-                            without packs (default on); the run is the same either way
+          --step-models on|off          has no effect
         """
 
     static let shrink = """
@@ -124,7 +121,7 @@ enum Usage {
           --tries SEEDS     other seeds to try for each step (default 4)
           --jobs N          parallel jobs (default: one per core)
           --json            print only one JSON object
-          --for, --mix, --plant, --step-models    as in the failing run
+          --for, --mix, --plant    as in the failing run
         """
 
     static let runScenario = """
@@ -152,7 +149,7 @@ enum Usage {
           --out FILE        output file (default branch-SEED.scenario)
           --jobs N          parallel jobs (default: one per core)
           --json            print only one JSON object
-          --for, --mix, --plant, --step-models    as for run
+          --for, --mix, --plant    as for run
 
         \(BranchRecordingCommand.usage)
         """

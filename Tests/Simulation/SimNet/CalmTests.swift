@@ -89,7 +89,7 @@ struct CalmTests {
         let plain = Options(mix: .swarm)
         let fixed = [
             "liveness-bound", "operations", "crowd", "garbage", "changes-members",
-            "stretch", "image-disk", "step-models",
+            "stretch", "image-disk",
         ]
         for field in OptionField.all where !fixed.contains(field.name) {
             #expect(drawn.contains { !field.isEqual($0, plain) }, "\(field.name)")

@@ -81,6 +81,8 @@ struct ModelHarness {
         try send(ann, .chat(.deleteRoom(room: room, user: "ann")))
         try run(.seconds(8))
         try checker.finished([node])
+        let left = checker.remainingWork(of: [ModelHarness.id])
+        try ModelChecker.require(left.isEmpty, "\(left)")
     }
 }
 
@@ -226,22 +228,6 @@ struct ModelCheckerTests {
             return [effect, .reply(ConnectionID(slot: 2, generation: 1), .chat(.roomsList([])))]
         },
     ]
-
-    @Test(
-        "wrong replies and events are also detected without the chat views",
-        arguments: [
-            "an extra member", "a history that starts too late", "another description",
-            "a room missing in the list", "a dropped leave event", "different message content",
-            "a history that is called incomplete",
-        ])
-    func withoutViews(name: String) throws {
-        var harness = try ModelHarness()
-        harness.checker.usesChatViews = false
-        var unchanged = harness
-        try unchanged.play()
-        harness.mutation = try #require(Self.mutations.first { $0.testDescription == name }).apply
-        #expect(throws: Violation.self) { try harness.play() }
-    }
 
     @Test("a mutated effect is detected", arguments: mutations)
     func mutation(_ mutation: Mutation) throws {

@@ -2,20 +2,8 @@ import Protocols
 import SimNet
 import Testing
 
-@Suite("Checkers that need no step model")
+@Suite("Observers of chat and upgrades")
 struct ObserverTests {
-    private func harness() throws -> ModelHarness {
-        var harness = try ModelHarness()
-        harness.checker.usesChatViews = false
-        return harness
-    }
-
-    @Test("correct chat passes without the chat views")
-    func correctChat() throws {
-        var harness = try harness()
-        try harness.play()
-    }
-
     static let mutations: [Mutation] = [
         .changeMessage("the join of a user who has not joined") { message in
             guard case .chat(.memberJoined(let room, _, let count, let at)) = message else {
@@ -33,9 +21,9 @@ struct ObserverTests {
         },
     ]
 
-    @Test("a false statement is caught without the chat views", arguments: mutations)
+    @Test("a false statement is caught", arguments: mutations)
     func falseStatement(_ mutation: Mutation) throws {
-        var harness = try harness()
+        var harness = try ModelHarness()
         harness.mutation = mutation.apply
         #expect(throws: Violation.self) { try harness.play() }
     }

@@ -1,6 +1,6 @@
 /// What chat clients are told is true of the log, and a private room reaches only its users.
 ///
-/// Unlike `ChatViews`, it does not predict what a node sends or when, and it runs in every seed.
+/// It does not predict what a node sends or when.
 struct ChatObserver: Sendable {
     /// A request to join or watch a room.
     struct Subscription: Equatable, Sendable {
@@ -21,6 +21,7 @@ struct ChatObserver: Sendable {
     private var clients = PerConnection(Client())
     private var positions = PositionObserver()
     private(set) var inboxes = InboxObserver()
+    private(set) var answers = AnswerObserver()
     private var replies = ReplyObserver()
     private var requested = RequestedCommands()
     /// The last entry that any node had applied when each signal was first sent.
@@ -30,6 +31,7 @@ struct ChatObserver: Sendable {
         clients.removeAll(of: id)
         positions.restarted(id)
         inboxes.restarted(id)
+        answers.restarted(id)
         replies.restarted(id)
     }
 
@@ -50,6 +52,7 @@ struct ChatObserver: Sendable {
             clients[step.id, $0].token
         }
         count += try inboxes.check(step, event, effects)
+        try answers.check(step, event, effects)
         try replies.check(step, event, effects) { [clients] in clients[step.id, $0].token }
         for position in effects.indices {
             switch effects[position] {

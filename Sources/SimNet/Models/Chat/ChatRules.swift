@@ -1,24 +1,24 @@
 /// The formats of chat requests, as docs/WebSocket.md states them.
 enum ChatRules {
-    /// The error for a malformed request. `isCursor` tells whether a node has issued a cursor.
-    static func error(in request: ChatRequest, isCursor: (String) -> Bool) -> RequestError? {
+    /// The error for a malformed request.
+    static func error(in request: ChatRequest) -> RequestError? {
         var isValid = true
         switch request {
         case .listRooms, .discoverRooms, .call, .unwatchRoom: break
         case .findRooms(let query):
             isValid =
                 query.limit != 0 && query.name.map(hasNameLength) != false
-                && query.after.map(isCursor) != false && query.user.map(hasNameLength) != false
+                && query.user.map(hasNameLength) != false
         case .createRoom(let name, let creator, let description):
             isValid =
                 isName(name) && isName(creator) && description.utf8.count <= 4_096
                 && isText(description)
         case .createPrivateRoom(_, _, _, let users):
             isValid =
-                error(in: request.basic, isCursor: isCursor) == nil && users.allSatisfy(isName)
+                error(in: request.basic) == nil && users.allSatisfy(isName)
         case .createRoomWithRoles(_, _, _, let users, let roles):
             isValid =
-                error(in: request.basic, isCursor: isCursor) == nil
+                error(in: request.basic) == nil
                 && (users + roles.map(\.user)).allSatisfy(isName)
         case .joinRoom(_, let user, _, _), .joinWithUpdates(_, let user, _), .listen(let user),
             .listenWithPositions(let user), .listenWithInbox(let user, _):
@@ -35,9 +35,9 @@ enum ChatRules {
             isValid = hasNameLength(user) && id.map(hasNameLength) != false
             if isValid, !isContent(content) { return .invalidContent }
         case .sendMessageWithData(_, _, _, _, let data):
-            return error(in: request.basic, isCursor: isCursor) ?? error(inData: data)
+            return error(in: request.basic) ?? error(inData: data)
         case .sendAndMarkRead(_, _, _, _, let data):
-            return error(in: request.basic, isCursor: isCursor) ?? error(inData: data)
+            return error(in: request.basic) ?? error(inData: data)
         case .editMessage(_, let user, _, let edit):
             guard user.map(hasNameLength) != false, edit.content != nil || edit.data != .keep else {
                 return .invalidRequest
@@ -125,22 +125,6 @@ extension ChatRequest {
         }
     }
 
-    /// True for a join, a leave or a message.
-    var needsMembership: Bool {
-        switch basic {
-        case .joinRoom, .leaveRoom, .sendMessage: true
-        default: false
-        }
-    }
-
-    /// True if the node answers the request from its state, without a log entry.
-    var readsState: Bool {
-        switch self {
-        case .watchRoom, .getHistory, .signal: true
-        default: roomQuery != nil
-        }
-    }
-
     /// The cluster version that the request needs; 0 if any will do.
     var minVersion: UInt32 {
         switch self {
@@ -182,40 +166,6 @@ extension ChatRequest {
         case (.sendMessage(_, _, _, let key), .messageSent(let id, _, _, _, let echoed)),
             (.sendMessage(_, _, _, let key), .messageFailed(let id, let echoed, _, _)):
             return id == room && key == echoed
-        default: return false
-        }
-    }
-
-    /// True if the command carries out this request.
-    /// `key` is that of a room command.
-    func isCarriedOut(by command: ChatCommand, for key: String? = nil) -> Bool {
-        if let (requestedKey, requested) = roomCommand {
-            guard case .room(let logged) = command else { return false }
-            return key?.hasSameBytes(requestedKey) == true && logged.action == requested.action
-                && logged.roles == requested.roles
-                && requested.requester.user.map { logged.requester.user?.hasSameBytes($0) == true }
-                    != false
-        }
-        switch (basic, command) {
-        case (.createRoom(let name, let creator, let description), .createRoom(let creation)):
-            return name.hasSameBytes(creation.name) && creator == creation.creator
-                && description == creation.description
-        case (.joinRoom(_, let user, _, _), .join(let id, let logged, _, _)),
-            (.joinRoom(_, let user, _, _), .federation(.joinForeign(let id, _, let logged, _, _))),
-            (.joinRoom(_, let user, _, _), .joinAsModerator(let id, let logged, _, _)),
-            (.leaveRoom(_, let user), .leave(let id, let logged, _, _)):
-            return id == room && user.hasSameBytes(logged)
-        case (.deleteRoom(_, let user), .deleteRoom(let deletion)):
-            return deletion.room == room && user.hasSameBytes(deletion.user)
-        case (.sendMessage(_, let user, let content, let key), .send(let message)):
-            var (data, marksRead) = ([UInt8]?.none, false)
-            if case .sendMessageWithData(_, _, _, _, let sent) = self { data = sent }
-            if case .sendAndMarkRead(_, _, _, _, let sent) = self {
-                (data, marksRead) = (sent, true)
-            }
-            return message.room == room && message.clientMessageID == key && message.data == data
-                && message.user.hasSameBytes(user) && message.content == content
-                && message.marksRead == marksRead
         default: return false
         }
     }

@@ -1,10 +1,15 @@
+/// Where a page of a list of rooms ended.
+struct PageEnd: Equatable, Sendable {
+    /// The entry that created its last room of this cluster.
+    var created = LogIndex.zero
+}
+
 // The replies to joins and lists, as in docs/WebSocket.md.
 extension ChatStep {
     struct RoomPage {
         var rooms: [RoomSummary]
-        var total: Int
         /// Nil if no rooms follow.
-        var end: ChatViews.PageEnd?
+        var end: PageEnd?
     }
 
     /// The answer to a join or a watch, as in "Rejoin without gaps" of docs/WebSocket.md.
@@ -35,22 +40,13 @@ extension ChatStep {
     }
 
     func list(
-        _ query: RoomQuery, after start: ChatViews.PageEnd, _ foreign: [HostedRoom],
-        _ token: Access?,
-        at index: LogIndex
+        _ query: RoomQuery, after start: PageEnd, _ token: Access?, at index: LogIndex
     ) -> RoomPage {
-        func isWanted(_ name: String) -> Bool {
-            guard query.name?.hasSameBytes(name) ?? true else { return false }
-            return node.pointee.configuration.access != .closed
-                || token?.allows(Permission("room", name, isWrite: false))
-                    == true
-        }
         let hosted = model.rooms(at: index).filter {
             $0.host == nil && query.name?.hasSameBytes($0.creation.name) != false
                 && isListed($0, as: query.user, token)
         }
-        let others = query.isGlobal ? foreign.filter { isWanted($0.name) } : []
-        var rest: [(summary: RoomSummary, created: LogIndex?)] = []
+        var rest: [(summary: RoomSummary, created: LogIndex)] = []
         for room in hosted where room.createdIndex > start.created {
             let summary = summary(room, for: query.user ?? token?.user, at: index)
             guard query.isGlobal || query.name != nil || summary.admin == .node(id) else {
@@ -58,19 +54,8 @@ extension ChatStep {
             }
             rest.append((summary, room.createdIndex))
         }
-        for room in others.sorted(by: { $0.id < $1.id }) where room.id > start.foreign {
-            let summary = RoomSummary(
-                id: room.id, name: room.name, description: room.description, creator: room.creator,
-                memberCount: room.memberCount, admin: .cluster(room.host), address: room.address)
-            rest.append((summary, nil))
-        }
         let listed = rest.prefix(Int(clamping: query.limit ?? .max))
-        var end = start
-        for (summary, created) in listed {
-            if let created { end.created = created } else { end.foreign = summary.id }
-        }
-        return RoomPage(
-            rooms: listed.map(\.summary), total: hosted.count + others.count,
-            end: listed.count < rest.count ? end : nil)
+        let end = PageEnd(created: listed.last?.created ?? start.created)
+        return RoomPage(rooms: listed.map(\.summary), end: listed.count < rest.count ? end : nil)
     }
 }

@@ -50,7 +50,7 @@ extension ChatStep {
     /// True if this is the answer to a query after the step's entries.
     func isAnswer(
         _ answer: RoomAnswer, to query: ChatQuery, of key: String, _ token: Access?,
-        _ cursors: inout [String: ChatViews.PageEnd]
+        _ cursors: inout [String: PageEnd]
     ) -> Bool {
         let user = query.requester.user
         func read(_ expected: (RoomRecord.State) -> RoomAnswer?) -> Bool {

@@ -11,52 +11,20 @@ struct ChatStep {
     let snapshot: LogIndex?
     /// The time on the node's clock.
     let now: Instant
-    /// The node's session before and after the step.
-    let sessions: (before: SessionID?, after: SessionID?)
     /// The node has put off its decision on the request of this step.
     var delaysRequest = false
 
     var before: LogIndex { entries.lowerBound }
     var after: LogIndex { entries.upperBound }
     var limits: NodeLimits { _read { yield node.pointee.configuration.limits } }
-    var federation: FederationConfiguration {
-        _read { yield node.pointee.configuration.federation }
-    }
-    var isFederated: Bool { !federation.peers.isEmpty }
+    var isFederated: Bool { !node.pointee.configuration.federation.peers.isEmpty }
     /// The node checks no tokens, so it refuses or defers nothing on their account.
     var isOpen: Bool { node.pointee.configuration.access == .open }
-    var hasLostSession: Bool { sessions.before != nil && sessions.before != sessions.after }
-    /// True if the node has no request, of a client or its own, whose outcome it waits for.
-    var isIdle: Bool { node.withNode { $0.pendingCount == 0 } }
-
-    /// True if the node may refuse requests as `unavailable`.
-    var isUnavailable: Bool {
-        before != after || node.withNode { $0.notReady.map { $0.lasts || $0 == .draining } } == true
-    }
-
-    /// True if the node may be at its limit of pending requests. The entries and lists of the same
-    /// step may have freed some capacity.
-    var isBusy: Bool {
-        before != after || node.withNode { $0.pendingCount } + 8 >= limits.pendingRequests
-            || node.pointee.pendingBytes >= limits.pendingBytes
-    }
-
-    /// The size of the state when the event arrived, if that is known.
-    var usedBytes: Int? { before == after ? node.pointee.state.byteCount : nil }
-
-    /// True if the node may give up on a request that arrived at this time.
-    func mayAbandon(since time: Instant) -> Bool {
-        now - time >= limits.requestTimeout || hasLostSession
-    }
 
     /// The positions in `model.executions` of the commands after `index` that the node has applied.
     func executions(after index: LogIndex) -> Range<Int> {
         let start = model.executions.partitionPoint { $0.index > index }
         return start..<max(start, model.executions.partitionPoint { $0.index > after })
-    }
-
-    func isOwn(_ session: SessionID) -> Bool {
-        session == sessions.before || session == sessions.after
     }
 
     /// The entry whose state the node had when it learned the outcome of the entry `index`.
@@ -87,12 +55,6 @@ struct ChatStep {
         return room.members.count >= limits.memberLimit && !room.members.contains(TextKey(user))
     }
 
-    /// The node must ask for a tick by this time.
-    func requireTick(by time: Instant, _ what: StaticString) throws(Violation) {
-        try require(
-            node.pointee.deadline.map { $0 <= max(time, now) } ?? true, "sleeps past \(what)")
-    }
-
     func require(
         _ condition: Bool, _ message: @autoclosure () -> String,
         checker: String = ModelChecker.name
@@ -108,18 +70,11 @@ struct ChatStep {
 extension ModelChecker {
     /// What the checker knows about chat on all nodes.
     struct ChatState: Sendable {
-        var nodes = PerNode(ChatViews())
         var applied = PerNode<LogIndex>(.zero)
-        var walls = PerNode(WallTime(milliseconds: 0))
-        /// Where the page of each cursor ended. Cursors are valid at every node.
-        var cursors: [String: ChatViews.PageEnd] = [:]
-        var sessions = PerNode<SessionID?>(nil)
         var observer = ChatObserver()
 
         mutating func restarted(_ id: NodeID, _ index: LogIndex) {
-            nodes[id] = ChatViews()
             applied[id] = index
-            sessions[id] = nil
             observer.restarted(id)
         }
     }
@@ -133,14 +88,10 @@ extension ModelChecker {
         localTime: Instant
     ) throws(Violation) {
         let (before, applied) = (chat.applied[id], node.pointee.state.applied.index)
-        var isRelevant =
-            applied != before
-            || usesChatViews && !node.pointee.configuration.federation.peers.isEmpty
+        var isRelevant = applied != before
         switch event {
-        case .wallClock(let time): chat.walls[id] = time
         case .request, .disconnected, .access: isRelevant = true
         case .tick where chat.observer.inboxes.awaitsNotice(from: id): isRelevant = true
-        case .tick, .backlog, .drain, .peer(_, .signal): isRelevant = isRelevant || usesChatViews
         default: break
         }
         guard isRelevant || effects.contains(where: \.concernsChat), applied <= model.index else {
@@ -152,16 +103,9 @@ extension ModelChecker {
         let step = ChatStep(
             id: id, node: node, model: model.rooms, liveNodes: model.liveNodes,
             entries: before...applied, snapshot: effects.installedSnapshot,
-            now: localTime, sessions: (chat.sessions[id], node.pointee.core.session),
-            delaysRequest: marks.delaysRequest)
-        chat.sessions[id] = step.sessions.after
+            now: localTime, delaysRequest: marks.delaysRequest)
         if let difference { throw step.violation(difference) }
         exercised += try chat.observer.check(step, event, effects)
-        guard usesChatViews else { return }
-        var views = ChatViews()
-        chat.nodes.update(id) { swap(&$0, &views) }
-        defer { chat.nodes.update(id) { swap(&$0, &views) } }
-        exercised += try views.check(step, event, effects, wall: chat.walls[id], &chat.cursors)
     }
 
     /// At the end of a run, all rooms must equal the model, whether they changed recently or not.

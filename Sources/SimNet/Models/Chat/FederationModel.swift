@@ -51,8 +51,6 @@ struct FederationModel: Sendable {
     var announcements: [Announcement] = []
     /// The wall time of the entry's first event.
     var eventTime: WallTime?
-    /// The peers after each entry that changed them.
-    private(set) var past: [(index: LogIndex, peers: [Peer])] = []
     /// A full outbox has dropped calls about these rooms, so the clusters may never agree on them.
     var roomsWithDroppedCalls: [UniqueID] = []
     private var visits: UInt64 = 0
@@ -63,19 +61,6 @@ struct FederationModel: Sendable {
     }
 
     func known(_ name: ClusterName) -> Peer? { peers.first { $0.name == name } }
-
-    func peer(_ name: ClusterName, at index: LogIndex) -> Peer? {
-        let position = past.partitionPoint { $0.index > index } - 1
-        return position < 0 ? nil : past[position].peers.first { $0.name == name }
-    }
-
-    /// True if the peer was away after any of these entries.
-    func wasAway(_ name: ClusterName, in entries: ClosedRange<LogIndex>) -> Bool {
-        let first = max(0, past.partitionPoint { $0.index > entries.lowerBound } - 1)
-        return past[first...].contains {
-            $0.index <= entries.upperBound && $0.peers.contains { $0.name == name && $0.isAway }
-        }
-    }
 
     /// A peer, which is added when it is first used.
     subscript(name: ClusterName) -> Peer {
@@ -91,10 +76,6 @@ struct FederationModel: Sendable {
             peers.insert(Peer(name: name, visit: visit), at: position)
         }
         return position
-    }
-
-    mutating func finish(_ index: LogIndex) {
-        if peers != past.last?.peers ?? [] { past.append((index, peers)) }
     }
 }
 

@@ -16,7 +16,7 @@ struct ReplyObserver: Sendable {
 
     private var clients = PerConnection(Client())
     /// Where the page of each cursor ended. Cursors are valid at every node.
-    var cursors: [String: ChatViews.PageEnd] = [:]
+    var cursors: [String: PageEnd] = [:]
 
     mutating func restarted(_ id: NodeID) { clients.removeAll(of: id) }
 
@@ -132,7 +132,7 @@ struct ReplyObserver: Sendable {
         let local = rooms.prefix { if case .node = $0.admin { true } else { false } }
         // A lookup by name does not wait for the end of the step.
         for index in [step.after, step.learned(step.before)] {
-            let page = step.list(query, after: start ?? .init(), [], token, at: index)
+            let page = step.list(query, after: start ?? .init(), token, at: index)
             guard page.rooms[...] == local,
                 page.end == nil ? next == nil || step.isFederated : next != nil
             else { continue }

@@ -167,6 +167,5 @@ extension RoomModel {
             federation[full.name].outbox.removeFirst(excess)
         }
         federation.eventTime = nil
-        federation.finish(index)
     }
 }

@@ -19,13 +19,6 @@ struct RoomModel: Sendable {
         var key: String?
     }
 
-    struct Decision: Sendable {
-        let index: LogIndex
-        let room: UniqueID
-        let transaction: UniqueID
-        let verdict: DeletionVerdict
-    }
-
     /// The entry that is being applied, or was applied last.
     private(set) var index = LogIndex.zero
     private(set) var stamp = ClusterTime.zero
@@ -42,9 +35,6 @@ struct RoomModel: Sendable {
     var executions: [Execution] = []
     /// How many executions have been compared with a node.
     var comparedExecutions = 0
-    private(set) var decisions: [Decision] = []
-    /// The entries that ended a node's session.
-    private(set) var endedSessions: [(index: LogIndex, session: SessionID)] = []
     var federation = FederationModel()
     /// The states of messages that edits and deletions have replaced, oldest first.
     var replaced: [ChatMessage] = []
@@ -184,9 +174,6 @@ struct RoomModel: Sendable {
 
     /// Returns false if the session has further memberships.
     mutating func endNodeSession(_ session: SessionID, _ at: WallTime) -> Bool {
-        if !endedSessions.contains(where: { $0.session == session }) {
-            endedSessions.append((index, session))
-        }
         forgetRequesters { $2.session == session }
         _ = removeSlice(.nodeUnreachable, at) { $0.session == session }
         return !existing.contains { self[$0].seats.contains { $0.connection.session == session } }
@@ -274,8 +261,6 @@ struct RoomModel: Sendable {
         guard let request = self[number].deletion?.request else { return }
         let (room, transaction) = (request.room, request.transaction)
         self[number].deletion = nil
-        decisions.append(
-            Decision(index: index, room: room, transaction: transaction, verdict: verdict))
         var item = OutboxItem.rollbackDeletion(room: room, transaction: transaction)
         if case .commit = verdict {
             let name = self[number].creation.name

@@ -144,16 +144,6 @@ struct RoomRecord: Sendable {
             ?? messages[states[position].messageCount - 1 - age]
     }
 
-    /// Of the messages kept after an entry, the one whose last change is the first after `revision`.
-    func firstChange(after revision: UInt64, at index: LogIndex) -> ChatMessage? {
-        guard let position = position(at: index), revision < states[position].revision else {
-            return nil
-        }
-        return revisions[Int(revision)..<Int(states[position].revision)].first {
-            message($0.sequence, at: index)?.revision == $0.revision
-        }
-    }
-
     /// The events that these entries have caused, without the first entry.
     func events(in entries: ClosedRange<LogIndex>) -> ArraySlice<Event> {
         events[events.partitionPoint { $0.index > entries.lowerBound }...]

@@ -77,8 +77,6 @@ package struct ModelChecker: Checker {
     /// noticed.
     var undeliveredGrants: [CommandID: ClusterTime] = [:]
     var chat = ChatState()
-    /// Whether `ChatViews` predicts each step's chat messages and calls.
-    package var usesChatViews = true
 
     package init(
         limits: StateLimits, connectionIDs: ConnectionIDMap = ConnectionIDMap(clientCount: 0)

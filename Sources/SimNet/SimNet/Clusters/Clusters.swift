@@ -31,10 +31,6 @@ public struct Clusters: Sendable {
     public init(
         seed: UInt64, duration: Interval = .seconds(60), ablation: Ablation = Ablation()
     ) {
-        self.init(seed: seed, duration: duration, ablation: ablation, usesStepModels: true)
-    }
-
-    package init(seed: UInt64, duration: Interval, ablation: Ablation, usesStepModels: Bool) {
         self.seed = seed
         muted = ablation.checkers
         var prng = Stream.clusters.prng(seed)
@@ -49,7 +45,6 @@ public struct Clusters: Sendable {
             let seed = stream.next()
             var options = Options.draw(mix: .clusters, seed: seed, duration: duration)
             options.leaveOut(ablation)
-            options.usesStepModels = usesStepModels
             options.load.only = []
             // A guest who waits for a history in tiny pages would be removed as idle each time, and
             // its mirror with it.

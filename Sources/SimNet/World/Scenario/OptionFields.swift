@@ -88,7 +88,6 @@ public struct OptionField: Sendable {
         OptionField("rollout", \.rolloutAt),
         OptionField("replacement", \.load.replacementAt),
         OptionField("leaves", \.leaves),
-        OptionField("step-models", \.usesStepModels),
         OptionField("cramped", \.undersizedStateBytes),
         OptionField("cramped-rooms", \.undersizedRoomLimit),
         OptionField("cramped-members", \.undersizedMemberLimit),
