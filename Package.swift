@@ -163,14 +163,16 @@ let modules: [Target] = [
     pure("SimServices", "SimNet/Services", uses: "SimKit", inlines: false),
     // Reference models and checkers of a node.
     pure("SimModels", "SimNet/Models", uses: "SimKit", inlines: false),
-    // The permission model, its checker, and fuzzers for tokens and pools.
+    // The permission model and its checker.
     pure("SimAccess", "SimNet/Access", uses: "SimKit", inlines: false),
-    // Fuzzers for single connections: HTTP, WebSocket, transfers, XML-RPC.
-    pure("SimEdge", "SimNet/EdgeFuzzers", uses: "SimCore ParleyEdge", inlines: false),
     // `World`: drives Parley's nodes and clients; scenarios.
-    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels SimAccess SimEdge Protocols"),
+    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels SimAccess Protocols"),
     // Shrinking, branching, federated clusters; re-exports the simulator.
     pure("SimNet", "SimNet/SimNet", uses: "SimWorld SimExplore"),
+    // Fuzzers for single connections: HTTP, WebSocket, transfers, XML-RPC.
+    pure("SimEdge", "SimNet/EdgeFuzzers", uses: "SimCore ParleyEdge", inlines: false),
+    // Fuzzers for a single node, tokens, pools and the copy in Redis; the list of all fuzzers.
+    pure("SimFuzzers", "SimNet/Fuzzers", uses: "SimWorld SimEdge", inlines: false),
 
     // JSON parsing, TLS, encryption, compression (simdjson, OpenSSL, zlib).
     live("LiveCodecs", "LiveNet/Codecs", uses: "ParleyWeb CJSON COpenSSL CZlib", isHot: true),
@@ -193,7 +195,7 @@ let modules: [Target] = [
     live("TerminalClient", "bins/parley/Terminal", uses: "EdgeCodecs"),
     program("parley", uses: "LiveNet TerminalClient Console CNcurses COpenSSL", exclude: ["Terminal"]),
     program("parley-node", uses: "LiveNet Console"),
-    program("parley-sim", uses: "SimCodecs Console CReport"),
+    program("parley-sim", uses: "SimCodecs SimFuzzers Console CReport"),
     program("parley-bench", uses: "SimNet LiveNet Console"),
 
     tests("Simulation/Support", uses: "SimNet", name: "SimulationSupport"),
@@ -202,16 +204,16 @@ let modules: [Target] = [
     tests("Simulation/Edge", uses: "SimEdge EdgeCodecs"),
     tests("Simulation/Federation", uses: "SimulationSupport EdgeCodecs"),
     tests("Simulation/Host", uses: "SimHost ParleyReplication"),
-    tests("Simulation/Images", uses: "SimulationSupport"),
+    tests("Simulation/Images", uses: "SimulationSupport SimFuzzers"),
     tests("Simulation/Kernel", uses: "Protocols"),
     tests("Simulation/Locks", uses: "SimulationSupport"),
     tests("Simulation/Members", uses: "SimulationSupport"),
-    tests("Simulation/Node", uses: "SimulationSupport EdgeCodecs"),
+    tests("Simulation/Node", uses: "SimulationSupport SimFuzzers EdgeCodecs"),
     tests("Simulation/Queues", uses: "SimulationSupport EdgeCodecs"),
     tests("Simulation/Raft", uses: "SimulationSupport SimCodecs"),
     tests("Simulation/Registers", uses: "SimulationSupport"),
-    tests("Simulation/Seeds", uses: "SimCodecs"),
-    tests("Simulation/SimNet", uses: "SimulationSupport SimCodecs CReport"),
+    tests("Simulation/Seeds", uses: "SimCodecs SimFuzzers"),
+    tests("Simulation/SimNet", uses: "SimulationSupport SimCodecs SimFuzzers CReport"),
     tests("Simulation/Tidy", uses: "SimNet"),
     tests("Terminal", uses: "TerminalClient"),
     tests("Integration/Support", uses: "LiveNet Console", name: "IntegrationSupport"),

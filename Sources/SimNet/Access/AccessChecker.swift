@@ -413,7 +413,7 @@ extension ServerMessage {
         reportedError.flatMap { $0 == .unauthenticated || $0 == .forbidden ? $0 : nil }
     }
 
-    var listedRooms: [RoomSummary]? {
+    package var listedRooms: [RoomSummary]? {
         switch self {
         case .chat(.roomsList(let rooms)), .chat(.roomsPage(let rooms, _)),
             .chat(.globalRoomsList(let rooms, _)):

@@ -44,7 +44,9 @@ extension PermissionModel {
     }
 
     /// Each of these rights allows what the users with these roles may do in a room.
-    static func rights(in id: UniqueID, roles: [UserRole], _ node: UnsafePointer<Node>) -> [Right] {
+    package static func rights(in id: UniqueID, roles: [UserRole], _ node: UnsafePointer<Node>)
+        -> [Right]
+    {
         let (room, isWrite) = (node.pointee.state.room(id), !roles.contains(.reader))
         let moderation = [Right("moderate", room?.name, isWrite: isWrite)]
         guard let room, room.host == nil, !(isWrite && room.isClosed) else { return moderation }

@@ -52,7 +52,7 @@ extension PermissionModel {
     }
 
     /// True if a token may see what is in a room, as the user that a request names, if any.
-    static func mayRead(_ room: Room, as user: String?, _ token: Access) -> Bool {
+    package static func mayRead(_ room: Room, as user: String?, _ token: Access) -> Bool {
         if grants(token, Right("moderate", room.name, isWrite: false, subject: user)) {
             return true
         }

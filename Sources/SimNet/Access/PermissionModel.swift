@@ -17,7 +17,8 @@ package enum PermissionModel {
         /// Every token grants this that may moderate some room.
         static let anyModerator = Right("moderate", "\0")
 
-        init(_ kind: String, _ name: String?, isWrite: Bool = true, subject: String? = nil) {
+        package init(_ kind: String, _ name: String?, isWrite: Bool = true, subject: String? = nil)
+        {
             (self.kind, self.name, self.isWrite, self.subject) = (kind, name, isWrite, subject)
         }
 
@@ -30,16 +31,18 @@ package enum PermissionModel {
     /// The rights for one request.
     package struct Needs: Sendable {
         /// A token needs one right of each list.
-        var alternatives: [[Right]] = []
+        package var alternatives: [[Right]] = []
         /// The request names a room or image that the node does not know, so it may have to catch
         /// up before it refuses.
-        var isUncertain = false
+        package var isUncertain = false
         /// A token that has this right to read must also have it for writing.
         var writeIfReadable: Right?
 
+        package init() {}
+
         package var hasAlternatives: Bool { alternatives.contains { $0.count > 1 } }
 
-        func areMet(by token: Access) -> Bool {
+        package func areMet(by token: Access) -> Bool {
             if var right = writeIfReadable, grants(token, right) {
                 right.isWrite = true
                 guard grants(token, right) else { return false }
@@ -50,7 +53,7 @@ package enum PermissionModel {
 
     // MARK: Tokens
 
-    static func grants(_ token: Access, _ right: Right) -> Bool {
+    package static func grants(_ token: Access, _ right: Right) -> Bool {
         if right == .anyUser { return token.user != nil }
         if right == .anyModerator {
             return token.write.contains { ["moderate", "*"].contains($0.kind) }
@@ -77,12 +80,12 @@ package enum PermissionModel {
         a.map { Array($0.utf8) } == b.map { Array($0.utf8) }
     }
 
-    static func caller(of token: Access) -> String {
+    package static func caller(of token: Access) -> String {
         token.issuer + (token.user.map { "/" + $0 } ?? "")
     }
 
     /// The last millisecond in which a token is valid: clocks may differ by a minute.
-    static func lastValid(_ token: Access) -> Int64 { token.expires.milliseconds + 60_000 }
+    package static func lastValid(_ token: Access) -> Int64 { token.expires.milliseconds + 60_000 }
 
     /// The revocation that covers a token, if there is one.
     static func revocation(of token: Access, in revocations: Revocations) -> Revocation? {

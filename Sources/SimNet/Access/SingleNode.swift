@@ -2,12 +2,12 @@
 /// nothing but the requests, so a fuzzer can predict them. An `AccessChecker` watches every step.
 package struct SingleNode {
     package private(set) var node: Node
-    private(set) var now: Instant
+    package private(set) var now: Instant
     /// The messages to clients that nobody has taken yet.
     private var messages: [(connection: ConnectionID, message: ServerMessage)] = []
     /// The connections that the node has closed, and its notes for the operator.
-    var closed: [ConnectionID] = []
-    var notes: [Note] = []
+    package var closed: [ConnectionID] = []
+    package var notes: [Note] = []
     private var completions: [NodeEvent] = []
     private var checker = AccessChecker()
     private var out = Outbox<NodeEffect>()
@@ -15,12 +15,12 @@ package struct SingleNode {
     private var wallOffset: Int64 = 1_750_000_000_000
 
     /// The wall-clock time in milliseconds.
-    var wall: Int64 { wallOffset + (now - Instant.zero).milliseconds }
+    package var wall: Int64 { wallOffset + (now - Instant.zero).milliseconds }
 
-    init(continuing node: Node, at now: Instant) { (self.node, self.now) = (node, now) }
+    package init(continuing node: Node, at now: Instant) { (self.node, self.now) = (node, now) }
 
     /// Starts a new cluster, and waits until it has the newest version.
-    init(_ mode: AccessMode, _ limits: NodeLimits, seed: UInt64) throws(Violation) {
+    package init(_ mode: AccessMode, _ limits: NodeLimits, seed: UInt64) throws(Violation) {
         var configuration = NodeConfiguration(
             id: NodeID(1), members: [NodeID(1)], incarnation: Incarnation(1), boot: Boot(1),
             seed: seed)
@@ -46,7 +46,7 @@ package struct SingleNode {
             DurableState(hardState: HardState(term: state.applied.term), snapshot: snapshot))
     }
 
-    init(_ configuration: NodeConfiguration, _ durable: DurableState) throws(Violation) {
+    package init(_ configuration: NodeConfiguration, _ durable: DurableState) throws(Violation) {
         guard let node = try? Node(configuration, durable: durable, now: .zero) else {
             throw Violation("recovery", "a node refuses a new directory")
         }
@@ -90,14 +90,14 @@ package struct SingleNode {
     // MARK: Time
 
     /// Completes one write or delivers a tick that is due; false if there is nothing to do.
-    mutating func advance() throws(Violation) -> Bool {
+    package mutating func advance() throws(Violation) -> Bool {
         guard !completions.isEmpty || node.deadline ?? .distantFuture <= now else { return false }
         try step(completions.isEmpty ? .tick : completions.removeFirst())
         return true
     }
 
     /// Does everything that takes no time.
-    mutating func settle() throws(Violation) {
+    package mutating func settle() throws(Violation) {
         for _ in 0..<1_000 {
             guard try advance() else { return }
         }
@@ -113,7 +113,7 @@ package struct SingleNode {
         }
     }
 
-    mutating func adjustClock(by milliseconds: Int64) throws(Violation) {
+    package mutating func adjustClock(by milliseconds: Int64) throws(Violation) {
         wallOffset += milliseconds
         try step(.wallClock(WallTime(milliseconds: wall)))
     }
@@ -128,7 +128,9 @@ package struct SingleNode {
     }
 
     /// Connects a caller who may do everything.
-    mutating func connect(issuer: String = "web", user: String) throws(Violation) -> ConnectionID {
+    package mutating func connect(issuer: String = "web", user: String) throws(Violation)
+        -> ConnectionID
+    {
         let connection = try connect()
         let token = Access(
             issuer: issuer, user: user, expires: WallTime(milliseconds: .max),

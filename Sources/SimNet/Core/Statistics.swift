@@ -33,7 +33,7 @@ public struct Statistics: Equatable, Sendable {
 
     /// Names that options and `checkers` keep for compatibility. They compare nothing in a run.
     package static let retiredCheckers = [
-        "raft", "peering", "requests", "upkeep", "drain", "operators",
+        "raft", "peering", "requests", "upkeep", "drain", "operators", "redis-copy",
     ]
 
     package init() {}

@@ -1,6 +1,5 @@
 @_exported import Protocols
 @_exported import SimAccess
 @_exported import SimClients
-@_exported import SimEdge
 @_exported import SimModels
 @_exported import SimServices

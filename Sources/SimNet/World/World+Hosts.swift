@@ -219,8 +219,7 @@ extension World: Driver {
         case .clientOpened, .clientMessage, .serverBytes, .clientClosed, .clientWake, .clientDrain:
             onClientEvent(event)
         case .liveness:
-            runFuzzers()
-            if verdict == nil { beginSettling() }
+            beginSettling()
             if options.disks.endFull { fillAllDisks() }
         case .checkConverged: checkConverged()
         case .peerMessage, .peerBytes, .persisted, .snapshotSaved, .clientConnect, .clientRequest,

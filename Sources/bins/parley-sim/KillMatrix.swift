@@ -89,6 +89,8 @@ struct BugSearch: Sendable {
     init(_ bug: PlantedBug, _ arguments: KillMatrixArguments, _ searcher: SeedSearcher) {
         var settings = arguments.settings
         if settings.mix == .swarm { settings.mix = Mix(rawValue: bug.mix) ?? .swarm }
+        // A fuzzer takes no options of a run.
+        if !bug.fuzz.isEmpty { settings = RunSettings() }
         settings.plant = bug.number
         self.settings = settings
         for start in 0..<arguments.starts {

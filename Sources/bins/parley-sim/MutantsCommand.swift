@@ -1,6 +1,7 @@
 import Console
 @preconcurrency import Glibc
 import Protocols
+import SimFuzzers
 import SimNet
 
 /// A mechanical change to a machine, which is compiled into this build and enabled at run time.
@@ -138,7 +139,13 @@ struct MutantsCommand {
     }
 
     private static func describe(_ run: Int) -> String {
-        "seed \(run) of \(mixes[run % mixes.count].rawValue)"
+        let settings = settings(run)
+        return "seed \(run) of \(settings.fuzzers.isEmpty ? settings.mix.rawValue : "fuzz")"
+    }
+
+    /// Every tenth run is one of the fuzzers.
+    private static func settings(_ run: Int) -> RunSettings {
+        RunSettings(mix: mixes[run % mixes.count], fuzzers: run % 10 == 4 ? Fuzzer.allCases : [])
     }
 
     // MARK: Workers
@@ -159,7 +166,7 @@ struct MutantsCommand {
             var timer = itimerval()
             timer.it_value.tv_sec = timeoutSeconds
             setitimer(__itimer_which_t(ITIMER_VIRTUAL.rawValue), &timer, nil)
-            let result = RunSettings(mix: mixes[run % mixes.count]).run(UInt64(run))
+            let result = settings(run).run(UInt64(run))
             let reached = MutantSwitch.takeReached().map { "\($0)" }
             guard result.verdict == .held else { return result.verdict.checker }
             note("\(result.digest) " + reached.joined(separator: " "))

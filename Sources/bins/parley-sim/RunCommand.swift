@@ -19,6 +19,8 @@ struct RunArguments {
     /// The directory for the HTML reports of failed runs.
     var report: String?
 
+    init() {}
+
     init(_ arguments: inout Arguments) throws(UsageError) {
         while let option = arguments.next() {
             switch option {

@@ -1,6 +1,7 @@
 import Console
 import Protocols
 import SimCodecs
+import SimFuzzers
 import SimNet
 
 /// Everything besides the seed that determines a run.
@@ -11,6 +12,8 @@ struct RunSettings {
     var mutant = 0
     var ablation = Ablation()
     var recordsPairs = false
+    /// If there are any, a seed runs them instead of a cluster.
+    var fuzzers: [Fuzzer] = []
 
     func world(_ seed: UInt64) -> World {
         var options = Options.draw(mix: mix, seed: seed, duration: duration)
@@ -20,6 +23,7 @@ struct RunSettings {
 
     /// Runs a seed. The `clusters` mix simulates several federated clusters, every other mix one.
     func run(_ seed: UInt64) -> RunResult {
+        guard fuzzers.isEmpty else { return fuzz(seed) }
         guard mix == .clusters else {
             var world = world(seed)
             if recordsPairs { world.beginRecordingPairs() }
@@ -27,6 +31,18 @@ struct RunSettings {
         }
         var clusters = clusters(seed)
         return clusters.run()
+    }
+
+    private func fuzz(_ seed: UInt64) -> RunResult {
+        var verdict = Verdict.held
+        for fuzzer in fuzzers where verdict == .held {
+            do { try fuzzer.run(seed: seed) } catch {
+                if !ablation.checkers.contains(error.checker) { verdict = .violated(error) }
+            }
+        }
+        return RunResult(
+            seed: seed, options: Options(), verdict: verdict, simulated: .zero, digest: 0,
+            statistics: Statistics())
     }
 
     func clusters(_ seed: UInt64) -> Clusters {

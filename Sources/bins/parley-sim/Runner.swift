@@ -29,8 +29,8 @@ final class Runner {
     }
 
     /// Blocks until every thread is done.
-    func run() {
-        CrashGuard.install(command: "\(program) replay", options: arguments.settings.options)
+    func run(replayCommand: String = "\(program) replay") {
+        CrashGuard.install(command: replayCommand, options: arguments.settings.options)
         Interrupt.installHandler()
         runOnThreads(arguments.jobs) { self.work() }
         statusLine.clear()

@@ -28,6 +28,7 @@ struct PlantedBug: Sendable {
 
     var searchCommand: String {
         guard branch.isEmpty else { return "branch --out /dev/null \(branch)" }
+        guard fuzz.isEmpty else { return "fuzz \(fuzz)" }
         return with.isEmpty ? "run" : "run --with '\(with)'"
     }
 }

@@ -11,6 +11,7 @@ enum Usage {
           shrink SEED         reduce a failing seed to a minimal scenario
           run-scenario FILE   run scenario files
           branch              try many futures from the rare moments of a run
+          fuzz                feed unusual input to single components
           explore             search all event orders of a few nodes, within bounds
           kill-matrix         report which checkers catch which planted bugs
           mutants             report which mechanical changes to the machines no checker notices

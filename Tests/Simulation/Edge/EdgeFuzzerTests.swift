@@ -3,12 +3,6 @@ import Testing
 @testable import SimEdge
 
 @Suite struct EdgeFuzzerTests {
-    @Test("the edge behaves as its fuzzers expect")
-    func fuzzers() throws {
-        var prng = Prng(seed: 1)
-        try EdgeFuzzer.run(rounds: 50, &prng)
-    }
-
     @Test("a problem counts as one only if its length and status are right")
     func problems() {
         func outputs(_ response: HTTPResponse) -> [Output] {

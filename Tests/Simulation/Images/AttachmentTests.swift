@@ -3,7 +3,7 @@ import SimNet
 import Testing
 
 @testable import ParleyImages
-@testable import SimAccess
+@testable import SimFuzzers
 @testable import SimWorld
 @testable import SimulationSupport
 

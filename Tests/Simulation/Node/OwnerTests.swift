@@ -3,6 +3,7 @@ import Testing
 
 @testable import ParleyChatAgent
 @testable import SimAccess
+@testable import SimFuzzers
 @testable import SimulationSupport
 
 @Suite("Owners of signals and sessions")

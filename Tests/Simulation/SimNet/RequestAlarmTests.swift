@@ -3,6 +3,7 @@ import SimNet
 import Testing
 
 @testable import SimAccess
+@testable import SimFuzzers
 @testable import SimModels
 @testable import SimSteps
 @testable import SimulationSupport

@@ -1,10 +1,9 @@
 /// The copy in Redis catches up with the queues, whatever happens to Redis, and preserves the lists
 /// of other programs.
 ///
-/// No client waits for the copy, so it needs no place in the world. The checker runs two
-/// `QueueCopy` machines against a `SimRedis`, on a clock of its own. Each round gives them the
-/// newest replicated state, may inject a fault, and then requires that Redis matches the state.
-struct QueueCopyChecker: ServiceChecker {
+/// Two `QueueCopy` machines run against a `SimRedis`. Each round gives them a newer replicated state,
+/// may inject a fault, and then requires that Redis matches the state.
+struct QueueCopyFuzzer: Checker {
     static let name = "redis-copy"
     /// How many lists were compared.
     private(set) var exercised = 0
@@ -25,39 +24,22 @@ struct QueueCopyChecker: ServiceChecker {
         case noLeader
     }
 
-    /// A round runs once in this many log entries.
-    private static let entriesPerRound: UInt64 = 32
     private static let nodes = [NodeID(1), NodeID(2)]
     private static let password = "secret"
 
     private var redis = SimRedis()
     private var copies: [QueueCopy] = []
-    private var live = QueueCopyChecker.nodes
+    private var live = QueueCopyFuzzer.nodes
     private var clock = Instant.zero
-    private var prng = Prng(seed: 0)
+    private var prng: Prng
     private var packs: [DataBlock] = []
-    private var nextRound: UInt64 = 0
     /// How many lists of other programs had the name of a queue.
     private var foreignCount = 0
     /// How many commands changed Redis, and how many of them began a list anew.
     private var (writes, rebuilds) = (0, 0)
 
-    mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
-        let applied = node.pointee.state.applied.index.rawValue
-        // The expected lists need all bodies.
-        guard applied >= nextRound, node.pointee.state.services.payloadSizes.evicted == 0 else {
-            return
-        }
-        nextRound = applied + Self.entriesPerRound
-        guard let queues = node.pointee.state.services.state(of: Queues.self),
-            queues.count > 0 || !copies.isEmpty
-        else { return }
-        if copies.isEmpty { start(seed: node.pointee.state.rollingDigest) }
-        try runRound(queues)
-    }
-
-    mutating func start(seed: UInt64) {
-        prng = Prng(seed: seed)
+    init(_ prng: Prng) {
+        self.prng = prng
         copies = Self.nodes.map { makeCopy($0) }
     }
 

@@ -1,0 +1,2 @@
+@_exported import SimEdge
+@_exported import SimWorld
