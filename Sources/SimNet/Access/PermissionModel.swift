@@ -38,7 +38,7 @@ package enum PermissionModel {
         /// A token that has this right to read must also have it for writing.
         var writeIfReadable: Right?
 
-        package init() {}
+        package init(alternatives: [[Right]] = []) { self.alternatives = alternatives }
 
         package var hasAlternatives: Bool { alternatives.contains { $0.count > 1 } }
 

@@ -81,8 +81,7 @@ extension ImageClient {
 
     private func newImage(_ length: UInt64, suffix: String = "") -> KnownImage {
         KnownImage(
-            id: "\(simulatedImagePrefix)\(id.rawValue)-\(taskCount)\(suffix)", length: length,
-            since: now)
+            id: "\(simulatedImagePrefix)\(id.rawValue)-\(taskCount)\(suffix)", length: length)
     }
 
     /// Half of the lengths are round, so that together they can equal the quota.
@@ -160,7 +159,7 @@ extension ImageClient {
                 excess == 0 ? "a,b YQ==" : prng.pick(RequestRules.malformedMetadata)
         }
         guard excess == 0 else { return Probe(.image(id, .make(new)), .invalid) }
-        unwanted.append(KnownImage(id: id, length: new.length, since: now))
+        unwanted.append(KnownImage(id: id, length: new.length))
         return Probe(.image(id, .make(new)))
     }
 
@@ -190,7 +189,7 @@ extension ImageClient {
         guard case .answered(let answer) = message, !isQuiescing,
             case .uploads(let uploads, _)? = answer.answer(of: Images.self)
         else { return }
-        let shared = uploads.map { KnownImage(id: $0.id, length: $0.view.length, since: now) }
+        let shared = uploads.map { KnownImage(id: $0.id, length: $0.view.length) }
             .filter { $0.isShared && isSimulatedImage($0.id) }
         guard !shared.isEmpty else { return }
         current = prng.pick(shared)

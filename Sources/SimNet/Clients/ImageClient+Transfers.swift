@@ -96,7 +96,6 @@ extension ImageClient {
 
     mutating func onReply(_ reply: ImageReply, to state: Append) {
         var append = state
-        reportWait()
         switch reply {
         case .readyForPiece(let count):
             // With more than eight uploads on a node, the pieces would be smaller.
@@ -114,7 +113,9 @@ extension ImageClient {
             if !isAnswer || offset != append.offset || isComplete != (offset == current.length) {
                 reportUnexpected(reply)
             }
-            if !append.range.isEmpty { findings.append(.stored(current.id, offset)) }
+            if !append.range.isEmpty {
+                confirmations.append(Confirmation(image: current.id, offset: offset))
+            }
             onOffset(offset)
         case .wrongOffset(let offset):
             if offset == append.range.lowerBound { reportUnexpected(reply) }
@@ -136,7 +137,6 @@ extension ImageClient {
         case .invalidContent where append.hasChecksum && settings.speaksHTTP:
             discardedFrom = append.range.lowerBound
         case .invalidContent: reportUnexpected(error)
-        case .unavailable: if let promptSince { findings.append(.unavailable(since: promptSince)) }
         // Querying the offset first would use up the rate limit again.
         case .rateLimited where !isInvalid:
             return proceed(to: .sending(drawAppend()), after: 20..<300)
@@ -153,7 +153,6 @@ extension ImageClient {
     }
 
     mutating func onReply(_ reply: ImageReply, toReadOf range: Range<UInt64>) {
-        reportWait()
         switch reply {
         case .bytes(let bytes):
             let end = range.lowerBound + UInt64(bytes.count)
@@ -170,7 +169,6 @@ extension ImageClient {
             if reply == .notFound, settings.speaksHTTP, !current.isShared {
                 reportUnexpected(reply)
             }
-            if let promptSince { findings.append(.unavailable(since: promptSince)) }
             onRefusal()
         case .failed: onRefusal()
         case .readyForPiece, .safe, .wrongOffset: reportUnexpected(reply)

@@ -31,27 +31,20 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     package struct KnownImage: Equatable, Sendable {
         package let id: String
         package let length: UInt64
-        /// When the client learned of it or began to create it.
-        let since: Instant
         /// How many bytes are safe according to the last answer; nil before the first one.
         var safeOffset: UInt64?
-        var completedAt: Instant?
+        package internal(set) var isComplete = false
         /// The room to attach it to. Such an image counts as shared, because the room may be deleted.
         var room: UniqueID?
 
-        package var isComplete: Bool { completedAt != nil }
         /// Other clients may append to it and remove it.
         package var isShared: Bool { id.utf8.last == UInt8(ascii: "s") }
     }
 
-    /// Something that the world must judge, because the client cannot.
-    package enum Finding: Equatable, Sendable {
-        /// An append has made the image safe up to this offset.
-        case stored(String, UInt64)
-        /// A reply took longer than `longWait`, and nothing before `since` can be the cause.
-        case waited(Interval, since: Instant)
-        /// A transfer failed, and nothing before `since` can be the cause.
-        case unavailable(since: Instant)
+    /// An append has made an image safe up to this offset. Only the world can tell if that is true.
+    package struct Confirmation: Equatable, Sendable {
+        package let image: String
+        package let offset: UInt64
     }
 
     /// The next or pending request.
@@ -74,7 +67,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     var out = Outbox<ClientEffect>()
     var phase = Phase.idle
     /// The image of the current task.
-    var current = KnownImage(id: "", length: 0, since: .zero)
+    var current = KnownImage(id: "", length: 0)
     /// The complete images and paused uploads, except for `current`.
     package internal(set) var images: [KnownImage] = []
     /// Images that may exist and must be removed.
@@ -94,13 +87,11 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     var finalImage: String?
     var hasVerifiedFinalImage = false
     /// What the last event has shown.
-    package internal(set) var findings: [Finding] = []
+    package internal(set) var confirmations: [Confirmation] = []
     /// The first answer that did not match its request.
     private(set) var unexpectedAnswer: String?
     private(set) var answerCount = 0
 
-    /// Shorter waits are not reported.
-    package static let longWait = Interval.milliseconds(600)
     private static let requestTimeout = Interval.seconds(8)
     /// After this many refusals the client reconnects, because its node may have left the cluster.
     private static let maxRefusals = 20
@@ -136,7 +127,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         self.now = now
         swap(&self.out, &out)
         defer { swap(&self.out, &out) }
-        findings.removeAll()
+        confirmations.removeAll()
         switch event {
         case .wake, .order: break
         case .connected: dialer.connected()
@@ -160,7 +151,6 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         guard dialer.isOpen else { return }
         if let sentAt {
             guard now >= sentAt + Self.requestTimeout else { return }
-            reportWait()
             return reconnect()
         }
         guard now >= nextActionAt, mayAct else { return }
@@ -301,33 +291,13 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         guard offset >= current.safeOffset ?? 0 else { return onImageGone() }
         current.safeOffset = offset
         if offset >= current.length {
-            current.completedAt = now
+            current.isComplete = true
             return offset == 0 ? finishTask(keeps: true) : proceed(to: .reading(0..<offset))
         }
         // Clients that race for an upload could keep fencing each other off.
         if isQuiescing, current.isShared { return onImageGone() }
         let pauses = offset > 0 && !isQuiescing && prng.chance(1, in: 3)
         if pauses { finishTask(keeps: true) } else { proceed(to: .sending(drawAppend())) }
-    }
-
-    // MARK: Findings
-
-    /// The time from which a calm cluster must serve the current transfer promptly; nil if other
-    /// clients, the HTTP connection or an unfinished replication can delay it.
-    var promptSince: Instant? {
-        guard !settings.speaksHTTP, !current.isShared else { return nil }
-        switch phase {
-        case .sending: return current.since
-        case .reading:
-            let age = (sentAt ?? now) - (current.completedAt ?? now)
-            return age > .seconds(2) ? current.since : nil
-        case .idle, .creating, .queryingOffset, .removing, .probing: return nil
-        }
-    }
-
-    mutating func reportWait() {
-        guard let sentAt, now - sentAt > Self.longWait, let since = promptSince else { return }
-        findings.append(.waited(now - sentAt, since: since))
     }
 
     mutating func reportUnexpected(_ what: Any) {

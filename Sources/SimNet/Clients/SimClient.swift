@@ -62,11 +62,6 @@ public enum SimClient: Equatable, Sendable {
         }
     }
 
-    /// True if the client adds and removes members.
-    package var changesMembers: Bool {
-        if case .service(let client) = self { client.service == Members.number } else { false }
-    }
-
     /// True if the client copes with a token that does not allow its request.
     package var toleratesForbidden: Bool {
         if case .service(let client) = self { client.options.isIrregular } else { false }
@@ -86,6 +81,20 @@ public enum SimClient: Equatable, Sendable {
     /// True if, after `quiesce`, all open requests are answered and one more request of each kind
     /// has succeeded.
     public var isSatisfied: Bool { machine.isSatisfied }
+
+    /// Falls while a client that needs many requests gets closer to being satisfied.
+    package var remainingOperations: Int {
+        if case .service(let client) = self { client.workload.remainingOperations } else { 0 }
+    }
+
+    /// The lowest cluster version that can satisfy the client.
+    package var requiredVersion: UInt32 {
+        switch self {
+        case .service(let client): client.requiredVersion
+        case .images: Images.since
+        case .chat: 0
+        }
+    }
 
     /// The first answer that violated the protocol, if any.
     package var unexpectedAnswer: String? { machine.unexpectedAnswer }

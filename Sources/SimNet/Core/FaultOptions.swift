@@ -8,7 +8,7 @@ package struct FaultOptions: Equatable, Sendable {
     /// How long before the end of `duration` the faults stop.
     package var settling = Interval.seconds(10)
     /// How long the core may take to serve and converge once the faults have stopped.
-    package var livenessBound = Interval.seconds(60)
+    package var stallPeriod = Interval.seconds(60)
     package var ablation = Ablation()
     /// The number of clients among which a `resetClient` is drawn.
     package var clients = 1

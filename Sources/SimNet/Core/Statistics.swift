@@ -4,8 +4,7 @@ public enum Verdict: Equatable, Sendable {
     case held
     /// A checker found a violation.
     case violated(Violation)
-    /// The faults had stopped and a majority was healthy and connected, but it did not serve in
-    /// time.
+    /// The faults had stopped and a majority was healthy and connected, but it made no progress.
     case stuck(String)
 }
 

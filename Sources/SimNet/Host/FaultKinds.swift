@@ -155,7 +155,7 @@ struct HostScenario: PlannedRun {
     /// Faults scale with the run: each kind strikes about one to eight times, for up to half of it.
     private func drawPlan(_ kinds: FaultKinds, from prng: inout Prng) -> Plan {
         var options = options
-        options.livenessBound = .zero
+        options.stallPeriod = .zero
         options.downtime = faultDuration / (2 << Int64(prng.below(4)))
         options.cut = faultDuration / (2 << Int64(prng.below(2)))
         (options.pause, options.diskStall) = (options.cut, options.cut)

@@ -28,6 +28,8 @@ public protocol ServiceWorkload: Equatable, Sendable {
     init(_ options: WorkloadOptions, _ id: ClientID)
     /// True once the client has completed everything that it must do after faults stop.
     var isSatisfied: Bool { get }
+    /// Falls while the client gets closer to being satisfied. Needed only if that takes many requests.
+    var remainingOperations: Int { get }
     /// True if the next request follows the last answer without think time.
     var hasFollowUp: Bool { get }
     /// How many of its next requests do not depend on answers, and should travel together.
@@ -46,6 +48,7 @@ public protocol ServiceWorkload: Equatable, Sendable {
 }
 
 extension ServiceWorkload {
+    public var remainingOperations: Int { 0 }
     public var hasFollowUp: Bool { false }
     public var plannedCount: Int { 0 }
 

@@ -50,6 +50,7 @@ struct GreedyWorkload: ServiceWorkload {
     init(_ options: WorkloadOptions, _ id: ClientID) { (self.options, self.id) = (options, id) }
 
     var plannedCount: Int { planned.count }
+    var remainingOperations: Int { keys.count }
 
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
         if planned.isEmpty, isQuiescing {
@@ -145,9 +146,5 @@ extension Options {
         limits.pendingBytes = NodeLimits().pendingBytes
         raft.uncommittedBytes = RaftConfiguration().uncommittedBytes
         undersizedStateBytes = 0
-        // In the end it removes up to 200 keys. A low rate limit may admit only two every 1.2 s.
-        if limits.rateLimit < NodeLimits.production.rateLimit {
-            livenessBound = livenessBound + .seconds(120)
-        }
     }
 }

@@ -40,8 +40,7 @@ public struct Checkers: Sendable {
     private var deletion = DeletionChecker()
     /// Nil for a cluster that was not observed from its start.
     private var modelChecker: ModelChecker?
-    /// The world reports all disturbances to it.
-    var calm = CalmChecker(CalmChecker.Bounds())
+    var calm = CalmChecker()
     /// The world tells it which version each node starts with.
     var rollback: RollbackChecker
     private var answersChecked = 0
@@ -64,7 +63,8 @@ public struct Checkers: Sendable {
     public static let names =
         Checkers().nonServiceCounts.map(\.name) + [
             "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
-            "convergence", "liveness", "endless", World.backup, World.leftovers, World.diskSpace,
+            "convergence", World.liveness, "endless", World.backup, World.leftovers,
+            World.diskSpace,
             World.blocks, World.erasure,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
@@ -94,6 +94,11 @@ public struct Checkers: Sendable {
 
     /// The rooms about which a full outbox has dropped calls to another cluster.
     package var roomsWithDroppedCalls: [UniqueID] { modelChecker?.roomsWithDroppedCalls ?? [] }
+
+    /// What these nodes still owe their clients, according to the reference model.
+    func remainingWork(of nodes: [NodeID]) -> [RemainingWork] {
+        modelChecker?.remainingWork(of: nodes) ?? []
+    }
 
     /// How many answers to room deletions were checked.
     package var deletionsExercised: Int { deletion.exercised }
@@ -136,10 +141,7 @@ public struct Checkers: Sendable {
     }
 
     @inline(__always)
-    mutating func marked(_ id: NodeID, _ event: NodeEvent, _ marks: MarkSet, at worldTime: Instant)
-    {
-        if marks.contains(.applyAwaitedRoom) { calm.awaitsBlocks(until: worldTime) }
-        if marks.delaysRequest { calm.requestDelayed(id, event, at: worldTime) }
+    mutating func marked(_ id: NodeID, _ event: NodeEvent, _ marks: MarkSet) {
         modelChecker?.marked(id, event, marks)
         access.isRequestDelayed = marks.delaysRequest
     }
@@ -157,9 +159,6 @@ public struct Checkers: Sendable {
         } else {
             try checkStep(of: node, id, effects)
         }
-        try muted.filter(
-            calm.stepped(
-                id, node, event, effects, before: before, localTime: localTime, at: worldTime))
         if let now = summaries[id], now.role == .leader, now.last != before?.last,
             now.last.term == now.term, let entry = node.entry(at: now.last.index)
         {
@@ -300,7 +299,6 @@ public struct Checkers: Sendable {
 
     /// A node started, either for the first time or from its disk.
     mutating func restarted(_ id: NodeID, _ node: NodeRef) throws(Violation) {
-        calm.started(id)
         failover.restarted(id)
         try checkRestart(id, StoredReplica(node, written: written[id]))
         let applied = node.pointer.pointee.state.applied.index

@@ -123,7 +123,6 @@ extension World {
         if environment.hosts[victim].status == .up, stepFailures.prng.chance(1, in: 2) {
             return stopProcess(victim)
         }
-        disturb(lasting: .milliseconds(200))
         closeLink(sender, receiver, detectedWithin: .milliseconds(200))
     }
 }

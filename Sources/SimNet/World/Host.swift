@@ -11,10 +11,6 @@ package struct Host: Sendable {
     /// How often the node was started with this directory.
     package var boot = Boot(0)
 
-    /// The value of `tickEpoch` when the leftover check began.
-    var tickEpochAtLeftoverCheck: UInt32 = 0
-    /// What the node has held at every leftover check so far; nil before the first.
-    var leftovers: [(name: String, count: Int)]?
     /// The wall-clock time that the node received last.
     var lastWall = WallTime(milliseconds: .min)
     var pauses = PauseDetector()

@@ -6,6 +6,7 @@ extension World {
 
     mutating func beginLeaving() {
         phase = .leaving
+        progress = ProgressChecker(period: options.stallPeriod)
         note { _ in "all clients leave" }
         for client in clients.indices {
             disconnect(client)
@@ -16,57 +17,26 @@ extension World {
         push(.checkConverged, after: lifetime + .seconds(2))
     }
 
-    /// Polls each node of the core. Fails if it holds the same thing at every poll for
-    /// `leftoverCheckSpan`, or ticks too often. Upkeep holds things too, but only briefly.
-    mutating func checkLeftovers() {
-        if leftoverCheckStart == 0 {
-            leftoverCheckStart = now
-            for host in hosts.indices {
-                hosts[host].tickEpochAtLeftoverCheck = environment.hosts[host].tickEpoch
+    /// What the core has held at every poll. Upkeep holds things too, but only briefly.
+    mutating func pollLeftovers() -> [RemainingWork] {
+        let found = coreHosts.flatMap { host in
+            holdings(host).map {
+                RemainingWork(
+                    "\($0.name) at \(hosts[host].id) after all clients have left", $0.count,
+                    checker: World.leftovers)
             }
-        }
-        let isOver = now >= leftoverCheckStart + World.leftoverCheckSpan.nanoseconds
-        for host in hosts.indices
-        where environment.hosts[host].isCore && hosts[host].leftovers?.isEmpty != true {
-            let before = hosts[host].leftovers
-            let found = leftovers(host).filter { held in
-                before?.contains { $0.name == held.name } ?? true
-            }
-            hosts[host].leftovers = found
-            guard isOver, let first = found.first else { continue }
-            return endLeaving("\(hosts[host].id) still has \(first.count) \(first.name)")
-        }
-        guard isOver else { return push(.checkConverged, after: .milliseconds(170)) }
-        for host in hosts.indices where environment.hosts[host].isCore {
-            let ticks = Int(
-                environment.hosts[host].tickEpoch &- hosts[host].tickEpochAtLeftoverCheck)
-            guard ticks > World.maxTicks else { continue }
-            // A periodic snapshot takes a tick for each part. Unlike a busy timer, it ends.
-            guard exchange(&hasRecountedTicks, with: true) else {
-                leftoverCheckStart = 0
-                return push(.checkConverged, after: World.leftoverCheckSpan)
-            }
-            return endLeaving("\(hosts[host].id) still ticks \(ticks) times in two seconds")
-        }
+        }.filter { held in leftovers?.contains { $0.subject == held.subject } ?? true }
+        leftovers = found
+        return found
+    }
+
+    mutating func endLeaving() {
         leftoverChecks += 1
-        endLeaving(nil)
+        (phase, verdict) = (.finished, .held)
     }
-
-    private mutating func endLeaving(_ problem: String?) {
-        phase = .finished
-        if let problem, !hasLostQuorum {
-            fail(World.leftovers, "all clients have left, but " + problem)
-        }
-        if verdict == nil { verdict = .held }
-    }
-
-    private static var leftoverCheckSpan: Interval { .seconds(2) }
-    /// The maximum number of ticks in that span. It allows for heartbeats, upkeep and session
-    /// renewals.
-    private static let maxTicks = 200
 
     /// Everything that a node still holds in memory or on disk although nothing needs it.
-    private func leftovers(_ host: Int) -> [(name: String, count: Int)] {
+    private func holdings(_ host: Int) -> [(name: String, count: Int)] {
         var found = Holdings.of(nodes[host])
         // The replicated state has data that outlives clients, so its leftovers are named.
         found += nodes[host].resourceCounts.filter { $0.count > 0 }.map {

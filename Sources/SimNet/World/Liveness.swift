@@ -1,4 +1,4 @@
-// The end of a run: the faults stop for a majority, which must then serve and converge.
+// The end of a run: the faults stop for a majority, which must then finish its remaining work.
 extension World {
     /// Begins the liveness phase: the faults stop for the core and continue for the other hosts.
     mutating func beginSettling() {
@@ -8,8 +8,6 @@ extension World {
         candidates = nil
         note { "the faults stop for \($0.coreIDs)" }
         environment.healPaths()
-        // A write that hangs on a stalled disk does not complete earlier.
-        let stalled = environment.hosts.map(\.diskStalledUntil).max() ?? 0
         for host in hosts.indices where !environment.hosts[host].isCore { applyCondition(host) }
         for host in hosts.indices where environment.hosts[host].isCore { clearFaults(host) }
         for host in hosts.indices {
@@ -26,7 +24,6 @@ extension World {
                 dropClient(client, host, code: 0, within: .milliseconds(50))
             }
         }
-        beginRecovery(stalledUntil: stalled)
         for client in clients.indices where verdict == nil && takesPart(client) {
             stepClient(client, .quiesce)
         }
@@ -34,9 +31,7 @@ extension World {
     }
 
     /// The nodes for which the faults stop.
-    var coreIDs: [NodeID] {
-        hosts.indices.filter { environment.hosts[$0].isCore }.map { hosts[$0].id }
-    }
+    var coreIDs: [NodeID] { coreHosts.map { hosts[$0].id } }
 
     /// Chooses the core: the undamaged hosts that the plan names, extended to at least a majority.
     ///
@@ -80,7 +75,7 @@ extension World {
 
     /// True if no majority is left, because members were removed while others were damaged.
     var hasLostQuorum: Bool {
-        let core = hosts.indices.filter { environment.hosts[$0].isCore }
+        let core = coreHosts
         return core.isEmpty
             || !core.allSatisfy { isMajority(core, of: nodes[$0].raft.quorum.voters) }
     }
@@ -102,6 +97,7 @@ extension World {
 
     private mutating func applyCondition(_ host: Int) {
         let condition = plan.finalPhase.condition(of: host)
+        isCalm = false
         note { "\($0.hosts[host].id) stays \(condition)" }
         switch condition {
         case .down:
@@ -135,91 +131,31 @@ extension World {
         environment.resume(host)
     }
 
-    /// Ends the run when the core has served and converged, or when its time is over.
+    /// Ends the run when the core has no work left, or makes no progress with it.
     mutating func checkConverged() {
-        if phase == .leaving { return checkLeftovers() }
-        guard phase == .settling else { return }
-        recordUntimelyRemoval()
-        let core = now >= options.duration.nanoseconds ? convergedCore : nil
-        // A world of several clusters continues until all of them have converged.
-        if let core, remoteClusters == nil { return finish(core) }
-        let start = max(options.duration - options.settling, .zero)
-        let overtime = now - (start + options.livenessBound).nanoseconds
-        guard core == nil, overtime > 0, overtime > timeToMoveBlocks.nanoseconds else {
+        guard phase == .settling || phase == .leaving else { return }
+        if phase == .settling { recordUntimelyRemoval() }
+        guard phase == .leaving || now >= options.duration.nanoseconds else {
             return push(.checkConverged, after: .milliseconds(20))
         }
+        let work = phase == .leaving ? pollLeftovers() : remainingWork
+        // A world of several clusters continues until all of them have converged.
+        if work.isEmpty, remoteClusters == nil {
+            return phase == .leaving ? endLeaving() : finish(coreHosts)
+        }
+        guard progress.isStalled(work, at: Instant(nanoseconds: now)) else {
+            // Upkeep does not fall into step with this period.
+            return push(.checkConverged, after: .milliseconds(phase == .leaving ? 170 : 20))
+        }
         phase = .finished
-        // Only the loss of disks or an untimely removal excuses the loss of the quorum.
-        let hasLostDisk = hosts.indices.contains {
-            hosts[$0].isDamaged || hosts[$0].isWiped || environment.hosts[$0].status == .lost
-        }
-        verdict =
-            checkers.isMuted("liveness") || hasLostQuorum && (hasLostDisk || hasUntimelyRemoval)
-            ? .held : .stuck(explainStuck())
+        verdict = verdict(onStalled: work)
     }
 
-    /// The nodes of the core, if they have served all clients, applied the same entries and have no
-    /// pending commands; otherwise nil.
+    var coreHosts: [Int] { hosts.indices.filter { environment.hosts[$0].isCore } }
+
+    /// The hosts of the core if they have no work left; otherwise nil.
     package var convergedCore: [Int]? {
-        let core = hosts.indices.filter { environment.hosts[$0].isCore }
-        let isServed = clients.indices.allSatisfy {
-            !takesPart($0) || clients[$0].isSatisfied || isAheadOfCluster($0)
-        }
-        let isConverged = core.allSatisfy {
-            environment.hosts[$0].status == .up && nodes[$0].pendingCount == 0
-                && nodes[$0].state.applied == nodes[core[0]].state.applied
-                && nodes[$0].raft.commitIndex == nodes[core[0]].raft.commitIndex
-        }
-        // Until a leader has committed an entry, restarted nodes stay at their snapshots, which may
-        // happen to be equal.
-        let isCurrent = core.contains {
-            nodes[$0].raft.leader != nil && nodes[$0].state.applied.term == nodes[$0].raft.term
-        }
-        return phase == .settling && isServed && isConverged && isCurrent && !hasLostQuorum
-            && missingImages(core).isEmpty && overdueRemovals(core).isEmpty
-            && openChores(core).isEmpty
-            ? core : nil
-    }
-
-    /// Members that are marked for removal and could be removed, but are still present.
-    private func overdueRemovals(_ core: [Int]) -> [String] {
-        guard !checkers.isMuted(MembershipChecker.name),
-            let leader = core.first(where: { nodes[$0].raft.role == .leader })
-        else { return [] }
-        switch nodes[leader].memberObstacle {
-        case .learner?, .majority?: return []
-        case .images?, nil:
-            return nodes[leader].leavers.map { "\($0) is marked for removal but still a member" }
-        }
-    }
-
-    /// Complete images that a node of the core lacks although it could fetch them, and other work
-    /// on image files that is left to do.
-    private func missingImages(_ core: [Int]) -> [String] {
-        guard !checkers.isMuted(ImageChecker.name) else { return [] }
-        let members = core.filter { nodes[$0].members.contains(hosts[$0].id) }
-        let missing = members.map { nodes[$0].state.images.missing(at: hosts[$0].id) }
-        return unfinishedImageWork(on: members)
-            + zip(members, missing).flatMap { host, ids in
-                ids.filter { id in
-                    // The only good copies may be on nodes that never return.
-                    !missing.allSatisfy { $0.contains(id) } || !hosts.contains { $0.hasLost(id) }
-                }.map { "\(hosts[host].id) lacks image \($0)" }
-            }
-    }
-
-    /// True for a client whose service needs an upgrade of members that never return.
-    private func isAheadOfCluster(_ client: Int) -> Bool {
-        guard !environment.hosts.allSatisfy(\.isCore),
-            let host = hosts.indices.first(where: { environment.hosts[$0].isCore })
-        else { return false }
-        let since =
-            switch clients[client] {
-            case .service(let user): user.requiredVersion
-            case .images: Images.since
-            case .chat: UInt32(0)
-            }
-        return since > nodes[host].state.clusterVersion
+        phase == .settling && remainingWork.isEmpty ? coreHosts : nil
     }
 
     /// Compares the states of the core and ends the run.
@@ -250,9 +186,13 @@ extension World {
         }
     }
 
-    /// The state of all nodes and waiting clients, which explains why a run is stuck.
-    private func explainStuck() -> String {
-        var lines: [String] = []
+    /// The first item whose checker is not muted names the failure.
+    private func verdict(onStalled work: [RemainingWork]) -> Verdict {
+        guard !isExcused(.everything),
+            let first = work.first(where: { !checkers.isMuted($0.checker) })
+        else { return .held }
+        let amounts = work.map { "\($0.subject): \($0.amount)" }
+        var lines = ["no progress for \(options.stallPeriod.text)"] + amounts
         for host in hosts.indices {
             let raft = nodes[host].raft
             let leader = raft.leader.map(\.description) ?? "nobody"
@@ -263,13 +203,11 @@ extension World {
                     + " \(raft.durableIndex.rawValue), commit \(raft.commitIndex.rawValue), applied"
                     + " \(nodes[host].state.applied.index.rawValue)")
         }
-        let core = hosts.indices.filter { environment.hosts[$0].isCore }
-        lines += missingImages(core) + overdueRemovals(core) + openChores(core)
-        if options.disks.areSmall { lines += core.map(describeDisk) }
+        if options.disks.areSmall { lines += coreHosts.map(describeDisk) }
         let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }
-        for client in waiting {
-            lines.append("client \(client) waits for \(clients[client].statusDescription)")
-        }
-        return lines.joined(separator: "; ")
+        lines += waiting.map { "client \($0) waits for \(clients[$0].statusDescription)" }
+        let text = lines.joined(separator: "; ")
+        return first.checker == World.liveness
+            ? .stuck(text) : .violated(Violation(first.checker, text))
     }
 }

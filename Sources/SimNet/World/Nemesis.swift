@@ -1,7 +1,7 @@
 // The faults and orders that only Parley has. The environment injects the others.
 extension World {
     package mutating func willInject(_ planned: PlannedFault, _ number: Int) {
-        if phase == .chaos, let lasting = planned.action.disturbance { disturb(lasting: lasting) }
+        if case .order = planned.action {} else { isCalm = false }
         switch planned.action {
         case .backUp(let hosts):
             for host in hosts where environment.mayInject(host) { backUp(host) }

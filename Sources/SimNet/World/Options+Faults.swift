@@ -5,7 +5,7 @@ extension Options {
         faults.nodes = nodes
         faults.duration = duration
         faults.settling = settling
-        faults.livenessBound = livenessBound
+        faults.stallPeriod = stallPeriod
         faults.ablation = ablation
         faults.latency = latency
         faults.jitter = jitter

@@ -23,8 +23,7 @@ enum ClientKind: NamedChoice, Equatable {
     }
 }
 
-// Runs with few kinds of clients or faults. Nothing masks these kinds, and the cluster is calm for
-// long enough to be judged by its latency.
+// Runs with few kinds of clients or faults. Nothing masks these kinds.
 extension Options {
     /// Limits half of the runs to one or two kinds of clients.
     mutating func drawFocus(from prng: inout Prng) {

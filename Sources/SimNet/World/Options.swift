@@ -95,8 +95,9 @@ public struct Options: Equatable, Sendable {
     public var duration = Interval.seconds(60)
     /// How long before the end of `duration` the faults stop.
     public var settling = Interval.seconds(10)
-    /// How long the core may take to serve and converge once the faults have stopped.
-    package var livenessBound = Interval.seconds(60)
+    /// How long the core may go without progress once the faults have stopped. It is twice the longest
+    /// timeout that holds up work: the disk budget of a member that is gone counts for a minute.
+    package var stallPeriod = Interval.seconds(120)
 
     public var nodes = 3
     /// Raft's timeouts and limits, equal on all nodes.
@@ -315,7 +316,7 @@ public struct Options: Equatable, Sendable {
     private mutating func drawRare(from prng: inout Prng) {
         load.stretch = 30
         settling = .seconds(120)
-        livenessBound = .seconds(1_800)
+        stallPeriod = stallPeriod * load.stretch
         bytes = false
         raft.heartbeat = .milliseconds(Int64(prng.int(in: 800..<2_000)))
         raft.electionLower = raft.heartbeat * 4

@@ -245,7 +245,7 @@ extension World {
         scheduleClientWake(client, deadline)
         // Test the number first, because the pattern match copies the client.
         if imageChecks.clients.contains(client), case .images(let user) = clients[client] {
-            for finding in user.findings { check(finding) }
+            for stored in user.confirmations { checkMajority(stored.offset, of: stored.image) }
         }
     }
 

@@ -65,7 +65,6 @@ extension World: Driver {
         }
         push(.wallSecond, host: host, epoch: environment.hosts[host].processEpoch)
         environment.scheduleTick(host)
-        disturb()
         guard options.managesSpace else { return }
         scheduleBackup(host)
         beginMeasuring(host, compactedThrough: recovered.compactedThrough)
@@ -162,7 +161,7 @@ extension World: Driver {
     }
 
     package mutating func didCrash(_ host: Int, _ loss: Loss) {
-        disturb()
+        isCalm = false
         remoteClusters?.crashedHosts.append(host)
         crashImageFiles(host, loss)
         if hosts[host].hasPendingTailRot, let writer = hosts[host].storage.writer {
@@ -269,13 +268,10 @@ extension World: Driver {
         case .wallClock: break
         case .drain where event.epoch == environment.hosts[host].processEpoch:
             statistics.count(.drain)
-            checkers.calm.startedDraining(hosts[host].id)
-            checkers.calm.transferRequested(at: Instant(nanoseconds: now))
             step(host, .drain)
         case .drain: break
         case .transfer where event.epoch == environment.hosts[host].processEpoch:
             statistics.count(.transfer)
-            checkers.calm.transferRequested(at: Instant(nanoseconds: now))
             step(host, .transfer(event.payload == 0 ? nil : hosts[Int(event.payload) - 1].id))
         case .transfer: break
         case .remoteCall: receiveFromCluster(event, host)
@@ -297,7 +293,6 @@ extension World: Driver {
         else { return }
         push(.wallSecond, after: .seconds(1), host: host, epoch: event.epoch)
         if !imageChecks.clients.isEmpty { inspectImages() }
-        if host == 0 { checkCoordinator() }
         arrive(.wallClock, host)
     }
 

@@ -59,59 +59,18 @@ extension World {
                 + "them, or has other bytes")
     }
 
-    /// In a calm cluster, the member with the highest ID is the coordinator.
-    mutating func checkCoordinator() {
-        guard checkers.calm.isCalm(since: Instant(nanoseconds: now) - .seconds(2)),
-            environment.hosts.allSatisfy({ $0.status == .up }),
-            nodes[0].state.effectiveVersion >= Images.since,
-            case let coordinator = nodes[0].state.images.coordinator?.node,
-            coordinator != nodes[0].members.max(), nodes[0].members.contains(hosts[0].id),
-            !options.calm.mayTimeOut
-        else { return }
-        failImages("in a calm cluster, the coordinator is \(coordinator as Any)")
-    }
-
     // MARK: Clients
-
-    /// Judges what a client has just learned.
-    mutating func check(_ finding: ImageClient.Finding) {
-        switch finding {
-        case .stored(let id, let count): checkMajority(count, of: id)
-        case .waited(let wait, let since): checkCalm(wait, since: since)
-        case .unavailable(let since): checkCalm(nil, since: since)
-        }
-    }
 
     /// A majority of the members has synced the bytes that a client was told are safe.
     ///
     /// Copies that were destroyed or removed since then still count. During a membership change,
     /// the smallest membership that any node knows applies.
-    private mutating func checkMajority(_ count: UInt64, of id: String) {
+    mutating func checkMajority(_ count: UInt64, of id: String) {
         let holders = hosts.filter { $0.hasHad(count, of: id) }
         let members = hosts.indices.filter { environment.hosts[$0].status == .up }
             .map { nodes[$0].members.count }.filter { $0 > 0 }
         guard holders.count <= (members.min() ?? hosts.count) / 2 else { return }
         failImages("\(count) bytes of \(id) are reported safe, but only on \(holders.map(\.id))")
-    }
-
-    /// In a calm cluster, a transfer neither fails (a `wait` of nil) nor waits for a timeout.
-    private mutating func checkCalm(_ wait: Interval?, since: Instant) {
-        guard checkers.calm.isCalm(since: since), options.imageDiskFactor == 1,
-            !options.failingSteps.contains(where: \.concernsImages),
-            hosts.allSatisfy({
-                $0.images.fullUntil < since.nanoseconds && $0.images.corrupted.isEmpty
-            }),
-            // An upload waits for a majority of the members that are not leaving.
-            !clients.contains(where: \.changesMembers)
-        else { return }
-        let calm = options.calm
-        let limit = ImageClient.longWait + calm.maxWait * calm.maxRounds * 8
-        guard !calm.mayTimeOut,
-            wait.map({ $0 > limit }) ?? (limit < options.limits.imageStallTimeout)
-        else { return }
-        failImages(
-            "in a calm cluster, a transfer "
-                + (wait.map { "waits \($0.milliseconds) ms" } ?? "fails"))
     }
 
     /// Steps a node. It must refuse a new image that exceeds the quota, and no other.

@@ -10,6 +10,17 @@ extension World {
         }
     }
 
+    mutating func checkCalm(_ host: Int) -> Violation? {
+        // A full disk may keep a node from answering.
+        isCalm = !options.mayLackSpace && statistics.faults.allSatisfy { $0 == 0 }
+        do throws(Violation) {
+            if isCalm { try checkers.calm.stepped(host, of: nodes) }
+            return nil
+        } catch {
+            return error
+        }
+    }
+
     /// Gives the run's block length to whatever the node has created or restored.
     ///
     /// The second node keeps the real sizes, so replicas diverge if a result depends on them.

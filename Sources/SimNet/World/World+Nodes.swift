@@ -21,7 +21,6 @@ extension World {
         }
         digest.combine(UInt64(bitPattern: now) << 4 | UInt64(host))
         digest.combine(event)
-        noteMessageFaults(before: event, host)
         if pairs != nil { recordPairs(before: event, host) }
 
         var out = Outbox<NodeEffect>()
@@ -37,6 +36,8 @@ extension World {
         if violation == nil { violation = checkInvariants(host) }
         shrinkBlocks(host)
         if !out.marks.isEmpty { onMarks(of: out, host, &violation) }
+        if isCalm, violation == nil { violation = checkCalm(host) }
+        costs?.record(event, out.effects, at: environment.now)
         if trace != nil { traceStep(host, event, out.effects, after: applied) }
         if recorder != nil { recordStep(host, event, out.effects) }
         if pairs != nil { recordPairs(after: out.effects, host) }
@@ -85,7 +86,7 @@ extension World {
     ) {
         statistics.count(out.marks)
         if out.marks.contains(.leaderReplaced) || out.marks.contains(.membersChanged) {
-            disturb()
+            isCalm = false
         }
         if out.marks.contains(.leaderReplaced), violation == nil {
             do throws(Violation) {
@@ -108,7 +109,7 @@ extension World {
         checkers.willStep(id, event, at: world)
         node.step(names.toNode(event, id), at: reading, into: &out)
         names.translateToWorld(&out, id)
-        checkers.marked(id, event, out.marks, at: world)
+        checkers.marked(id, event, out.marks)
         try withUnsafePointer(to: &node) { (node) throws(Violation) in
             try checkers.stepped(
                 id, NodeRef(pointer: node), event, out.effects, localTime: reading, at: world)
@@ -165,11 +166,9 @@ extension World {
                 let member = Member(id: hosts[other].id, incarnation: hosts[other].incarnation)
                 hosts[other].isWiped = !nodes[host].state.members.contains(member)
             }
-            disturb()
         case .note(.repaired):
             if hosts[host].isTailDamaged { hosts[host].isDamaged = false }
             hosts[host].isTailDamaged = false
-            disturb()
         case .note(.fetchingBlocks): onFetchingBlocks(host)
         case .note(.blocksFetched(let count)): onBlocksFetched(unavailable: count, host)
         case .note: break

@@ -42,11 +42,6 @@ extension World {
             let newest = nodes[host].raft.snapshot?.point.index ?? .zero
             hosts[host].storage.oldestKeptSnapshot = kept.reduce(newest, min)
             checkCompaction(through: index, keeping: kept, host)
-        case .blocks(.read(_, for: nil)):
-            // The disk serves one read at a time.
-            let delay =
-                (options.diskLatency + options.diskJitter) * Int64(hosts[host].storage.reads.count)
-            checkers.calm.awaitsBlocks(until: Instant(nanoseconds: now) + delay)
         default: break
         }
     }

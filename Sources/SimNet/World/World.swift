@@ -10,7 +10,7 @@
 /// ## Function
 /// A run begins with the chaos phase, in which safety is checked after each step. Then the faults
 /// stop for a majority, the core, and continue for the other nodes. The core must elect a leader,
-/// serve every client and converge within a bounded time.
+/// serve every client and converge. It may take any time, as long as it makes progress.
 public struct World: Sendable {
     /// The phase of a run.
     public enum Phase: Equatable, Sendable {
@@ -78,6 +78,8 @@ public struct World: Sendable {
     var ruleMatches: [Int] = []
     /// Records the run for a report; nil without one.
     var recorder: Recorder?
+    /// Nil unless costs are measured.
+    var costs: CostMeter?
     /// Nil unless pairs are recorded.
     var pairs: PairRecorder?
     /// Connections up to this generation existed before the world began, and belong to no simulated
@@ -92,11 +94,13 @@ public struct World: Sendable {
     /// Events that come from other clusters.
     var remoteEvents = Pool<NodeEvent>(empty: .tick)
 
+    /// False from the first fault, transfer or change of members on.
+    package var isCalm = true
     /// A removal cost the core its majority before the leader could notice that the rest had failed.
     var hasUntimelyRemoval = false
-    /// When the leftover check began, after all clients had left; 0 before that.
-    var leftoverCheckStart: Int64 = 0
-    var hasRecountedTicks = false
+    var progress: ProgressChecker
+    /// What the core has held at every poll since all clients left; nil before the first poll.
+    var leftovers: [RemainingWork]?
     /// The number of leftover checks that passed.
     var leftoverChecks = 0
 
@@ -188,7 +192,7 @@ public struct World: Sendable {
                 prng: Stream.clientLink(number).prng(seed))
         }
         checkers = Checkers(drift: options.clockDrift, muted: options.ablation.checkers)
-        checkers.calm = CalmChecker(options.calm)
+        progress = ProgressChecker(period: options.stallPeriod)
         checkers.chat.limits = options.state
         let clientCount = clients.count
         connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))

@@ -12,6 +12,7 @@ enum Usage {
           run-scenario FILE   run scenario files
           branch              try many futures from the rare moments of a run
           fuzz                feed unusual input to single components
+          costs               measure the latency and costs of fixed runs without faults
           explore             search all event orders of a few nodes, within bounds
           kill-matrix         report which checkers catch which planted bugs
           mutants             report which mechanical changes to the machines no checker notices

@@ -17,6 +17,7 @@ let parleySim = Program(
                 ? try BranchRecordingCommand(&$0).run() : try BranchCommand(&$0).run()
         },
         .init("fuzz", FuzzCommand.usage) { try FuzzCommand(&$0).perform() },
+        .init("costs", CostsCommand.usage) { try CostsCommand(&$0).run() },
         .init("explore", exploreUsage) { try explore(&$0) },
         .init("kill-matrix", Usage.killMatrix) { try KillMatrix(KillMatrixArguments(&$0)).run() },
         .init("mutants", Usage.mutants) { try MutantsCommand(&$0).run() },

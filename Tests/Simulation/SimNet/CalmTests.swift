@@ -14,7 +14,7 @@ struct CalmTests {
         return world
     }
 
-    @Test("an election during a calm period is a violation")
+    @Test("an election before the first fault is a violation")
     func election() throws {
         var world = calmWorld()
         #expect(world.verdict == nil)

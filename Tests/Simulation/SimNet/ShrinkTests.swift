@@ -103,7 +103,7 @@ import Testing
             PlannedFault(at: .seconds(2), .clog(0, 1, lasting: .seconds(1))),
         ]
         // No core can serve in such a short time.
-        scenario.options.livenessBound = .milliseconds(1)
+        (scenario.options.settling, scenario.options.stallPeriod) = (.zero, .milliseconds(1))
         var shrinker = try shrinker(scenario)
         #expect(shrinker.property == "liveness")
         let small = shrinker.run()

@@ -55,7 +55,7 @@ extension Plan {
     ) -> [PlannedFault] {
         let mean = options[fault]
         let chaos = max(options.duration - options.settling, .zero)
-        let end = fault.continuesOutsideCore ? chaos + options.livenessBound : chaos
+        let end = fault.continuesOutsideCore ? chaos + options.stallPeriod : chaos
         var faults: [PlannedFault] = []
         var time = Interval.zero
         while true {

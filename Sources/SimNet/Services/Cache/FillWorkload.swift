@@ -18,6 +18,7 @@ package struct FillWorkload: ServiceWorkload {
     package init(_ options: WorkloadOptions, _ id: ClientID) { self.options = options }
 
     package var isSatisfied: Bool { isQuiescing && keys.isEmpty }
+    package var remainingOperations: Int { keys.count + keys.count { !readKeys.contains($0) } }
     package var plannedCount: Int { planned.count }
     /// True after a write has succeeded.
     package private(set) var hasFollowUp = false

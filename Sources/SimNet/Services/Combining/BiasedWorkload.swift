@@ -16,6 +16,7 @@ struct BiasedWorkload<Base: ServiceWorkload>: ServiceWorkload {
     }
 
     var isSatisfied: Bool { base.isSatisfied }
+    var remainingOperations: Int { base.remainingOperations }
     var hasFollowUp: Bool { base.hasFollowUp }
 
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {

@@ -20,6 +20,7 @@ struct PackingWorkload<Base: ServiceWorkload>: ServiceWorkload {
     }
 
     var isSatisfied: Bool { base.isSatisfied }
+    var remainingOperations: Int { base.remainingOperations }
     var hasFollowUp: Bool { base.hasFollowUp }
 
     // MARK: Requests

@@ -12,12 +12,18 @@ package struct BacklogWorkload: ServiceWorkload {
     private var length = 0
     /// The length at which it stops working and fills the queue again; nil while it fills.
     private var lowWater: Int?
+    /// How many jobs it has received since the faults stopped.
+    private var finalReceipts = 0
     private var wasFull = false
     private var isDrained = false
     package private(set) var isSatisfied = false
 
     package init(_ options: WorkloadOptions, _ id: ClientID) { self.options = options }
 
+    /// An upper bound, because it does not know how many jobs are left.
+    package var remainingOperations: Int {
+        2 * max(0, sent.count - finalReceipts) + work.count + planned.count
+    }
     package var plannedCount: Int { planned.count }
     private var queue: String { options.keys[0] }
 
@@ -116,6 +122,7 @@ package struct BacklogWorkload: ServiceWorkload {
         case (.receive(let receive)?, .received(let jobs)?):
             if !receive.isFinal { work += jobs.map(\.receipt) }
             length -= jobs.count
+            if isQuiescing { finalReceipts += jobs.count }
         case (.receive?, .empty?): (length, isDrained) = (0, isQuiescing)
         case (.purge?, .purged?), (nil, .state?): isSatisfied = true
         case (.send?, _), (.receive?, _), (_, nil): return false

@@ -47,6 +47,13 @@ package struct ArchiveWorkload: ServiceWorkload {
     }
 
     package var isSatisfied: Bool { isQuiescing && phase == .clearing && doomedRoom == nil }
+    /// The messages that its erasure has yet to search or delete.
+    package var remainingOperations: Int {
+        let unsearched = rooms.reduce(0) { count, room in
+            count + room.messages.keys.count { $0 > room.searched ?? .max }
+        }
+        return unsearched + messages { $0.author == erasedAuthor && !$0.isDeleted }.count
+    }
     package var plannedCount: Int { planned.count }
 
     private var erasedAuthor: String { Self.authors[erasures % Self.authors.count] }

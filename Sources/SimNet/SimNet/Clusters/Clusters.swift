@@ -26,6 +26,7 @@ public struct Clusters: Sendable {
     private var trace: [String]?
     /// When to check next whether all clusters agree.
     private var nextCheck: Int64
+    private var progress: ProgressChecker
 
     /// Creates two or three clusters from a seed.
     public init(
@@ -86,6 +87,7 @@ public struct Clusters: Sendable {
         }
         checkers = ClusterCheckers(names, limits: worlds.map(\.options.state))
         nextCheck = duration.nanoseconds
+        progress = ProgressChecker(period: worlds[0].options.stallPeriod)
     }
 
     /// Draws short timeouts, so that clusters fail and recover within a run.
@@ -264,16 +266,12 @@ public struct Clusters: Sendable {
         // A cluster that has missed calls of a full outbox may keep guests or mirrors of their rooms.
         let disagreement =
             checkers.disagreement(except: worlds.flatMap(\.checkers.roomsWithDroppedCalls))
-        guard isServed, disagreement == nil else {
-            let options = worlds[0].options
-            let bound = options.duration - options.settling + options.livenessBound
-            guard now > bound.nanoseconds else { return }
-            if isServed, let disagreement, !muted.contains("federation") {
-                fail(Violation("federation", disagreement))
-            } else if isServed {
-                verdict = .held
-            }
-            return
+        guard isServed else { return }
+        if let disagreement {
+            let work = [RemainingWork("disagreements", 1, checker: "federation")]
+            guard progress.isStalled(work, at: Instant(nanoseconds: now)) else { return }
+            fail(Violation("federation", disagreement))
+            return verdict = verdict ?? .held
         }
         for (index, core) in cores.enumerated() {
             worlds[index].finish(core ?? [])

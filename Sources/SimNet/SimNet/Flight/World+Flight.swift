@@ -36,6 +36,7 @@ extension World {
         var world = World(seed: seed, options: options, codecs: codecs)
         world.environment.schedule = Schedule()
         world.connectionNames.clientCount = 0
+        world.isCalm = false
         world.lastInheritedGeneration = recordedNodes.map(\.newestGeneration).max() ?? 0
         for host in recordedNodes.indices { world.adopt(recordedNodes[host], live[host], host) }
         try world.checkers.adopt(

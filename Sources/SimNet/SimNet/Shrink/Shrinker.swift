@@ -77,7 +77,7 @@ public struct Shrinker {
         case .trapped:
             // A process that crashed cannot report when it failed.
             best.expectations = []
-            failsAt = best.options.duration + best.options.livenessBound
+            failsAt = best.options.duration + best.options.stallPeriod
             property = "trap"
         case _ where trial.isAsExpected && scenario.expectations.contains { $0 != .held }:
             property = scenario.expectations.map(\.text).joined(separator: ", ")

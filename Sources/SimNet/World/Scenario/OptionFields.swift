@@ -72,7 +72,7 @@ public struct OptionField: Sendable {
     /// All options that a scenario can set, in the order in which they are printed.
     package static let all: [OptionField] = [
         OptionField("settling", \.settling),
-        OptionField("liveness-bound", \.livenessBound),
+        OptionField("liveness-bound", \.stallPeriod),
         OptionField("loss", \.lossChance),
         OptionField("duplicate", \.duplicateChance),
         OptionField("reorder", \.reorderChance),

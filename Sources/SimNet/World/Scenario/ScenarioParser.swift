@@ -1,7 +1,13 @@
 extension Scenario {
     /// Parses a scenario; docs/internals/Scenarios.md describes the syntax.
     public static func parse(_ text: String) throws(ScenarioError) -> Scenario {
-        var parser = ScenarioParser()
+        try parse(text, startingFrom: Scenario())
+    }
+
+    static func parse(_ text: String, startingFrom defaults: Scenario) throws(ScenarioError)
+        -> Scenario
+    {
+        var parser = ScenarioParser(defaults)
         let text = TextFile.normalized(text)
         for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
             try parser.parseLine(line)
@@ -12,13 +18,15 @@ extension Scenario {
 
 /// Parses a scenario line by line.
 struct ScenarioParser {
-    private var scenario = Scenario()
+    private var scenario: Scenario
     private var line = 0
     /// The words of the current line.
     private var scanner = ScenarioScanner("", 0, nodes: 0)
     private var hasBegun = false
     private var conditions: [(host: Int, condition: FinalPhase.Condition)] = []
     private var hasScriptedCount = false
+
+    init(_ defaults: Scenario) { scenario = defaults }
 
     mutating func parseLine(_ text: Substring) throws(ScenarioError) {
         line += 1

@@ -45,12 +45,6 @@ extension Options {
                 self[.blockDestroyed] = drawPeriod(&prng)
             }
         }
-        // The budget of a member that is gone counts for another minute.
-        if mayLackSpace { livenessBound = livenessBound + .seconds(60) }
-        // Small segments mean small packs, of which a survey may move only 8 blocks a second.
-        if segmentBytes <= 64 << 10, load.archiveBytes + load.streamBytes + load.backlogBytes > 0 {
-            livenessBound = livenessBound + .seconds(180)
-        }
     }
 
     private func drawPeriod(_ prng: inout Prng) -> Interval {

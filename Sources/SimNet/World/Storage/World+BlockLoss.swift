@@ -17,7 +17,6 @@ extension World {
         let name = environment.hosts[host].faultStream.pick(candidates).name
         statistics.count(.blockDestroyed)
         note { _ in "every copy of the block \(name) is destroyed" }
-        disturb(lasting: .seconds(1))
         for other in hosts.indices {
             overwriteCopies(of: name, other) { $0[0] ^= 1 }
             recordDamage(to: [name], other)
@@ -28,11 +27,8 @@ extension World {
     /// The operator verifies a damaged node from time to time, and tries to give up whatever it
     /// reports. The node must refuse that for any block of which a copy is left.
     mutating func attendToDamage(_ host: Int) {
-        let since =
-            hosts[host].storage.inspection.due[StorageChore.repairing.rawValue]?.since ?? now
-        let isUrgent = phase != .chaos || now - since >= Interval.seconds(2).nanoseconds
         guard !hosts[host].packs.unreadable.isEmpty, isHealthy(host),
-            isUrgent || backupStream.chance(1, in: 4)
+            phase != .chaos || backupStream.chance(1, in: 4)
         else { return }
         let reported = nodes[host].core.damagedBlocks(limit: 100)
         for block in reported

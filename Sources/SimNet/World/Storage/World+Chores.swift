@@ -1,143 +1,81 @@
-/// Work on its storage that a node may postpone, but must finish while the cluster is healthy.
-enum StorageChore: Int, CaseIterable {
-    case repairing, evicting, freeingPages, compacting, catchingUp, acceptingWrites
-
-    var checker: String {
-        switch self {
-        case .repairing, .freeingPages: World.blocks
-        case .evicting: MemoryChecker.name
-        case .compacting, .catchingUp, .acceptingWrites: World.diskSpace
-        }
-    }
-}
-
 /// What the inspections of a running node have found.
 struct StorageInspection: Sendable {
     var nextAt: Int64 = 0
-    /// For each chore, the problem that every inspection has found since some time.
-    var due = [(problem: String, since: Int64)?](repeating: nil, count: StorageChore.allCases.count)
-    /// The node's applied index, and the cluster's commit index, at the last inspection.
-    var progress = (applied: LogIndex.zero, committed: LogIndex.zero)
+    /// What the node may postpone, but must finish once the faults have stopped.
+    var remainingWork: [RemainingWork] = []
     var samples: [TextSample] = []
 }
 
 // Inspects the disk and the memory of each node once a second.
 extension World {
-    /// How long a chore may take. It allows for lost messages, and for a snapshot in tiny parts.
-    var choreBound: Interval {
-        .seconds(options.limits.snapshotPartBytes < 64 ? 40 : 12) * options.load.stretch
-    }
-
     mutating func inspectStorage(_ host: Int) {
         guard now >= hosts[host].storage.inspection.nextAt else { return }
-        hosts[host].storage.inspection.nextAt =
-            now + Interval.seconds(options.load.stretch).nanoseconds
+        hosts[host].storage.inspection.nextAt = now + inspectionPeriod.nanoseconds
         updatePackDamage(host)
-        let isHealthy = isClusterHealthy && mustServe(host)
-        for chore in StorageChore.allCases {
-            let problem = isHealthy ? problem(chore, host) : nil
-            let old = hosts[host].storage.inspection.due[chore.rawValue]
-            let since = old?.problem == problem ? old?.since ?? now : now
-            hosts[host].storage.inspection.due[chore.rawValue] = problem.map { ($0, since) }
-            guard let problem else { continue }
-            // With small packs, a survey covers 64 blocks a second, and a move takes two laps.
-            // It moves an eighth as many, and the blocks of all other packs may go first.
-            let count =
-                chore == .freeingPages ? hosts[host].storage.writer?.files.packs.count ?? 0 : 0
-            let movesPerSecond = max(options.segmentBytes / 256, 64) / 8
-            let bound = choreBound + .seconds(Int64(count / 32 + count / movesPerSecond))
-            guard now - since >= bound.nanoseconds else { continue }
-            fail(
-                chore.checker,
-                "for \(bound.text), \(hosts[host].id) \(problem): \(describeDisk(host))")
-        }
-        hosts[host].storage.inspection.progress = (
-            nodes[host].state.applied.index, checkers.lastCommitted
-        )
-        inspectTexts(host, isHealthy: isHealthy)
+        if phase == .settling { hosts[host].storage.inspection.remainingWork = chores(host) }
+        inspectTexts(host, isHealthy: isClusterHealthy && mustServe(host))
         attendToDamage(host)
     }
 
-    /// A run goes on while there are any, to show whether these nodes finish them.
-    func openChores(_ core: [Int]) -> [String] {
-        core.flatMap { host in
-            zip(StorageChore.allCases, hosts[host].storage.inspection.due).compactMap {
-                chore, due in
-                checkers.isMuted(chore.checker)
-                    ? nil : due.map { "\(hosts[host].id) \($0.problem)" }
-            }
+    var inspectionPeriod: Interval { .seconds(options.load.stretch) }
+
+    private func chores(_ host: Int) -> [RemainingWork] {
+        var found: [RemainingWork] = []
+        func add(_ subject: String, _ amount: Int, _ checker: String) {
+            guard amount > 0 else { return }
+            found.append(RemainingWork("\(subject) at \(hosts[host].id)", amount, checker: checker))
         }
-    }
-
-    /// How far the run may exceed its liveness bound while nodes still free dead space.
-    ///
-    /// With the smallest packs, a survey moves a single block, and the next one starts at the first
-    /// tick after a second. `inspectStorage` still bounds the time for each pack.
-    var timeToMoveBlocks: Interval {
-        let counts = hosts.indices.filter(mustServe).map { hosts[$0].storage }
-            .filter { $0.inspection.due[StorageChore.freeingPages.rawValue] != nil }
-            .compactMap { $0.writer?.files.packs.count }
-        return .milliseconds(1_250 * Int64(counts.max() ?? 0))
-    }
-
-    private func problem(_ chore: StorageChore, _ host: Int) -> String? {
-        switch chore {
-        case .repairing:
-            guard let name = hosts[host].packs.noticed.first, hasSpace(host) else { return nil }
-            return "has neither repaired nor freed the block \(name)"
-        case .evicting:
-            // Mirrors stay in memory. A few blocks are always being filled, read or written.
+        let (disk, mayWrite) = (environment.hosts[host].disk, !isExcused(.writing(host: host)))
+        if options.disks.areSmall, !hosts[host].hasLostSpace {
+            let log = disk.listing.filter { $0.hasPrefix("log-") }.compactMap(disk.allocatedBytes)
+            add(
+                "bytes of log over half of the disk", log.reduce(0, +) - disk.capacity / 2,
+                World.diskSpace)
+        }
+        if options.disks.areSmall,
+            hosts.indices.allSatisfy({ mustServe($0) && !isExcused(.writing(host: $0)) })
+        {
+            let excess = nodes[host].state.byteCount - nodes[host].core.stateLimit + 1
+            add("bytes over the limit for writes, although the data fits,", excess, World.diskSpace)
+        }
+        // Freeing pieces smaller than a page takes space for a second copy of the blocks.
+        let packs = wastefulPacks(host, mayMove: mayWrite && !options.disks.areSmall)
+        add(
+            "packs with much dead space, and their blocks,", packs.count + packs.reduce(0, +),
+            World.blocks)
+        guard mayWrite else { return found }
+        add("damaged blocks", hosts[host].packs.noticed.count, World.blocks)
+        // Mirrors stay in memory. A few blocks are always being filled, read or written.
+        if options.usesPacks, remoteClusters == nil,
+            nodes[host].state.effectiveVersion >= ClusterFeature.packs.version
+        {
             let bound =
                 2 * options.limits.blockCacheBytes + 8 * max(checkers.blocks.maxLength, 4_096)
-            guard options.usesPacks, remoteClusters == nil, hasSpace(host),
-                nodes[host].state.effectiveVersion >= ClusterFeature.packs.version,
-                nodes[host].state.services.blockSizes.resident > bound
-            else { return nil }
-            return "has kept more than \(bound) bytes of blocks in memory"
-        case .freeingPages:
-            return wastefulPack(host).map { "has not freed the dead space of \($0)" }
-        case .compacting:
-            guard options.disks.areSmall, !hosts[host].hasLostSpace else { return nil }
-            let disk = environment.hosts[host].disk
-            let segments = disk.listing.filter { $0.hasPrefix("log-") }
-            guard segments.compactMap(disk.allocatedBytes).reduce(0, +) > disk.capacity / 2 else {
-                return nil
-            }
-            return segments.min().map { "has kept \($0), although its log takes half of the disk" }
-        case .catchingUp:
-            let (applied, committed) = hosts[host].storage.inspection.progress
-            guard options.disks.areSmall, hasSpace(host), applied < committed,
-                applied == nodes[host].state.applied.index
-            else { return nil }
-            return "has not applied entry \(applied.next.rawValue), although the data fits"
-        case .acceptingWrites:
-            guard options.disks.areSmall,
-                nodes[host].state.byteCount >= nodes[host].core.stateLimit,
-                hosts.indices.allSatisfy({ mustServe($0) && hasSpace($0) })
-            else { return nil }
-            return "has refused writes, although the data fits"
+            let excess = nodes[host].state.services.blockSizes.resident - bound
+            add("bytes of blocks beyond the cache", excess, MemoryChecker.name)
         }
+        return found
     }
 
-    /// A pack in which whole pages are dead, or smaller pieces that take more space than its blocks.
-    private func wastefulPack(_ host: Int) -> String? {
+    /// The number of blocks in each pack in which whole pages are dead, or with `mayMove`, smaller
+    /// pieces that take more space than its blocks.
+    private func wastefulPacks(_ host: Int, mayMove: Bool) -> [Int] {
         let disk = environment.hosts[host].disk
-        guard case let packs = disk.packs, !packs.isEmpty else { return nil }
         var liveRanges: [String: [Range<Int>]] = [:]
         for copy in hosts[host].storage.writer?.files.packs.copies ?? [] {
             liveRanges[copy.file, default: []].append(copy.range)
         }
-        // Freeing the smaller pieces takes space for a second copy of the blocks.
-        let mayMove = hasSpace(host) && !options.disks.areSmall
-        return packs.first { pack in
+        return disk.packs.compactMap { pack in
             guard let size = disk.size(of: pack), !hosts[host].packs.files.contains(pack) else {
-                return false
+                return nil
             }
             let ranges = liveRanges[pack] ?? []
             let live = ranges.reduce(0) { $0 + $1.count }
-            return disk.emptyPageBytes(of: pack, outside: ranges) > live / 8
+            let isWasteful =
+                disk.emptyPageBytes(of: pack, outside: ranges) > live / 8
                 || mayMove
                     && min(size.allocated, size.length) > 2 * live + options.segmentBytes / 256
+            return isWasteful ? ranges.count : nil
         }
     }
 

@@ -70,6 +70,7 @@ extension World {
                 hosts[host].storage.space.keeper.record(operation)
             }
             environment.hosts[host].disk.perform(operation)
+            costs?.record(operation, at: environment.now)
             switch operation {
             case .append(_, let bytes):
                 hosts[host].storage.space.bytesUntilMeasurement -= bytes.count
@@ -111,7 +112,6 @@ extension World {
     /// Admission control must prevent this, unless something that it does not control took the space.
     private mutating func onLackOfSpace(_ host: Int) {
         note { "\($0.hosts[host].id) waits for space" }
-        disturb(lasting: .seconds(1))
         // A node that restarts forgets the budget of a member that is away. The budget of a
         // learner, which restarts to get its ID, does not count either.
         let wasForgotten = options.disks.isFirstLarge && hosts.contains { $0.boot > Boot(1) }
@@ -145,8 +145,10 @@ extension World {
     mutating func onMeasureDisk(_ host: Int, _ event: Scheduled) {
         guard environment.isWriteDue(event) else { return }
         runOtherProgram(host)
-        // In the end even the largest request must fit, but more space could hide an overdue chore.
-        let isLate = now > (options.duration + choreBound * 2).nanoseconds
+        // In the end even the largest request must fit, but more space would hide a stalled chore.
+        let isLate =
+            progress.stalledTime(at: Instant(nanoseconds: now)) > options.stallPeriod / 8
+            && coreHosts.allSatisfy { hosts[$0].storage.inspection.remainingWork.isEmpty }
         if isOperatorAddingSpace, percentNeeded(host) > (isLate ? 30 : Self.fittingPercent) {
             enlargeDisk(host)
         }
@@ -207,13 +209,11 @@ extension World {
             environment.hosts[host].disk.foreignBytes += environment.hosts[host].disk.freeBytes
             measure(host, .periodic)
         }
-        disturb(lasting: options.settling + .seconds(1))
     }
 
     private mutating func runOtherProgram(_ host: Int) {
         if isOperatorAddingSpace { environment.hosts[host].disk.foreignBytes = 0 }
         guard let filler = hosts[host].filler else { return }
-        disturb(lasting: .seconds(min(options.load.stretch, 4)))
         guard now < filler.until, phase == .chaos else {
             hosts[host].filler = nil
             return environment.hosts[host].disk.foreignBytes = 0

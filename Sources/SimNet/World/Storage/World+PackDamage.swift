@@ -35,7 +35,6 @@ extension World {
         guard kind == .copy || mayDamage(host) else { return }
         statistics.count(.packDamaged)
         note { "\($0.hosts[host].id)'s packs are damaged: \(kind)" }
-        disturb(lasting: .seconds(1))
         var prng = environment.hosts[host].faultStream.split()
         if kind == .copy || kind == .index {
             environment.hosts[host].downtime = prng.interval(from: .zero, to: .seconds(1))
@@ -92,7 +91,6 @@ extension World {
             }
             hosts[host].packs.noticed.append(name)
         }
-        if !names.isEmpty { disturb(lasting: options.limits.requestTimeout) }
     }
 
     /// Forgets the damage that the node has repaired, or no longer depends on.
@@ -105,7 +103,6 @@ extension World {
         let readable = Set(packs.read(struck).perform(on: files).blocks.map(\.name))
         hosts[host].packs.unreadable = struck.filter { !readable.contains($0) }
         hosts[host].packs.noticed.removeAll { readable.contains($0) || !needed.contains($0) }
-        if !hosts[host].packs.unreadable.isEmpty { disturb(lasting: .seconds(1)) }
     }
 }
 

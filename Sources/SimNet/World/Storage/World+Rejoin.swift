@@ -3,7 +3,6 @@ extension World {
     mutating func onFetchingBlocks(_ host: Int) {
         hosts[host].packs.isIncomplete = true
         hosts[host].packs.lastBallot = (nodes[host].raft.term, nodes[host].raft.vote != nil)
-        disturb(lasting: options.limits.requestTimeout)
     }
 
     /// The blocks that no peer could send must be repaired like damaged ones.
@@ -19,7 +18,6 @@ extension World {
         hosts[host].packs.unreadable += lacking
         onUnreadable(lacking, host)
         hosts[host].packs.isIncomplete = false
-        disturb(lasting: .seconds(1))
     }
 
     /// After a crash, a node may turn out to have all of its blocks, and then votes without notice.

@@ -26,6 +26,7 @@ extension World {
         // A purge needs an entry after the closed segment. In an idle cluster, that is the next
         // renewal of a session.
         let awaitsEntry = hosts[host].storage.closed?.highest ?? .zero >= checkers.lastCommitted
+        let isSaving = nodes[host].core.isTakingSnapshot || hosts[host].storage.isSavingSnapshot
         hosts[host].storage.inspection.samples = samples.compactMap { sample in
             var sample = sample
             if sample.erasedAt == nil {
@@ -34,9 +35,11 @@ extension World {
                 guard found != nil || !rooms.table.contains(sample.room) else { return nil }
                 if found?.message.content.utf8.starts(with: sample.text) == true { return sample }
             }
-            let since = isHealthy && hasSpace(host) && !awaitsEntry ? sample.erasedAt ?? now : now
+            var since = isHealthy && hasSpace(host) && !awaitsEntry ? sample.erasedAt ?? now : now
+            // The removal takes a snapshot, which may be slow.
+            if isSaving { since = min(now, since + inspectionPeriod.nanoseconds) }
             sample.erasedAt = since
-            guard now - since >= (delay + choreBound / 2).nanoseconds else { return sample }
+            guard now - since >= (delay + inspectionPeriod * 6).nanoseconds else { return sample }
             checkIsGone(sample.text, host)
             return nil
         }

@@ -1,0 +1,112 @@
+// What the core must finish once the faults have stopped, and all excuses for not finishing it.
+extension World {
+    /// The name in reports.
+    static let liveness = "liveness"
+
+    enum Obligation {
+        /// To make any progress.
+        case everything
+        case serving(client: Int)
+        /// To remove the members that are marked for removal.
+        case removals(leader: Int)
+        /// To fetch an image that none of `members` has.
+        case fetching(image: String, members: [Int])
+        /// To do work that takes space on the disk.
+        case writing(host: Int)
+    }
+
+    /// True if a correct cluster may be unable to meet the obligation.
+    func isExcused(_ obligation: Obligation) -> Bool {
+        switch obligation {
+        case .everything:
+            let hasLostDisk = hosts.indices.contains {
+                hosts[$0].isDamaged || hosts[$0].isWiped || environment.hosts[$0].status == .lost
+            }
+            return hasLostQuorum && (hasLostDisk || hasUntimelyRemoval)
+        case .serving(let client):
+            // Its service needs an upgrade of members that never return.
+            guard case let core = coreHosts, core.count < hosts.count, let host = core.first else {
+                return false
+            }
+            return clients[client].requiredVersion > nodes[host].state.clusterVersion
+        case .removals(let leader):
+            switch nodes[leader].memberObstacle {
+            case .learner?, .majority?: return true
+            case .images?, nil: return false
+            }
+        case .fetching(let id, let members):
+            // The only good copies may be on nodes that never return.
+            return hosts.contains { $0.hasLost(id) }
+                && members.allSatisfy {
+                    nodes[$0].state.images.missing(at: hosts[$0].id).contains(id)
+                }
+        case .writing(let host): return !hasSpace(host)
+        }
+    }
+
+    /// The causes come first: a node that refuses writes also keeps its clients waiting.
+    var remainingWork: [RemainingWork] {
+        let core = coreHosts
+        let storage = core.flatMap { hosts[$0].storage.inspection.remainingWork }
+        let optional =
+            storage.filter { $0.checker != World.diskSpace } + checkers.remainingWork(of: coreIDs)
+        // Only equal states can be compared, so the rest is required even if its checker is muted.
+        return storage.filter { $0.checker == World.diskSpace && !checkers.isMuted($0.checker) }
+            + (clientWork + replicationWork(core) + removalWork(core) + imageWork(core))
+            + optional.filter { !checkers.isMuted($0.checker) }
+    }
+
+    private func work(_ subject: @autoclosure () -> String, _ amount: Int) -> [RemainingWork] {
+        amount > 0 ? [RemainingWork(subject(), amount, checker: World.liveness)] : []
+    }
+
+    private var clientWork: [RemainingWork] {
+        clients.indices.filter {
+            takesPart($0) && !clients[$0].isSatisfied && !isExcused(.serving(client: $0))
+        }.flatMap { work("operations left for client \($0)", 1 + clients[$0].remainingOperations) }
+    }
+
+    private func replicationWork(_ core: [Int]) -> [RemainingWork] {
+        // Until a leader has committed an entry, restarted nodes stay at their snapshots, which may
+        // happen to be equal.
+        let isCurrent = core.contains {
+            nodes[$0].raft.leader != nil && nodes[$0].state.applied.term == nodes[$0].raft.term
+        }
+        let committed = core.map { nodes[$0].raft.commitIndex }.max() ?? .zero
+        let applied = core.map { nodes[$0].state.applied.index }.max() ?? .zero
+        var found = work("elections", isCurrent && !hasLostQuorum ? 0 : 1)
+        for host in core {
+            let (id, isUp) = (hosts[host].id, environment.hosts[host].status == .up)
+            let lag = max(
+                applied - nodes[host].state.applied.index, committed - nodes[host].raft.commitIndex)
+            found += work("starts of \(id)", isUp ? 0 : 1)
+            found += work("entries that \(id) is behind", lag)
+            found += work("requests pending at \(id)", nodes[host].pendingCount)
+        }
+        return found
+    }
+
+    private func removalWork(_ core: [Int]) -> [RemainingWork] {
+        guard !checkers.isMuted(MembershipChecker.name),
+            let leader = core.first(where: { nodes[$0].raft.role == .leader }),
+            !isExcused(.removals(leader: leader))
+        else { return [] }
+        return work("members that are marked for removal", nodes[leader].leavers.count)
+    }
+
+    private func imageWork(_ core: [Int]) -> [RemainingWork] {
+        guard !checkers.isMuted(ImageChecker.name) else { return [] }
+        let members = core.filter { nodes[$0].members.contains(hosts[$0].id) }
+        let missing = members.flatMap { host in
+            nodes[host].state.images.missing(at: hosts[host].id)
+                .filter { !isExcused(.fetching(image: $0, members: members)) }
+                .map { "\(hosts[host].id) lacks image \($0)" }
+        }
+        // Once all members are healthy, the one with the highest ID must become the coordinator.
+        let isElecting =
+            members.count == hosts.count && nodes[0].state.effectiveVersion >= Images.since
+            && nodes[0].state.images.coordinator?.node != nodes[0].members.max()
+        return (unfinishedImageWork(on: members) + missing).flatMap { work($0, 1) }
+            + work("elections of the image coordinator", isElecting ? 1 : 0)
+    }
+}
