@@ -23,13 +23,23 @@ enum FallibleStep: String, NamedChoice {
     case snapshotTransfer = "snapshot-transfer"
     /// The process stops while it formats or recovers its directory.
     case recovery
+    /// The process stops while it writes the index of its packs.
+    case indexWrite = "index-write"
+    /// A process stops just after some node has taken a path that is rare in this run.
+    case rarePath = "rare-path"
+    /// Another member goes down while a node handles an operator's command.
+    case operatorCommand = "operator-command"
+    /// The packs are damaged again while the node repairs them.
+    case repair
 
     var name: String { rawValue }
 
     var concernsImages: Bool {
         switch self {
         case .imageWrite, .imageRead, .imageName, .imageStall, .imageRot, .imageLoss: true
-        case .logWrite, .snapshotSave, .compaction, .snapshotTransfer, .recovery: false
+        case .logWrite, .snapshotSave, .compaction, .snapshotTransfer, .recovery, .indexWrite,
+            .rarePath, .operatorCommand, .repair:
+            false
         }
     }
 }
@@ -44,7 +54,7 @@ extension Options {
             }
             imageFailureChance = 1 << UInt64(prng.int(in: 10..<15))
         }
-        if prng.chance(1, in: 5) {
+        if prng.chance(1, in: 3) {
             failingSteps += FallibleStep.allCases.filter {
                 !$0.concernsImages && prng.chance(1, in: 2)
             }
@@ -57,6 +67,8 @@ struct StepFailures: Sendable {
     var prng: Prng
     /// No running process is stopped before this time, so that the cluster also gets work done.
     var quietUntil: Int64 = 0
+    /// The failure that follows the current event, and the host that it strikes.
+    var aimed: (step: FallibleStep, host: Int)?
 
     fileprivate mutating func drawLoss() -> Loss { prng.chance(1, in: 2) ? .power : .nothing }
 
@@ -96,6 +108,57 @@ extension World {
 
     private mutating func stopProcess(_ host: Int) {
         environment.hosts[host].downtime = stepFailures.drawDowntime()
+        crashAndRestart(host, stepFailures.drawLoss())
+    }
+
+    /// Sometimes stops a process during its current background job; true if it did.
+    mutating func interruptsBackgroundJob(_ host: Int) -> Bool {
+        let writesIndex = hosts[host].storage.backgroundOperations.contains {
+            if case .sync(let name) = $0 {
+                PackIndex.fileNames.contains(where: name.hasPrefix)
+            } else {
+                false
+            }
+        }
+        if writesIndex, stops(host, during: .indexWrite) { return true }
+        return stops(
+            host, during: hosts[host].storage.isSavingSnapshot ? .snapshotSave : .compaction)
+    }
+
+    /// Sometimes aims a failure at what a node has just done. `strikeAimedFailure` performs it, once
+    /// the step's effects are complete.
+    mutating func aimFailure(after event: NodeEvent, _ marks: MarkSet, _ host: Int) {
+        let isCommand =
+            switch event {
+            case .request(_, .service(let message, _)):
+                message.service == Members.number && !message.isQuery
+            case .transfer, .verifyBlocks, .giveUpBlocks: true
+            default: false
+            }
+        // The marks of a cluster's start are rare too, but every run has them.
+        let isRare =
+            now > Interval.seconds(3).nanoseconds
+            && marks.contains { statistics.marks[Int($0.rawValue)] <= 2 }
+        if isCommand, hosts.count > 1, failsAfterPause(.operatorCommand, chance: 32_768, host) {
+            let other = (host + stepFailures.prng.int(in: 1..<hosts.count)) % hosts.count
+            stepFailures.aimed = (.operatorCommand, other)
+        } else if isRare, failsAfterPause(.rarePath, chance: 32_768, host) {
+            let any = stepFailures.prng.int(in: hosts.indices)
+            stepFailures.aimed = (.rarePath, stepFailures.prng.pick([host, any]))
+        } else if marks.contains(.blockRepaired), failsAfterPause(.repair, chance: 32_768, host) {
+            stepFailures.aimed = (.repair, host)
+        }
+    }
+
+    mutating func strikeAimedFailure() {
+        guard let (step, host) = exchange(&stepFailures.aimed, with: nil),
+            environment.hosts[host].status == .up, verdict == nil
+        else { return }
+        guard step != .repair else {
+            return damagePacks(host, stepFailures.prng.pick([.flip, .truncate, .delete]))
+        }
+        environment.hosts[host].downtime =
+            stepFailures.drawDowntime() * stepFailures.prng.pick([1, 8])
         crashAndRestart(host, stepFailures.drawLoss())
     }
 

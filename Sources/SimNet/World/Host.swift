@@ -139,7 +139,7 @@ package struct HostStorage: Sendable {
 
     var space = HostSpace()
     var inspection = StorageInspection()
-    var backup: RunningBackup?
+    var backups: [RunningBackup] = []
 
     /// Reads in progress. They complete together, and then wait in `completed`.
     var reads: [StorageCompletion] = []

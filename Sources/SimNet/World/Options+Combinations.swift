@@ -6,7 +6,7 @@ extension Options {
         load.combinesRequests = prng.chance(load.hasHotSpot ? 7 : 4, in: 8)
         if upgrades { drawUpgrade(from: &prng) }
         guard [.swarm, .network, .members, .bytes].contains(mix), nodes > 1 else { return }
-        if prng.chance(1, in: load.hasHotSpot ? 2 : 10) {
+        if prng.chance(1, in: load.hasHotSpot ? 2 : 6) {
             drawLag(from: &prng)
         } else if mix != .network, prng.chance(1, in: 10) {
             load.replacementAt = .milliseconds(Int64(prng.int(in: 4_000..<12_000)))

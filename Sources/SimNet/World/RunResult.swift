@@ -37,6 +37,8 @@ public struct BatchResult: Sendable {
     public var digest = Digest()
     /// The sum of all runs' statistics.
     public var statistics = Statistics()
+    /// Like `statistics`, but its faults, marks and checkers count each run at most once.
+    package var seedCounts = Statistics()
     package var pairs = PairCoverage()
 
     public init() {}
@@ -47,6 +49,13 @@ public struct BatchResult: Sendable {
         simulatedNanoseconds += run.simulated.nanoseconds
         digest.combine(run.digest)
         statistics.add(run.statistics)
+        var hits = Statistics()
+        hits.faults = run.statistics.faults.map { min($0, 1) }
+        hits.marks = run.statistics.marks.map { min($0, 1) }
+        hits.checkers = run.statistics.checkers.map {
+            .init(name: $0.name, count: min($0.count, 1))
+        }
+        seedCounts.add(hits)
         pairs.add(run.pairs)
         if run.verdict != .held { failures.append(run) }
     }

@@ -35,7 +35,9 @@ extension World {
         guard options.usesPacks, exchange(&hosts[host].storage.needsPackCheck, with: false),
             let writer = hosts[host].storage.writer
         else { return }
-        let (disk, pinned) = (environment.hosts[host].disk, hosts[host].storage.backup?.snapshot)
+        let (disk, pinned) = (
+            environment.hosts[host].disk, hosts[host].storage.backups.map(\.snapshot)
+        )
         let snapshots = disk.listing.compactMap { name -> LogIndex? in
             if case .snapshot(let index) = DataFile(name: name) { index } else { nil }
         }
@@ -47,7 +49,7 @@ extension World {
         for name in writer.files.packs.copies.map(\.name) {
             guard let uses = checkers.blocks.uses(of: name, by: hosts[host].id),
                 uses.upperBound < hosts[host].storage.oldestKeptSnapshot,
-                pinned.map(uses.contains) != true
+                !pinned.contains(where: uses.contains)
             else { continue }
             fail(World.blocks, "\(hosts[host].id) keeps the block \(name), which nothing uses")
         }

@@ -99,7 +99,7 @@ extension World {
     /// A compaction must remove all snapshots but the newest and those that are `kept`, and the
     /// segments that `index` covers. A backup keeps only files that existed when it began.
     mutating func checkCompaction(through index: LogIndex, keeping kept: [LogIndex], _ host: Int) {
-        var excused = hosts[host].storage.backup?.index.fileNames ?? []
+        var excused = hosts[host].storage.backups.flatMap(\.index.fileNames)
         for job in hosts[host].storage.backgroundJobs where job.kind == .removal {
             for case .delete(let name) in job { excused.append(name) }
         }

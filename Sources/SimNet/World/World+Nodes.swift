@@ -36,6 +36,7 @@ extension World {
         if violation == nil { violation = checkInvariants(host) }
         shrinkBlocks(host)
         if !out.marks.isEmpty { onMarks(of: out, host, &violation) }
+        if !options.failingSteps.isEmpty { aimFailure(after: event, out.marks, host) }
         if isCalm, violation == nil { violation = checkCalm(host) }
         costs?.record(event, out.effects, at: environment.now)
         if trace != nil { traceStep(host, event, out.effects, after: applied) }

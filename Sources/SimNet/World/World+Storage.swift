@@ -138,8 +138,7 @@ extension World {
 
     mutating func onSnapshotWritten(_ host: Int, _ event: Scheduled) {
         guard environment.isWriteDue(event) else { return }
-        let job: FallibleStep = hosts[host].storage.isSavingSnapshot ? .snapshotSave : .compaction
-        if stops(host, during: job) { return }
+        if !options.failingSteps.isEmpty, interruptsBackgroundJob(host) { return }
         let rest = write(hosts[host].storage.backgroundOperations, for: event)
         hosts[host].storage.backgroundOperations = rest
         guard rest.isEmpty else { return }

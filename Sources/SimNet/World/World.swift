@@ -277,6 +277,7 @@ public struct World: Sendable {
     public mutating func advance() -> Bool {
         guard let event = environment.nextEvent() else { return false }
         process(event)
+        if stepFailures.aimed != nil { strikeAimedFailure() }
         if recorder != nil { recordEvent(event) }
         return verdict == nil
     }

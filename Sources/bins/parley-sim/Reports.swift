@@ -150,12 +150,19 @@ func printStatistics(_ batch: BatchResult, wall: Double) {
         let cells = ["\(row.on * 100 / max(row.applies, 1))%", "\(row.acted)", "\(row.applies)"]
         print(cells.map(column).joined() + "  \(row.name)")
     }
-    for (kind, counts) in counts(batch.statistics) {
-        print("\(kind):")
-        for (name, count) in counts {
+    for (all, seeds) in zip(counts(batch.statistics), counts(batch.seedCounts)) {
+        print(
+            "\(all.kind):"
+                + (seeds.counts.isEmpty ? "" : "\n" + column("times") + column("in seeds")))
+        for (index, (name, count)) in all.counts.enumerated() {
+            if all.kind == "checkers", Statistics.retiredCheckers.contains(name) { continue }
             let reason =
-                count == 0 ? MessageCounts.exemption(of: name, in: kind, isFederated: false) : nil
-            print(column("\(count)") + "  \(name)" + (reason.map { " (\($0))" } ?? ""))
+                count == 0
+                ? MessageCounts.exemption(of: name, in: all.kind, isFederated: false) : nil
+            let cells = [count] + (seeds.counts.isEmpty ? [] : [seeds.counts[index].1])
+            print(
+                cells.map { column("\($0)") }.joined() + "  \(name)"
+                    + (reason.map { " (\($0))" } ?? ""))
         }
     }
 }

@@ -39,7 +39,7 @@ enum Usage {
           --keep-going      continue after a failure
           --report DIR      write an HTML report for each failing seed
           --stats           print how often each mechanism, fault, checker and rare path (mark)
-                            was hit
+                            was hit, and in how many seeds
           --pairs           list the circumstances that each kind of request never met
           --json            print only one JSON object, with all counts
           --wall TIME       start no new seeds after this much wall-clock time

@@ -32,18 +32,24 @@ extension Options {
         guard managesSpace else { return }
         disks.pageBytes = prng.pick([128, 256, 512, 4_096])
         if prng.chance(1, in: 3) { disks.backupPeriod = drawPeriod(&prng) }
-        // Members of old versions neither share their budgets nor repair all damage.
-        if [.swarm, .bytes, .disk, .members].contains(mix), !upgrades {
+        if [.swarm, .bytes, .disk, .members].contains(mix) {
             if usesPacks, prng.chance(1, in: 4) { self[.packDamaged] = drawPeriod(&prng) }
             // The requests of these clients would take a tenth of a small disk.
             let hasLargeRequests = load.hasGreedyCaller || load.lagPeriod > .zero
             if !hasLargeRequests, prng.chance(1, in: 7) { drawSmallDisks(from: &prng) }
             // The operator may need an intact pack to copy the block back into.
-            if usesPacks, self[.packDamaged] == .zero, prng.chance(1, in: 6),
+            if usesPacks, self[.packDamaged] == .zero, prng.chance(1, in: 2),
                 load.archiveBytes + load.streamBytes + load.backlogBytes > 0
             {
                 self[.blockDestroyed] = drawPeriod(&prng)
             }
+        }
+        // Members of older versions neither share their budgets nor repair all damage.
+        if upgrades, disks.areSmall || self[.packDamaged] > .zero || self[.blockDestroyed] > .zero {
+            let oldest = ClusterFeature.blockRepair.version
+            upgradesFrom = max(
+                upgradesFrom,
+                UInt32(prng.int(in: Int(oldest)..<Int(NodeConfiguration.newestVersion))))
         }
     }
 

@@ -1,6 +1,8 @@
 /// A backup that a node is sending.
 struct RunningBackup: Sendable {
     let pin: BackupPin
+    /// The payload of its events: 0 for the periodic backup, 1 for one that begins during it.
+    let slot: UInt32
     /// The node when the backup began. The array has one element, and keeps `Host` small.
     let node: [Node]
     /// Its files at that time.
@@ -29,14 +31,22 @@ extension World {
 
     mutating func onBackup(_ host: Int, _ event: Scheduled) {
         guard environment.isWriteDue(event) else { return }
-        guard var backup = hosts[host].storage.backup else { return beginBackup(host) }
+        let slot = event.payload
+        guard let position = hosts[host].storage.backups.firstIndex(where: { $0.slot == slot })
+        else {
+            if !beginBackup(host, slot: slot), slot == 0 { scheduleBackup(host) }
+            return
+        }
+        var backup = hosts[host].storage.backups[position]
         if let block = read(&backup, host) {
             backup.waits += 1
-            hosts[host].storage.backup = backup
+            hosts[host].storage.backups[position] = backup
             onUnreadable([block], host)
             perform([.deliver(.blocks(.missing([block], ticket: 0)))], host)
             if backup.waits < 20 {
-                return push(.backup, after: .milliseconds(250), host: host, epoch: event.epoch)
+                return push(
+                    .backup, after: .milliseconds(250), host: host, payload: slot,
+                    epoch: event.epoch)
             }
         } else if backup.sections?.hasFailed == false {
             restoreAndCompare(backup, host)
@@ -44,27 +54,37 @@ extension World {
             fail(World.backup, "\(hosts[host].id) cuts a backup short without waiting for a repair")
         }
         note { "\($0.hosts[host].id) ends a backup" }
-        hosts[host].storage.backup = nil
+        hosts[host].storage.backups.remove(at: position)
         perform(hosts[host].storage.writer?.release(backup.pin) ?? [], host)
         hosts[host].storage.needsPackCheck = true
-        scheduleBackup(host)
+        if slot == 0 { scheduleBackup(host) }
     }
 
-    private mutating func beginBackup(_ host: Int) {
+    /// Returns false if the node cannot send one now.
+    private mutating func beginBackup(_ host: Int, slot: UInt32) -> Bool {
         let node = nodes[host]
         let (snapshot, applied) = (node.raft.snapshot?.point.index, node.state.applied.index)
         guard phase == .chaos, node.isReady, applied >= snapshot ?? .zero,
             let index = hosts[host].storage.writer?.files,
             let pin = hosts[host].storage.writer?.pin(snapshot: snapshot, through: applied)
-        else { return scheduleBackup(host) }
+        else { return false }
         note { "\($0.hosts[host].id) begins a backup" }
-        hosts[host].storage.backup = RunningBackup(pin: pin, node: [node], index: index)
+        hosts[host].storage.backups.append(
+            RunningBackup(pin: pin, slot: slot, node: [node], index: index))
         // What a backup pins is not part of any budget.
         if options.disks.areSmall { hosts[host].hasLostSpace = true }
         let longest = Interval.milliseconds(backupStream.pick([10, 1_000, 8_000, 30_000]))
         let time = backupStream.interval(from: .milliseconds(1), to: longest) * options.load.stretch
         let end = min(now + time.nanoseconds, (options.duration - options.settling).nanoseconds)
-        push(.backup, at: max(end, now), host: host, epoch: environment.hosts[host].processEpoch)
+        let epoch = environment.hosts[host].processEpoch
+        push(.backup, at: max(end, now), host: host, payload: slot, epoch: epoch)
+        if hosts[host].storage.backups.count == 1, slot == 0, end > now,
+            backupStream.chance(1, in: 3)
+        {
+            let start = backupStream.interval(from: .zero, to: Interval(nanoseconds: end - now - 1))
+            push(.backup, after: start, host: host, payload: 1, epoch: epoch)
+        }
+        return true
     }
 
     /// Reads as far as possible. Returns the block that the backup must wait for, if any.

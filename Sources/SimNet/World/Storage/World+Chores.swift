@@ -81,7 +81,7 @@ extension World {
 
     /// The data fits on the host's disk, and neither a backup nor another program takes its space.
     func hasSpace(_ host: Int) -> Bool {
-        percentNeeded(host) <= Self.fittingPercent && hosts[host].storage.backup == nil
+        percentNeeded(host) <= Self.fittingPercent && hosts[host].storage.backups.isEmpty
             && environment.hosts[host].disk.foreignBytes == 0
     }
 
