@@ -7,7 +7,7 @@ extension Queue {
         guard message.hasDetails || !watchers.isEmpty else { return }
         var keep = message.details.options.keep
         // Each watcher gets a copy of the result. They expire just before the job that has it.
-        let defersWatchers = entry.isWorkSpent && expireWatchers(of: number, at: entry.stamp)
+        let defersWatchers = !watchers.isEmpty && deferWatchers(of: number, &entry)
         if defersWatchers { keep = max(keep, .milliseconds(1)) }
         message.state = .done(until: entry.stamp + keep)
         message.details.finishedAt = entry.stamp
@@ -128,14 +128,18 @@ extension Queue {
         return .waiting
     }
 
-    /// Leaves the answers to the entries that handle expiries. Returns false if nobody waits.
-    private mutating func expireWatchers(of message: UInt64, at time: ClusterTime) -> Bool {
+    /// If the entry's work is spent, leaves the answers to the entries that handle expiries. Returns
+    /// false if it is not, or if nobody waits.
+    private mutating func deferWatchers(of message: UInt64, _ entry: inout AppliedEntry) -> Bool {
         let numbers = index.watchers.secondKeys(of: message, from: 0)
+        guard !numbers.isEmpty, entry.stopsIfWorkIsSpent() else { return false }
         for number in numbers {
             guard let watcher = removeWatcher(number) else { continue }
-            add(JobWatcher(message: message, ticket: watcher.ticket, expiresAt: time), number)
+            add(
+                JobWatcher(message: message, ticket: watcher.ticket, expiresAt: entry.stamp), number
+            )
         }
-        return !numbers.isEmpty
+        return true
     }
 
     private mutating func notifyWatchers(

@@ -146,7 +146,7 @@ struct Queue: Equatable, Sendable {
 
     /// The dead letters for one command. A batch cannot be split, so its later commands get fewer.
     private func nextDeadLetters(_ entry: inout AppliedEntry) -> [UInt64] {
-        let count = min(entry.limits.queueWorkPerEntry, entry.isWorkSpent ? 10 : .max)
+        let count = min(entry.limits.queueWorkPerEntry, entry.stopsIfWorkIsSpent() ? 10 : .max)
         let numbers = index.dead.prefix(count).map(\.key)
         entry.work += 2 * numbers.count * Work.item
         return numbers
@@ -211,9 +211,8 @@ struct Queue: Equatable, Sendable {
             stamp + (options.isProvisional ? Queues.confirmationTimeout : options.visibility)
         var found: [Delivery] = []
         var (bytes, reader) = (0, PayloadReader())
-        while found.count < count, reader.cost(ofContent: bytes) < Queues.maxAnswerBytes,
-            let number = index.next
-        {
+        while found.count < count, bytes < Queues.maxAnswerBytes, let number = index.next {
+            if entry.stops(if: reader.cost(ofContent: bytes) >= Queues.maxAnswerBytes) { break }
             let receipt = QueueReceipt(message: number, delivery: entry.increment(&work.lastNumber))
             updateMessage(number) { message in
                 message.deliveries += 1
@@ -249,7 +248,7 @@ struct Queue: Equatable, Sendable {
             let found = takeMessages(consumer.options, for: consumer.ticket, &entry, &work)
             work.deliveries -= found.count
             entry.settle(consumer.ticket, QueueAnswer.received(found))
-            if entry.isWorkSpent { work.deliveries = 0 }
+            if entry.stopsIfWorkIsSpent() { work.deliveries = 0 }
         }
     }
 
@@ -317,7 +316,7 @@ struct Queue: Equatable, Sendable {
             if let id { removeDeduplication(id) } else { expire(expiry.number, &entry, &work) }
             deliver(&entry, &work)
             entry.work += Work.item
-            if entry.isWorkSpent { work.expiries = 0 }
+            if entry.stopsIfWorkIsSpent() { work.expiries = 0 }
         }
     }
 

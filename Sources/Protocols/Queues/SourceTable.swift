@@ -86,7 +86,7 @@ public struct SourceTable: Equatable, Sendable {
     func overlap(under prefix: String, excluding excluded: SourceKey, _ entry: inout AppliedEntry)
         -> Int?
     {
-        let isWorkSpent = entry.isWorkSpent
+        let isWorkSpent = entry.stopsIfWorkIsSpent()
         let above = matching(prefix, work: &entry.work).count { $0 != excluded }
         var (chain, most) = ([(prefix: prefix, count: above)], above)
         for (longer, keys) in byPrefix.elements(from: TextKey(prefix + "\0")) {

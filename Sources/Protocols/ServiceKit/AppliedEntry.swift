@@ -36,6 +36,9 @@ public struct AppliedEntry: Sendable {
     package var charges: [Work.Charge] = []
     /// The commands that must be proposed again, because the entry's work was spent.
     package var unfinished: [Ticket] = []
+    /// The calls of `stops(if:)` that returned true, numbered from 0 among all its calls.
+    package private(set) var earlyStops: [Int] = []
+    private var stopPointCount = 0
     /// The changes that chat has made and the other services have not seen yet.
     package var roomChanges: [RoomChange] = []
     /// False if no service reacts to every message. Chat then reports only deleted rooms.
@@ -126,6 +129,20 @@ public struct AppliedEntry: Sendable {
 
     /// If true, whatever can wait must be left to a later entry.
     public var isWorkSpent: Bool { work >= limits.workPerEntry && version.supports(.slices) }
+
+    /// Marks a point at which the entry may stop early, and returns `condition`.
+    ///
+    /// Parley does not promise where an entry stops. The simulator's reference model therefore
+    /// passes the same points in the same order, and reads the decisions from `earlyStops`.
+    @inline(__always)
+    package mutating func stops(if condition: Bool) -> Bool {
+        if condition { earlyStops.append(stopPointCount) }
+        stopPointCount += 1
+        return condition
+    }
+
+    @inline(__always)
+    package mutating func stopsIfWorkIsSpent() -> Bool { stops(if: isWorkSpent) }
 }
 
 extension AppliedEntry {

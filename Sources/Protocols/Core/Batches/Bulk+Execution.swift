@@ -58,7 +58,7 @@ extension ReplicatedState {
         }
         let ticket = entry.ticket
         let results = bulk.answer(after: earlier) { command in
-            guard !entry.isWorkSpent else { return nil }
+            if entry.stopsIfWorkIsSpent() { return nil }
             // If the client disconnects, the bulk's ticket is canceled. What a command with an
             // idempotency key was granted must survive that, because the client will ask again.
             entry.ticket = command.hasIdempotencyKey ? .noCommand : ticket

@@ -33,7 +33,7 @@ extension ReplicatedState {
             isSliced && entry.version.supports(.slices)
             ? entry.work + limits.itemsPerSlice * Work.lateAnswer : .max
         for (ticket, held) in sessions.tickets.held(by: session) where held.answer == nil {
-            guard entry.work < maxWork else { return false }
+            if entry.stops(if: entry.work >= maxWork) { return false }
             entry.work += Work.lateAnswer
             sessions.tickets.remove(ticket)
             cancel(ticket, of: held.service, held.key, &entry)

@@ -12,6 +12,7 @@ public struct ApplyReport: Equatable, Sendable {
     /// See the properties of `AppliedEntry`.
     package var work = 0
     package var charges: [Work.Charge] = []
+    package var earlyStops: [Int] = []
     var unfinished: [Ticket] = []
 
     public init() {}
@@ -144,7 +145,7 @@ public struct ReplicatedState: Equatable, Sendable {
         report.marks = entry.marks
         report.changed = entry.changedKeys
         (report.work, report.charges) = (entry.work, entry.charges)
-        report.unfinished = entry.unfinished
+        (report.unfinished, report.earlyStops) = (entry.unfinished, entry.earlyStops)
         if isMetered { report.stateChanges = entry.stateChanges }
         return report
     }
@@ -232,7 +233,9 @@ public struct ReplicatedState: Equatable, Sendable {
                 session: command.session, sequence: command.sequence,
                 acknowledgedBelow: command.acknowledgedBelow)
             // Other commands are cheap, and a client may rely on their order.
-            if entry.isWorkSpent, case .service(let batch) = command.operation, batch.service == 0 {
+            if case .service(let batch) = command.operation, batch.service == 0,
+                entry.stopsIfWorkIsSpent()
+            {
                 entry.unfinished.append(header.ticket)
                 continue
             }
