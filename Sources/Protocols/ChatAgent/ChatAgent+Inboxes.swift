@@ -14,6 +14,11 @@ extension ChatAgent {
     /// Any step may send notices. A busy node has enough of them, so it is spared a tick for each.
     var inboxDeadline: Instant { inboxes.resumeAt + .milliseconds(5) }
 
+    /// For the simulator: false if no notice about the room can follow without a further change.
+    package func mayNotifyInbox(of user: TextKey, about room: UniqueID, _ node: NodeCore) -> Bool {
+        inboxes.hasWork || node.isWaitingForBlocks(.inbox(room, user))
+    }
+
     /// The client's first notice tells it to read the inbox, which covers all earlier changes.
     mutating func listenForInbox(
         of user: String, _ connection: ConnectionID, _ node: inout NodeCore

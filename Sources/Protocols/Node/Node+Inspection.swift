@@ -79,6 +79,11 @@ extension Node {
 
     package mutating func hasSpace(for message: RaftMessage) -> Bool { core.hasSpace(for: message) }
 
+    /// False if no notice about the room can follow without a further change.
+    package mutating func mayNotifyInbox(of user: TextKey, about room: UniqueID) -> Bool {
+        agents.first.mayNotifyInbox(of: user, about: room, core)
+    }
+
     /// The limits that requests hit in the last step.
     package var limitHits: [LimitHit] { mutating get { core.limitHits } }
 

@@ -80,3 +80,8 @@ package struct FailoverChecker: Checker {
         }
     }
 }
+
+extension StateLimits {
+    /// True if a simulated node can have more waits than one entry ends.
+    fileprivate var hasShortSlices: Bool { itemsPerSlice < StateLimits().itemsPerSlice }
+}

@@ -117,7 +117,7 @@ public struct Checkers: Sendable {
     // MARK: Nodes
 
     @inline(__always)
-    mutating func willStep(_ id: NodeID, _ event: NodeEvent, at worldTime: Instant) {
+    mutating func willStep(_ id: NodeID, _ event: NodeEvent, localTime: Instant) {
         messages.count(event)
         isolation.willStep(id, event)
         switch event {
@@ -127,7 +127,7 @@ public struct Checkers: Sendable {
             freshReads.willStep(id, event, committed: committed.last)
             presence.willStep(id, event)
             deletion.willStep(id, event)
-            modelChecker?.willStep(id, event, at: worldTime)
+            modelChecker?.willStep(id, event, at: localTime)
             if case .request(_, .chat(.deleteRoom(let room, _))) = event {
                 chat.deletionRequested(room)
             }
@@ -135,7 +135,7 @@ public struct Checkers: Sendable {
             if case .appendResponse(.rejected) = message.body {
                 leaderAppendOnly.rejected(id, by: sender)
             }
-        case .connected, .wallClock, .drain: modelChecker?.willStep(id, event, at: worldTime)
+        case .connected, .wallClock, .drain: modelChecker?.willStep(id, event, at: localTime)
         default: break
         }
     }
@@ -182,8 +182,7 @@ public struct Checkers: Sendable {
                 id, node.pointer, event, isLeader: summaries[id]?.role == .leader,
                 didApply: applied != before?.applied, localTime: localTime))
         try muted.filter(
-            modelChecker?.stepped(
-                id, node.pointer, event, effects, localTime: localTime, at: worldTime))
+            modelChecker?.stepped(id, node.pointer, event, effects, localTime: localTime))
         for loss in modelChecker?.takeLosses() ?? [] {
             switch loss {
             case .jobs(let jobs): for index in services.indices { services[index].lost(jobs: jobs) }

@@ -107,7 +107,7 @@ extension World {
         _ out: inout Outbox<NodeEffect>, _ checkers: inout Checkers, _ names: ConnectionIDMap
     ) throws(Violation) -> Instant? {
         let world = Instant(nanoseconds: world)
-        checkers.willStep(id, event, at: world)
+        checkers.willStep(id, event, localTime: reading)
         node.step(names.toNode(event, id), at: reading, into: &out)
         names.translateToWorld(&out, id)
         checkers.marked(id, event, out.marks)

@@ -122,8 +122,7 @@ struct FalseAlarmTests {
     func lostSession(isLost: Bool) throws {
         let connection = ConnectionID(slot: 1, generation: 1)
         let read = ModelChecker.PendingRequest(
-            request: .service(.locks(.state, "door"), request: nil), startedAt: .zero,
-            arrivedAt: .zero)
+            request: .service(.locks(.state, "door"), request: nil), arrivedAt: .zero)
         let clients = ModelChecker.ClientViews(
             connections: [.init(id: connection, pendingRequests: [read])], drainingSince: .zero)
         let step = ModelChecker.Step(

@@ -28,7 +28,7 @@ struct ModelHarness {
         node.step(event, at: now, into: &out)
         let effects = out.effects.flatMap(mutation)
         try withUnsafePointer(to: node) { (node) throws(Violation) in
-            try checker.stepped(ModelHarness.id, node, event, effects, localTime: now, at: now)
+            try checker.stepped(ModelHarness.id, node, event, effects, localTime: now)
             try checker.checkChat(ModelHarness.id, node, event, effects, localTime: now)
         }
         for effect in effects {

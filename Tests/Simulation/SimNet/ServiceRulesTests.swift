@@ -51,7 +51,7 @@ struct ServiceRulesTests {
 
     @Test(
         "a watch must end neither before nor long after its wait",
-        arguments: [(2, nil), (1, "contradicts the model"), (4, "keeps 1 watches")]
+        arguments: [(2, nil), (1, "contradicts the reference model"), (4, "keeps 1 watches")]
             as [(Int64, String?)])
     func watch(seconds: Int64, expected: String?) throws {
         let message = try violation({ $0 }) { harness, client in

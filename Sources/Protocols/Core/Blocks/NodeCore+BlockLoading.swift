@@ -79,6 +79,10 @@ extension NodeCore {
         return true
     }
 
+    package func isWaitingForBlocks(_ waiter: BlockWaiter) -> Bool {
+        blocks.loads.isWaiting(waiter)
+    }
+
     /// True if the entry reads messages that are evicted.
     mutating func awaitsBlocks(for entry: Entry) -> Bool {
         guard !blocks.loads.waiters.contains(.entry(entry.index)) else { return true }

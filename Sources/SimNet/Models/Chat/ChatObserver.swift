@@ -184,7 +184,7 @@ struct ChatObserver: Sendable {
             guard let query = request.chatQuery, let actual = result.roomAnswer else { continue }
             try step.require(
                 step.isAnswer(actual, to: query, of: request.key, client.token, &replies.cursors),
-                "\(actual) contradicts the model; query: \(query) of \(request.key)")
+                "\(actual) contradicts the reference model; query: \(query) of \(request.key)")
         }
     }
 }

@@ -91,7 +91,6 @@ extension ModelChecker {
         var isRelevant = applied != before
         switch event {
         case .request, .disconnected, .access: isRelevant = true
-        case .tick where chat.observer.inboxes.awaitsNotice(from: id): isRelevant = true
         default: break
         }
         guard isRelevant || effects.contains(where: \.concernsChat), applied <= model.index else {

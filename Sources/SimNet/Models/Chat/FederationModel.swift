@@ -1,6 +1,6 @@
 /// What the log says about other clusters.
 struct FederationModel: Sendable {
-    struct Peer: Equatable, Sendable {
+    struct Peer: Sendable {
         let name: ClusterName
         /// The session of the peer's users in rooms hosted here.
         var visit: SessionID
@@ -34,7 +34,7 @@ struct FederationModel: Sendable {
         }
     }
 
-    struct Queued: Equatable, Sendable {
+    struct Queued: Sendable {
         let number: UInt64
         var item: OutboxItem
     }

@@ -7,8 +7,6 @@ struct HistoryModel: Sendable {
         var encodedBytes: Int
         /// The size of a change before version 19, which is stored separately.
         var changedBytes = 0
-        /// It was changed in a later version.
-        var isIndexed = false
     }
 
     private struct Block: Sendable {
@@ -38,9 +36,7 @@ struct HistoryModel: Sendable {
     /// The number of the newest message, whether it is kept or not.
     private(set) var last: UInt64
     private(set) var count = 0
-    private(set) var byteCount = 0
-    /// The size of the index of revisions, which counts toward no limit of the history.
-    private(set) var indexBytes = 0
+    private var byteCount = 0
 
     init(after last: UInt64 = 0) { self.last = last }
 
@@ -91,8 +87,7 @@ struct HistoryModel: Sendable {
                 (new.data.map { Self.encodedSize($0.count) } ?? 0) + (new.isDeleted ? 0 : 8)
                 + (new.changedBy.map { Self.encodedSize($0.utf8.count) } ?? 0)
             message = Message(
-                encodedBytes: head + 4 + revision + Self.encodedSize(content) + optional,
-                isIndexed: true)
+                encodedBytes: head + 4 + revision + Self.encodedSize(content) + optional)
         }
         replace(
             new.sequence..<new.sequence + 1, with: message,
@@ -113,10 +108,7 @@ struct HistoryModel: Sendable {
     ) {
         let (index, start) = position(of: range.lowerBound)
         var block = blocks[index]
-        for offset in start..<start + range.count {
-            indexBytes += (message.isIndexed ? 6 : 0) - (block.messages[offset].isIndexed ? 6 : 0)
-            block.messages[offset] = message
-        }
+        for offset in start..<start + range.count { block.messages[offset] = message }
         let parts = block.parts(limit: limits.map { $0.historyBlockBytes * 3 / 2 } ?? .max)
         byteCount += parts.reduce(0) { $0 + $1.byteCount } - blocks[index].byteCount
         blocks.replaceSubrange(index...index, with: parts)
@@ -138,7 +130,6 @@ struct HistoryModel: Sendable {
     mutating func dropOldest() {
         let block = blocks.removeFirst()
         count -= block.count
-        indexBytes -= 6 * block.messages.count { $0.isIndexed }
         byteCount -= block.byteCount
     }
 
@@ -153,7 +144,8 @@ struct HistoryModel: Sendable {
     }
 }
 
-/// A reference model of the client message IDs that a room remembers.
+/// A reference model of the client message IDs that a room remembers. Expired ones stay until
+/// newer ones displace them, which no client can tell.
 struct MessageIDModel: Sendable {
     struct Original: Sendable {
         let message: ChatMessage
@@ -163,16 +155,11 @@ struct MessageIDModel: Sendable {
     /// The user and the ID of each remembered message, oldest first.
     private var keys: [[UInt8]] = []
     private var originals: [[UInt8]: Original] = [:]
-    private(set) var byteCount = 0
-    /// When the room is next searched for expired IDs.
-    private(set) var sweepAt: ClusterTime?
 
     /// IDs are scoped to the user. No UTF-8 string contains the byte 0xFF.
     static func key(_ user: String, _ id: String) -> [UInt8] { user.utf8 + [0xFF] + id.utf8 }
 
     subscript(key: [UInt8]) -> Original? { originals[key] }
-
-    var oldest: ClusterTime? { keys.first.flatMap { originals[$0]?.stamp } }
 
     mutating func remember(_ original: Original, as key: [UInt8], _ limits: StateLimits) {
         guard limits.messageKeyCount > 0 else { return }
@@ -180,22 +167,7 @@ struct MessageIDModel: Sendable {
         while keys.count >= limits.messageKeyCount { forget(at: 0) }
         keys.append(key)
         originals[key] = original
-        byteCount += 143 + key.count
-        sweepAt = sweepAt ?? original.stamp + limits.messageKeyLife
     }
 
-    /// Forgets up to eight expired IDs.
-    mutating func sweep(at stamp: ClusterTime, _ limits: StateLimits) {
-        for _ in 0..<8 {
-            guard let oldest, stamp - oldest >= limits.messageKeyLife else { break }
-            forget(at: 0)
-        }
-        sweepAt = oldest.map { $0 + limits.messageKeyLife }
-    }
-
-    private mutating func forget(at position: Int) {
-        let key = keys.remove(at: position)
-        originals[key] = nil
-        byteCount -= 143 + key.count
-    }
+    private mutating func forget(at position: Int) { originals[keys.remove(at: position)] = nil }
 }

@@ -1,5 +1,5 @@
-/// Keeps each listener's inbox as a client would, from the notices alone. It must soon equal a fresh
-/// query, and may never learn of a room that does not list its user.
+/// Keeps each listener's inbox as a client would, from the notices alone. It must equal a fresh query
+/// once the node has no notice left to send, and may never learn of a room that does not list its user.
 struct InboxObserver: Sendable {
     private struct Listener: Sendable {
         let connection: ConnectionID
@@ -7,33 +7,27 @@ struct InboxObserver: Sendable {
         /// False until its first notice, and after a request that may end the notices.
         var isCurrent = false
         var rooms = SortedMap<UniqueID, InboxEntry>()
-        /// The rooms whose entries are out of date: since when, and for how many of the node's ticks.
-        var stale = SortedMap<UniqueID, (since: Instant, ticks: Int)>()
+        /// The rooms whose entries are out of date.
+        var stale: [UniqueID] = []
     }
 
     private var nodes = PerNode([Listener]())
 
-    /// Both must pass, because a paused node has no ticks, and a busy one has many at once.
-    private static let maxDelay = (time: Interval.seconds(1), ticks: 20)
-    /// For a last message on a disk that stalls, or in a block that must be repaired.
-    private static let maxDiskDelay = Interval.seconds(20)
-
     mutating func restarted(_ id: NodeID) { nodes[id] = [] }
 
-    /// True if the node's ticks matter.
-    func awaitsNotice(from id: NodeID) -> Bool { nodes[id].contains { !$0.stale.isEmpty } }
+    /// How many entries are out of date in the inboxes of a node's clients.
+    func staleCount(at id: NodeID) -> Int { nodes[id].reduce(0) { $0 + $1.stale.count } }
 
     /// Returns the number of comparisons.
     mutating func check(
         _ step: ChatStep, _ event: NodeEvent, _ effects: [NodeEffect]
     ) throws(Violation) -> Int {
-        var (listeners, count, isTick, hasLoadedBlock) = (nodes[step.id], 0, false, false)
+        var (listeners, count, hasLoadedBlock) = (nodes[step.id], 0, false)
         defer { nodes[step.id] = listeners }
         func position(_ id: ConnectionID, _ user: String) -> Int? {
             listeners.firstIndex { $0.connection == id && $0.user == TextKey(user) }
         }
         switch event {
-        case .tick: isTick = true
         case .storage(.blocks): hasLoadedBlock = true
         case .disconnected(let id): listeners.removeAll { $0.connection == id }
         case .request(let id, .chat(.listenWithInbox(let user, _))) where position(id, user) == nil:
@@ -61,7 +55,7 @@ struct InboxObserver: Sendable {
         }
         for index in listeners.indices where listeners[index].isCurrent {
             if step.before != step.after { findStaleRooms(of: &listeners[index], step) }
-            if isTick { try requireProgress(of: &listeners[index], step) }
+            try requirePendingNotices(to: listeners[index], step)
         }
         return count
     }
@@ -88,10 +82,11 @@ struct InboxObserver: Sendable {
             try step.require(
                 told == fresh
                     || earlier.contains { told == step.listedEntry(id, of: notice.user, at: $0) },
-                "tells \(listener.connection) \(entry as Any) of room \(id) instead of \(fresh as Any)"
+                "tells \(listener.connection) \(entry as Any) of room \(id), but the reference model "
+                    + "has \(fresh as Any)"
             )
             listener.rooms[id] = told
-            if told == fresh { listener.stale[id] = nil }
+            if told == fresh { listener.stale.removeAll { $0 == id } }
         }
     }
 
@@ -100,21 +95,18 @@ struct InboxObserver: Sendable {
         where record.states[0].isPrivate && record.changes(in: step.entries).count > 1 {
             let isStale =
                 listener.rooms[record.id] != step.listedEntry(record.id, of: listener.user.text)
-            listener.stale[record.id] = isStale ? listener.stale[record.id] ?? (step.now, 0) : nil
+            listener.stale.removeAll { $0 == record.id }
+            if isStale { listener.stale.append(record.id) }
         }
     }
 
-    private func requireProgress(of listener: inout Listener, _ step: ChatStep) throws(Violation) {
-        for (id, (since, ticks)) in listener.stale {
-            let history = step.node.pointee.state.room(id)?.history
-            let isOnDisk = history.map { $0.isEvicted($0.lastSequence) } == true
+    private func requirePendingNotices(to listener: Listener, _ step: ChatStep) throws(Violation) {
+        for id in listener.stale where step.node.pointee.halted == nil {
             try step.require(
-                step.now - since < (isOnDisk ? Self.maxDiskDelay : Self.maxDelay.time)
-                    || ticks < Self.maxDelay.ticks,
+                step.node.withNode { $0.mayNotifyInbox(of: listener.user, about: id) },
                 "leaves \(listener.connection) with \(listener.rooms[id] as Any) of room \(id) in "
-                    + "its inbox, instead of \(step.listedEntry(id, of: listener.user.text) as Any)"
-            )
-            listener.stale[id] = (since, ticks + 1)
+                    + "its inbox, but the reference model has "
+                    + "\(step.listedEntry(id, of: listener.user.text) as Any)")
         }
     }
 }

@@ -82,7 +82,7 @@ struct ReplyObserver: Sendable {
             }
         default: break
         }
-        try step.require(isTrue, "tells \(ids) \(reply), which contradicts the model")
+        try step.require(isTrue, "tells \(ids) \(reply), which contradicts the reference model")
     }
 
     private mutating func checkAnswer(
@@ -92,7 +92,8 @@ struct ReplyObserver: Sendable {
         let isTrue = requests.reversed().contains {
             $0.isAnswered(by: .chat(reply)) && isAnswer(reply, to: $0, token, step)
         }
-        try step.require(isTrue, "\(reply) contradicts the model; requests: \(requests.suffix(4))")
+        try step.require(
+            isTrue, "\(reply) contradicts the reference model; requests: \(requests.suffix(4))")
         clients.update(step.id, id) {
             $0.answerCount += 1
             if $0.answerCount == requests.count { ($0.requests, $0.answerCount) = ([], 0) }

@@ -13,7 +13,7 @@ extension RoomModel {
         }
         executions.append(
             Execution(
-                index: index, session: session, sequence: nil, client: nil, command: .room(command),
+                index: index, session: session, sequence: nil, command: .room(command),
                 outcome: .success(.room(answer)), key: key))
         return answer
     }
@@ -33,7 +33,7 @@ extension RoomModel {
             let creation = RoomCreation(
                 id: origin.id, name: key, creator: user, description: description,
                 admin: origin.node, at: origin.at)
-            return try create(creation, users: users, command, caller)
+            return try create(creation, users: users, command)
         case .deleteRoom: try deleteRoom(room(), command)
         case .publish(let content, let data, let id):
             let number = try room()
@@ -89,14 +89,14 @@ extension RoomModel {
     }
 
     private mutating func create(
-        _ creation: RoomCreation, users: [String]?, _ command: RoomCommand, _ caller: String?
+        _ creation: RoomCreation, users: [String]?, _ command: RoomCommand
     ) throws(RoomFailure) -> RoomAnswer {
         guard room(named: creation.name, at: index) == nil else {
             throw .nameTaken(
                 room: room(named: creation.name, visibleTo: command.requester, at: index))
         }
         var room = RoomRecord.State(
-            index: index, creation: creation, createdIndex: index, owner: caller)
+            index: index, creation: creation, createdIndex: index)
         room.data = command.data
         if users != nil { room.users = [] }
         for user in users ?? [] { room.list(TextKey(user)) }
@@ -120,8 +120,7 @@ extension RoomModel {
             room: records[number].id, user: command.requester.user ?? "", connection: .guest,
             transaction: command.origin.id,
             participants: self[number].isPrivate ? [] : command.origin.peers)
-        let deletion = RoomRecord.OpenDeletion(request: request, requester: .nobody, since: stamp)
-        self[number].deletion = deletion
+        self[number].deletion = request
         notify(
             number, .deletionBegun(room: request.room, transaction: nil, initiator: request.user))
         decide(number, .commit(without: []), notifying: guestClusters(of: number))

@@ -122,7 +122,7 @@ extension RoomModel {
             room: room, user: user, connection: requester.connection, at: WallTime(milliseconds: 0))
         executions.append(
             Execution(
-                index: index, session: requester.session, sequence: nil, client: client(requester),
+                index: index, session: requester.session, sequence: nil,
                 command: join, outcome: outcome))
     }
 
@@ -189,7 +189,6 @@ extension RoomModel {
         for message in messages where isNew(message, in: number) {
             if message.sequence > self[number].history.last + 1 {
                 self[number].history = HistoryModel(after: message.sequence - 1)
-                records[number].jumps.append(index)
             }
             append(message, to: number)
         }
@@ -214,7 +213,6 @@ extension RoomModel {
     private mutating func discardHistory(of number: Int) {
         self[number].history = HistoryModel()
         self[number].hostLast = 0
-        records[number].jumps.append(index)
     }
 
     // MARK: Calls from the host

@@ -11,8 +11,6 @@ struct RoomModel: Sendable {
         /// The number in that session; nil for a host's answer to a join, which is recorded as
         /// another execution of that join, and for a room command, which may be part of a batch.
         let sequence: UInt64?
-        /// The client that the command is about.
-        let client: ConnectionID?
         let command: ChatCommand
         let outcome: Result<ChatAnswer, Refusal>
         /// The key of a room command.
@@ -44,8 +42,6 @@ struct RoomModel: Sendable {
 
     /// The room at which the next search for old messages begins.
     private var sweepCursor = UniqueID.minimum
-    /// No room has an earlier `sweepAt`.
-    private var earliestSweep: ClusterTime?
     private var sessionNodes: [UInt64: NodeID] = [:]
     private let connectionIDs: ConnectionIDMap
 
@@ -116,7 +112,6 @@ struct RoomModel: Sendable {
     /// Every entry ends with the calls to other clusters and with a little cleanup.
     mutating func finish() {
         queueCalls()
-        if let earliestSweep, earliestSweep <= stamp { sweepMessageIDs() }
         if limits.historyAge > .zero, !existing.isEmpty { sweepHistories() }
     }
 
@@ -126,22 +121,21 @@ struct RoomModel: Sendable {
         let connection = MemberConnection(
             session: command.session, connection: chat.connection ?? .guest)
         let outcome = Result { () throws(Refusal) in
-            try execute(chat, via: connection, caller: command.caller)
+            try execute(chat, via: connection)
         }
         executions.append(
             Execution(
                 index: index, session: command.session, sequence: command.sequence,
-                client: chat.connection.map { _ in client(connection) }, command: chat,
-                outcome: outcome))
+                command: chat, outcome: outcome))
     }
 
     private mutating func execute(
-        _ command: ChatCommand, via connection: MemberConnection, caller: String?
+        _ command: ChatCommand, via connection: MemberConnection
     ) throws(Refusal) -> ChatAnswer {
         switch command {
         case .createRoom(let creation):
             guard room(named: creation.name, at: index) == nil else { throw .nameTaken }
-            insert(.init(index: index, creation: creation, createdIndex: index, owner: caller))
+            insert(.init(index: index, creation: creation, createdIndex: index))
             return .roomCreated(creation.id)
         case .join(let room, let user, _, let at):
             if let number = find(room), self[number].isPrivate, !self[number].lists(user) {
@@ -162,7 +156,7 @@ struct RoomModel: Sendable {
         case .send(let submission): return try send(submission, via: connection)
         case .deleteRoom(let request): return try beginDeletion(request, by: connection)
         case .decideDeletion(let room, let transaction, let verdict):
-            guard let number = find(room), self[number].deletion?.request.transaction == transaction
+            guard let number = find(room), self[number].deletion?.transaction == transaction
             else { break }
             decide(number, verdict, notifying: guestClusters(of: number))
         case .setHistoryLimits(let history): limits.history = history
@@ -246,8 +240,7 @@ struct RoomModel: Sendable {
         if let failure = self[number].failure(of: request.user, needing: .editor) {
             throw failure.refusal
         }
-        let deletion = RoomRecord.OpenDeletion(request: request, requester: requester, since: stamp)
-        self[number].deletion = deletion
+        self[number].deletion = request
         notify(
             number, .deletionBegun(room: request.room, transaction: nil, initiator: request.user),
             cause: client(requester))
@@ -258,7 +251,7 @@ struct RoomModel: Sendable {
     mutating func decide(
         _ number: Int, _ verdict: DeletionVerdict, notifying guests: [ClusterName]
     ) {
-        guard let request = self[number].deletion?.request else { return }
+        guard let request = self[number].deletion else { return }
         let (room, transaction) = (request.room, request.transaction)
         self[number].deletion = nil
         var item = OutboxItem.rollbackDeletion(room: room, transaction: transaction)
@@ -412,7 +405,6 @@ struct RoomModel: Sendable {
         if let key {
             records[number].messageIDs.remember(
                 .init(message: message, stamp: stamp), as: key, limits)
-            earliestSweep = earliest(earliestSweep, records[number].messageIDs.sweepAt)
         }
         return message
     }
@@ -425,20 +417,6 @@ struct RoomModel: Sendable {
         self[number].messageCount = count
         notify(number, .newMessage(room: id, message))
         announce(.message(room: id, sequence: message.sequence), in: number, message.at)
-    }
-
-    /// Sweeps the room whose sweep has been due the longest.
-    private mutating func sweepMessageIDs() {
-        func next() -> (at: ClusterTime, number: Int)? {
-            existing.compactMap { number in records[number].messageIDs.sweepAt.map { ($0, number) }
-            }
-            .min { $0.0 < $1.0 }
-        }
-        if let (at, number) = next(), at <= stamp {
-            records[number].messageIDs.sweep(at: stamp, limits)
-            if !changed.contains(number) { changed.append(number) }
-        }
-        earliestSweep = next()?.at
     }
 
     /// Drops the old messages of the next four rooms.

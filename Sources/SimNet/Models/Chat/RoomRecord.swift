@@ -8,12 +8,6 @@ struct RoomRecord: Sendable {
         let user: TextKey
     }
 
-    struct OpenDeletion: Sendable {
-        let request: RoomDeletion
-        let requester: MemberConnection
-        let since: ClusterTime
-    }
-
     /// The state of the room from the entry `index` on.
     struct State: Sendable {
         var index: LogIndex
@@ -24,7 +18,6 @@ struct RoomRecord: Sendable {
         let createdIndex: LogIndex
         /// The cluster that hosts the room, if it is a mirror.
         var host: ClusterName?
-        var owner: String?
         var seats: [Seat] = []
         /// Ascending. A mirror also lists users without a seat, as its host has reported them.
         var members: [TextKey] = []
@@ -35,7 +28,7 @@ struct RoomRecord: Sendable {
         var messageCount = 0
         /// The newest sequence number that the host of a mirror has reported.
         var hostLast: UInt64 = 0
-        var deletion: OpenDeletion?
+        var deletion: RoomDeletion?
         /// The deletion for which a mirror's cluster has voted.
         var prepared: UniqueID?
         /// The list of a private room, ascending.
@@ -114,8 +107,6 @@ struct RoomRecord: Sendable {
     /// The changed message after each edit or deletion. Revision 1 is at position 0.
     var revisions: [ChatMessage] = []
     var events: [Event] = []
-    /// The entries at which a mirror's history skipped or discarded messages.
-    var jumps: [LogIndex] = []
     /// As of the newest entry.
     var messageIDs = MessageIDModel()
 

@@ -1,12 +1,12 @@
 /// What the session of a command must store for it.
 struct ExpectedAnswer: Sendable {
-    /// The entry that has decided it.
-    let index: LogIndex
     let commandID: CommandID
     let command: ServiceMessage
     let expected: ExpectedOutcome<[UInt8]>
     /// The command is a bulk that a later entry continues.
-    var isPartial = false
+    let isPartial: Bool
+    /// False in cluster versions in which a renewal becomes the command that holds a grant.
+    let isRevocable: Bool
 
     func isMet(by outcome: Outcome, _ limits: StateLimits) -> Bool {
         switch (expected, outcome) {

@@ -196,46 +196,4 @@ struct ImageModel: Sendable {
             tag: image.offset == image.properties.length ? tag.value : 0,
             left: expiry(of: image).map { $0 > now ? $0 - now : .zero })
     }
-
-    // MARK: Comparison
-
-    /// The first difference from a node's state, including the totals that it derives; nil if there
-    /// is none.
-    func difference(from actual: Images) -> String? {
-        for (id, image) in images {
-            let expected = (image.pieces, image.lease, image.held)
-            guard let found = actual.table[id],
-                (Array(found.pieces), found.lease, found.holders) == expected
-            else { return "has \(actual[id.text] as Any) as image \(id.text) instead of \(image)" }
-            if let owner = image.owner,
-                !found.isOwned(by: TextKey(owner))
-                    || actual.lengthByOwner[owner] != length(of: owner)
-            {
-                return
-                    "does not charge \(id.text) and no more than \(length(of: owner)) bytes to \(owner)"
-            }
-        }
-        guard actual.coordinator == coordinator, actual.totalLength == totalLength else {
-            return "has \(actual.totalLength) bytes of images under \(actual.coordinator as Any)"
-        }
-        for (voter, count) in actual.missingCounts(among: voters) {
-            let missing = images.values.filter { $0.held[voter] ?? 0 < $0.offset }
-            let expected = missing.count { $0.isComplete || !isOnMajority($0, of: voters) }
-            // Without this voter, some image would be on too few of the others.
-            let others = voters.filter { $0 != voter }
-            let isNeeded = images.values.contains {
-                $0.held[voter] ?? 0 == $0.offset && !isOnMajority($0, of: others)
-            }
-            let isKept = actual.obstacle(toLeaving: voter, others: others) != nil
-            if count != expected || isKept != isNeeded && !others.isEmpty {
-                return "says that \(voter) lacks \(count) images, not \(expected), or is wrong "
-                    + "about whether it may leave"
-            }
-        }
-        return nil
-    }
-
-    private func isOnMajority(_ image: Image, of nodes: [NodeID]) -> Bool {
-        2 * nodes.count { image.held[$0] ?? 0 == image.offset } > nodes.count
-    }
 }

@@ -24,29 +24,23 @@ extension ModelChecker {
         } else {
             isCorrect = isValid(message, pending, step)
         }
-        try step.require(isCorrect, "\(message) contradicts the model; request: \(pending.request)")
+        try step.require(
+            isCorrect, "\(message) contradicts the reference model; request: \(pending.request)")
     }
 
-    /// A node must answer each request in time, if only with an error.
-    func checkTimeouts(
-        _ clients: ClientViews, _ step: Step, _ timeout: Interval, _ now: Instant
-    ) throws(Violation) {
-        // The node's clock may run slow by a few percent.
-        let limit = timeout + timeout / 16
+    /// A tick after a request's timeout must answer it, if only with an error. One that blocks or
+    /// was put off takes several stages, each with a timeout, and only counts as remaining work.
+    func checkTimeouts(_ clients: inout ClientViews, _ step: Step) throws(Violation) {
+        clients.overdueCount = 0
         for connection in clients.connections {
-            for pending in connection.pendingRequests
-            where !pending.isSuperseded {
-                // A blocking request is answered when its wait ends. Add two timeouts: the wait
-                // starts with a log entry, and a late answer is confirmed again.
-                let maxWait = pending.maxWait
-                var waits = maxWait > .zero ? limit * 2 + maxWait + maxWait / 16 : .zero
-                // Up to three seconds each for its caller's budget and for other changes of blocks.
-                if pending.wasDelayed { waits = waits + .seconds(6) * 17 / 16 }
-                if pending.mayAwaitBlocks { waits = waits + limit }
+            for pending in connection.pendingRequests where !pending.isSuperseded {
+                let elapsed = step.timing.now - pending.arrivedAt
+                guard elapsed > step.timing.timeout + pending.maxWait else { continue }
                 try step.require(
-                    now - pending.startedAt <= limit + waits,
+                    pending.maxWait > .zero || pending.wasPutOff,
                     "\(connection.id) has no answer to \(pending.request) after "
-                        + "\((now - pending.startedAt).milliseconds) ms")
+                        + "\(elapsed.milliseconds) ms")
+                clients.overdueCount += 1
             }
         }
     }

@@ -43,7 +43,7 @@ extension ModelChecker {
         // A closed node may have to ask its leader before it can authorize a request.
         case .unavailable?:
             isCorrect =
-                isValid != false || pending.wasDelayed || step.timing.now > pending.arrivedAt
+                isValid != false || pending.wasPutOff || step.timing.now > pending.arrivedAt
         default: isCorrect = isValid != false
         }
         try step.require(isCorrect, "\(message) is the wrong reply to \(pending.request)")

@@ -1,6 +1,7 @@
 // The obligations of a draining node toward its clients.
 extension ModelChecker {
-    /// How long a draining node waits for pending requests after it has visited all connections.
+    /// How long a draining node waits for pending requests after it has visited all connections
+    /// (docs/Upgrading.md).
     private static let drainTimeout = Interval.seconds(3)
 
     /// A draining node closes a connection only after answering its requests. Blocking requests are
@@ -32,8 +33,7 @@ extension ModelChecker {
             "stopped as the leader before the drain timeout")
     }
 
-    /// Allows for a fast clock on the node.
     private func hasTimedOut(_ since: Instant, _ step: Step) -> Bool {
-        step.timing.now - since >= Self.drainTimeout - Self.drainTimeout / 16
+        step.timing.now - since >= Self.drainTimeout
     }
 }

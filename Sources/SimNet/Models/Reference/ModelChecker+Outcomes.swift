@@ -14,14 +14,16 @@ extension ModelChecker {
                     CommandOutcome(
                         commandID: commandID,
                         node: model.sessions.first { $0.id == commandID.session }?.node,
-                        command: command, answer: command.answer(answer), stamp: model.stamp))
+                        command: command, answer: command.answer(answer),
+                        isRevocable: item.isRevocable && command.batch?.key == nil))
             }
             guard let outcome else { continue }
             exercised += 1
             try step.require(
                 item.isMet(by: outcome, model.limits),
                 "\(command) of session \(commandID.session.rawValue), number \(commandID.sequence), resulted in "
-                    + "\(command.text(of: outcome)), and it should be \(command.text(of: expected))"
+                    + "\(command.text(of: outcome)), but the reference model expects "
+                    + command.text(of: expected)
             )
         }
     }
@@ -33,7 +35,8 @@ extension ModelChecker {
         let now = node.pointee.state.stamp
         var queries: [ServiceMessage] = [.locks(.list, ""), .queues(.list, "")]
         queries += model.services.locks.locks.keys.map { .locks(.state, $0.text) }
-        queries += queueQueries
+        queries += queueQueries + [.images(.list, ""), .images(.uploads, "")]
+        queries += model.services.images.images.keys.map { .images(.state, $0.text) }
         queries.append(ServiceMessage(Cache.self, "", query: CacheQuery.list))
         queries += model.services.cache.keys.map { .cached($0.text) }
         queries += model.services.registers.keys.map {
@@ -52,18 +55,32 @@ extension ModelChecker {
             let expected = tables.answer(to: query, at: now)
             try step.require(
                 isSame(actual, as: expected),
-                "\(query) is answered with \(actual.map { "\($0)" } ?? "nothing"), and it should be "
+                "\(query) is answered with \(actual.map { "\($0)" } ?? "nothing"), but the reference model expects "
                     + "\(expected.map { "\($0)" } ?? "nothing")")
         }
-        try compareTables(step, node)
-        try compareQueueTotals(step, node)
-        try compareSessions(step, node)
-        // The node must have a deadline for whatever expires next.
-        guard let end = model.services.nextExpiry else { return }
+        try checkSessionsAndExpiry(step, node)
+    }
+
+    /// No session ends early, and the node has a deadline for whatever expires next.
+    /// `ExpiryChecker` requires that a leader acts on it.
+    private func checkSessionsAndExpiry(_ step: Step, _ node: UnsafePointer<Node>) throws(Violation)
+    {
+        var expiry = model.closing.isEmpty ? model.services.nextExpiry : .zero
+        for session in model.sessions {
+            try step.require(
+                node.pointee.state.session(session.id) != nil,
+                "has ended session \(session.id.rawValue), which is open in the reference model")
+            try step.require(
+                session.node == nil || !session.hasOverflowed,
+                "has applied more commands of \(session) than the session can remember")
+            expiry = earliest(expiry, model.expiry(of: session))
+        }
+        guard let expiry else { return }
+        let deadline = node.pointee.state.nextExpiry
         try step.require(
-            node.pointee.state.nextExpiry.map { $0 <= end } ?? false,
-            "something expires at \(end.nanoseconds) ns, and it waits for "
-                + "\(node.pointee.state.nextExpiry.map { "\($0.nanoseconds)" } ?? "nothing")")
+            deadline.map { $0 <= expiry } ?? false,
+            "something expires at \(expiry.nanoseconds) ns in the reference model, but the node "
+                + "waits for \(deadline.map { "\($0.nanoseconds) ns" } ?? "nothing")")
     }
 }
 

@@ -23,28 +23,6 @@ extension ModelChecker {
         return queries
     }
 
-    /// Compares the totals that no query reveals.
-    func compareQueueTotals(_ step: Step, _ node: UnsafePointer<Node>) throws(Violation) {
-        guard let state = node.withNode({ $0.state.services.state(of: Queues.self) }) else {
-            return
-        }
-        let queues = model.services.queues
-        let actual = (
-            state.count, state.byteCount, state.nominalByteCount, state.deadCount, state.nextExpiry
-        )
-        // Sealing changes the memory that a job takes, and the invariants count that again. A block
-        // may also outlive its jobs, for the retry of a request.
-        let expected = (
-            queues.queues.count, state.payloads.blocks.isEmpty ? queues.byteCount : state.byteCount,
-            queues.nominalByteCount, queues.deadCount,
-            earliest(queues.nextExpiry, state.payloads.nextExpiry)
-        )
-        try step.require(
-            actual == expected,
-            "has (queues, bytes, nominal bytes, dead letters, next expiry) \(actual) instead of "
-                + "\(expected)")
-    }
-
     /// A page of sealed jobs may end early, provided that its cursor leads to the rest.
     func isSame(_ actual: ServiceMessage?, as expected: ServiceMessage?) -> Bool {
         guard actual != expected, witness.hasSealedJobs else { return actual == expected }

@@ -7,7 +7,8 @@ extension ModelChecker {
         let node: NodeID?
         let command: ServiceMessage
         let answer: ServiceMessage
-        let stamp: ClusterTime
+        /// Its grants must be revoked unless a client receives the answer.
+        let isRevocable: Bool
         /// The answer was sent to a client.
         var wasDelivered = false
         /// The client was told that it holds a lock.
@@ -62,17 +63,16 @@ extension ModelChecker {
 
     /// What a node knows about the time during a step.
     struct StepTime {
+        /// The time on its own clock.
         var now = Instant.zero
         /// The cluster time before the step.
         var stamp = ClusterTime.zero
-        /// The latest cluster time that the node may assume.
-        var latest = ClusterTime.zero
+        /// The latest cluster time that the node may assume; nil until it has applied an entry.
+        var latest: ClusterTime?
         /// How long the node waits for the outcome of a request.
         var timeout = Interval.zero
         /// When the node last installed a snapshot or began to shut down. Both may end watches.
         var interruptedAt: Instant?
-        /// The node checks no tokens, so it submits each request when it arrives.
-        var isOpen = false
     }
 
     /// True if a watch is answered before its wait is over, although nothing has changed.
@@ -86,7 +86,7 @@ extension ModelChecker {
         default: break
         }
         return ServiceModel.covers(query.service)
-            && stepTime.now - pending.arrivedAt < wait - wait / 16
+            && stepTime.now - pending.arrivedAt < wait
             && stepTime.interruptedAt.map { $0 < pending.arrivedAt } ?? true
             && model.services.lastChange(of: query) <= pending.appliedIndex
             && model.services.tables.answer(to: query, at: .zero)?.fingerprint == known
@@ -107,7 +107,7 @@ extension ModelChecker {
         guard ServiceModel.covers(sent.service), sent.service != Chat.number else { return true }
         func isAnswer(in tables: ServiceTables) -> Bool {
             let time = tables.time(of: answer, since: stepTime.stamp) ?? stepTime.stamp
-            return time >= stepTime.stamp && time <= stepTime.latest
+            return time >= stepTime.stamp && time <= stepTime.latest ?? time
                 && isSame(answer, as: tables.answer(to: sent, at: time))
         }
         exercised += 1
@@ -150,18 +150,16 @@ extension ModelChecker {
                     : isAcceptable(others[index], parts[index], pending, stepTime, inBulk: bulk)
             }
         }
-        // A node assumes the latest possible cluster time: all the time since it sent its last
-        // completed command may have passed. The bound does not hold for a request that was retried
-        // or has waited a long time.
+        // A lease may have begun as soon as its request arrived. For a request that was retried, put
+        // off or kept waiting, the node has other estimates, which `exclusion` judges.
         let elapsed = stepTime.now - pending.arrivedAt
-        let isBounded = !pending.mayBeRetry && elapsed < stepTime.timeout - stepTime.timeout / 16
-        let maxElapsed = isBounded ? (elapsed * 2 + stepTime.timeout) * 17 / 16 : .seconds(1 << 30)
-        // The lease may have begun as soon as the request arrived. But while an answer waits for the
-        // blocks of jobs, a later command may tell the node the time more exactly.
         let isImmediate =
-            isBounded && pending.maxWait == .zero && stepTime.isOpen && !pending.wasDelayed
-            && !pending.mayAwaitBlocks
-        let minElapsed = isImmediate ? elapsed - elapsed / 16 : .zero
+            !pending.mayBeRetry && !pending.wasPutOff && pending.maxWait == .zero
+            && elapsed < stepTime.timeout
+        // The rest of a bulk, or a snapshot, ends at a later cluster time than the grant.
+        let isExact =
+            isImmediate && bulk.isEmpty
+            && stepTime.interruptedAt.map { $0 < pending.arrivedAt } ?? true
         switch expected.answer(of: Locks.self) {
         case .granted(var grant)?, .renewed(var grant)?:
             // Every answer of a bulk reports the lease that remains after its last renewal.
@@ -177,10 +175,10 @@ extension ModelChecker {
             case .granted(var other)?, .renewed(var other)?:
                 let used = grant.lease - other.lease
                 other.lease = grant.lease
-                return grant == other && used >= minElapsed && used <= maxElapsed
-                    && actual.isGrant == expected.isGrant
+                return grant == other && actual.isGrant == expected.isGrant
+                    && (isExact ? used == elapsed : used >= (isImmediate ? elapsed : .zero))
             case .stale?:
-                return grant.lease <= maxElapsed
+                return !isExact || grant.lease <= elapsed
                     || !model.services.locks.isHeld(actual.key, with: grant.fence)
             default: return false
             }
@@ -192,48 +190,27 @@ extension ModelChecker {
 
     // MARK: Undelivered grants
 
-    /// Locks and messages that were granted to a client that never got the answer must be revoked,
-    /// provided that its node is still running.
-    mutating func checkUndeliveredGrants(
-        _ clients: ClientViews, _ step: Step, lastLogged: ClusterTime?
+    /// A node revokes the locks and messages whose answer no client has received. It keeps such a
+    /// command pending until it is applied, so a node without pending commands owes none.
+    func checkUndeliveredGrants(
+        _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>
     ) throws(Violation) {
-        let before = undeliveredGrants
-        undeliveredGrants = [:]
-        guard model.version.supports(.detachedRenewals) else { return }
-        for (commandID, grant) in model.services.unrenewedGrants {
-            guard let session = model.sessions.first(where: { $0.id == commandID.session }),
-                let node = session.node,
-                let outcome = outcomes.last(where: { $0.commandID == commandID }),
-                !outcome.wasDelivered,
-                outcome.command.batch?.key == nil,
-                !(node == step.id ? clients : clientViews[node]).isAwaiting(outcome.command)
-            else { continue }
-            // Commands that are already in the log may have been sent before the grant committed.
-            let since = before[commandID] ?? lastLogged ?? model.stamp
-            undeliveredGrants[commandID] = since
-            // The node has completed other commands since then.
+        guard clients.grantsCheckedAt < model.index, clients.appliedIndex == model.index,
+            let session = clients.session, node.withNode({ $0.pendingCount }) == 0
+        else { return }
+        clients.grantsCheckedAt = model.index
+        for commandID in model.services.unrenewedGrants(of: session) {
+            guard let outcome = outcomes.last(where: { $0.commandID == commandID }) else {
+                continue
+            }
             try step.require(
-                session.lastActive - since <= Self.revocationTimeout,
-                "\(grant) is kept for a client of \(node) that disconnected without receiving it, "
-                    + "\((session.lastActive - since).milliseconds) ms after that was seen")
+                outcome.wasDelivered || !outcome.isRevocable,
+                "does not revoke \(outcome.answer), although no client has received it")
         }
     }
-
-    /// The maximum time until an undelivered grant is revoked.
-    private static let revocationTimeout = Interval.seconds(6)
 }
 
 extension ModelChecker.ClientViews {
-    /// True if a client is still waiting for the outcome of this command.
-    fileprivate func isAwaiting(_ command: ServiceMessage) -> Bool {
-        connections.contains { connection in
-            connection.pendingRequests.contains {
-                guard case .service(let sent, _) = $0.request else { return false }
-                return sent == command || sent.service == Bulk.service && command.isLogged(sent)
-            }
-        }
-    }
-
     /// What the node knows about the time in this step. `didApply` is true if it has applied
     /// entries.
     mutating func beginStep(
@@ -241,15 +218,14 @@ extension ModelChecker.ClientViews {
     ) -> ModelChecker.StepTime {
         var timing = ModelChecker.StepTime(
             now: now, stamp: stamp, timeout: node.pointee.configuration.limits.requestTimeout)
+        timing.latest = appliedAt.map { stamp + (now - $0) }
         if didApply {
             appliedAt = now
             stamp = node.pointee.state.stamp
             appliedIndex = node.pointee.state.applied.index
+            timing.latest = timing.latest.map { max($0, stamp) }
         }
-        timing.isOpen = node.pointee.configuration.access == .open
         timing.interruptedAt = drainingSince == nil ? snapshotAt : now
-        let elapsed = now - appliedAt
-        timing.latest = stamp + (elapsed + elapsed / 16 + .milliseconds(50))
         return timing
     }
 }

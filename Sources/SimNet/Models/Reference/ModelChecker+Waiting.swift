@@ -1,8 +1,5 @@
-// No client waits for something that has already happened, and everything expires on time.
+// No client waits for something that has already happened.
 extension ModelChecker {
-    /// How late an expiry may be. It takes a log entry, which faults may delay.
-    private static let maxExpiryDelay = Interval.seconds(30)
-
     /// A node has not forgotten any request to a service that it has not answered.
     func checkRequestsAreHeld(
         _ clients: ClientViews, _ step: Step, _ node: UnsafePointer<Node>
@@ -30,8 +27,7 @@ extension ModelChecker {
     /// A node may keep a client waiting only if the log has no answer for it yet, or if it is
     /// watching a value that has not changed and its wait is not over. This holds after every step.
     func checkWaiters(
-        _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>, _ event: NodeEvent,
-        _ localTime: Instant
+        _ clients: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>, _ event: NodeEvent
     ) throws(Violation) {
         guard node.pointee.halted == nil else { return }
         var watches = 0
@@ -52,10 +48,9 @@ extension ModelChecker {
             (waits: $0.core.requests.waiting.count, watches: $0.core.watches.count)
         }
         // A step that has used up its work leaves the answers to a tick that follows at once.
+        let now = step.timing.now
         let isContinued = node.withNode {
-            $0.configuration.limits.workUnit > NodeLimits.production.workUnit
-                && $0.core.watches.overdue(localTime) != nil
-                && $0.deadline ?? .distantFuture <= localTime
+            $0.core.watches.overdue(now) != nil && $0.deadline ?? .distantFuture <= now
         }
         try step.require(
             held.watches <= watches || isContinued,
@@ -77,9 +72,8 @@ extension ModelChecker {
         _ query: ServiceMessage, _ known: UInt64, _ pending: PendingRequest, _ step: Step,
         _ node: UnsafePointer<Node>, _ event: NodeEvent
     ) -> Bool {
-        // On a closed node, a watch may start late because its authorization needs the leader.
-        if case .tick = event, node.pointee.configuration.access == .open, !pending.wasDelayed,
-            step.timing.now - pending.startedAt > pending.maxWait + pending.maxWait / 16
+        if case .tick = event, !pending.wasPutOff,
+            step.timing.now - pending.arrivedAt > pending.maxWait
         {
             return false
         }
@@ -88,25 +82,6 @@ extension ModelChecker {
         // Evicting a job changes its fingerprint, but not the answer.
         return node.withNode {
             !$0.state.blocks(readBy: query).isEmpty || $0.state.fingerprint(of: query) == known
-        }
-    }
-
-    /// Everything that was due at `stamp`, the cluster time of the previous check, must have
-    /// expired. The current time would be too strict: after a long pause, the expiry entry may be
-    /// queued behind others.
-    func checkExpiry(at stamp: ClusterTime, _ step: Step) throws(Violation) {
-        func compare(_ end: ClusterTime?, _ what: String) throws(Violation) {
-            // Zero stands for the rest of a slice, which has no time of its own.
-            guard let end, end > .zero else { return }
-            try step.require(
-                stamp - end <= Self.maxExpiryDelay,
-                "keeps \(what) \((model.stamp - end).milliseconds) ms past its expiry")
-        }
-        try compare(model.services.nextExpiry, "something in a service")
-        for session in model.sessions where !model.services.isWaiting(session.id) {
-            let lifetime =
-                session.node == nil ? model.limits.clientSessionLife : model.limits.nodeSessionLife
-            try compare(session.lastActive + lifetime, "session \(session.id.rawValue)")
         }
     }
 }

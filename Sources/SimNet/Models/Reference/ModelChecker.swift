@@ -6,7 +6,7 @@
 /// `checkChat` judges chat requests, room events and the calls between clusters.
 ///
 /// Messages are observed at the node, so it does not matter if they are lost on the way to a
-/// client.
+/// client. All times are on the node's own clock, so drift and pauses need no allowance.
 package struct ModelChecker: Checker {
     package static let name = "told"
     /// How many answers, events and views were compared with the model.
@@ -14,9 +14,6 @@ package struct ModelChecker: Checker {
 
     struct PendingRequest: Sendable {
         let request: ClientRequest
-        /// When the request arrived, shifted by any time that the node was paused since.
-        var startedAt: Instant
-        /// When the request arrived, without that shift.
         let arrivedAt: Instant
         /// The node's applied index at arrival.
         var appliedIndex = LogIndex.zero
@@ -24,10 +21,11 @@ package struct ModelChecker: Checker {
         var maxWait = Interval.zero
         /// The request was retried under the same number. Only the newest copy gets the answer.
         var isSuperseded = false
-        /// The node has put it off before admitting it, so its timeout may have begun later.
+        /// It has waited for its caller's budget, or for other changes of blocks.
         var wasDelayed = false
-        /// An answer has waited for blocks while this request was pending. That has its own timeout.
-        var mayAwaitBlocks = false
+        /// It was delayed, or may have waited for the node to catch up or to load blocks. Its
+        /// timeout began again after that.
+        var wasPutOff = false
     }
 
     struct Connection: Sendable {
@@ -41,10 +39,8 @@ package struct ModelChecker: Checker {
     struct ClientViews: Sendable {
         /// Sorted by ID.
         var connections: [Connection] = []
-        /// When the node was last checked for unanswered requests.
-        var checkedAt = Instant.zero
         /// When the node last applied an entry, and the cluster time then.
-        var appliedAt = Instant.zero
+        var appliedAt: Instant?
         var stamp = ClusterTime.zero
         /// When the node began to shut down.
         var drainingSince: Instant?
@@ -54,6 +50,9 @@ package struct ModelChecker: Checker {
         var snapshotAt: Instant?
         /// False if no client waits for a service or for a change.
         var mayHaveWaiters = false
+        /// The pending requests that were past their timeout at the last check.
+        var overdueCount = 0
+        var grantsCheckedAt = LogIndex.zero
     }
 
     var model: StateModel
@@ -73,9 +72,6 @@ package struct ModelChecker: Checker {
     var outcomes: [CommandOutcome] = []
     /// How often each command was sent without being executed or refused, by hash.
     var openAttempts: [UInt64: Int] = [:]
-    /// Grants that never reached their client, and the cluster time at which each was first
-    /// noticed.
-    var undeliveredGrants: [CommandID: ClusterTime] = [:]
     var chat = ChatState()
 
     package init(
@@ -115,7 +111,7 @@ package struct ModelChecker: Checker {
                 if case .service(_, let numbering?) = request { clientViews.supersede(numbering) }
                 clientViews.connections[index].pendingRequests.append(
                     PendingRequest(
-                        request: request, startedAt: now, arrivedAt: now,
+                        request: request, arrivedAt: now,
                         appliedIndex: clientViews.appliedIndex, maxWait: maxWait))
             }
         default: break
@@ -125,14 +121,16 @@ package struct ModelChecker: Checker {
     /// Notes the rare paths of a step that let requests take longer. Call it before `stepped`.
     package mutating func marked(_ id: NodeID, _ event: NodeEvent, _ marks: MarkSet) {
         self.marks = marks
-        guard marks.delaysRequest || marks.contains(.answerAwaitedBlocks) else { return }
+        let putsOff = marks.delaysRequest || marks.contains(.accessJudgedAgain)
+        guard putsOff || marks.contains(.answerAwaitedBlocks) else { return }
         let sender: ConnectionID? = if case .request(let sender, _) = event { sender } else { nil }
         clientViews.update(id) { clients in
             for (index, connection) in clients.connections.enumerated() {
                 for case (let number, var pending) in connection.pendingRequests.enumerated() {
-                    if marks.contains(.answerAwaitedBlocks) { pending.mayAwaitBlocks = true }
-                    if marks.delaysRequest, sender ?? connection.id == connection.id {
-                        pending.wasDelayed = true
+                    if marks.contains(.answerAwaitedBlocks) { pending.wasPutOff = true }
+                    if putsOff, sender ?? connection.id == connection.id {
+                        pending.wasPutOff = true
+                        if marks.delaysRequest { pending.wasDelayed = true }
                     }
                     clients.connections[index].pendingRequests[number] = pending
                 }
@@ -151,7 +149,7 @@ package struct ModelChecker: Checker {
 
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
-        localTime: Instant, at now: Instant
+        localTime now: Instant
     ) throws(Violation) {
         let before = self.applied[id]
         let applied = node.pointee.state.applied.index
@@ -174,11 +172,8 @@ package struct ModelChecker: Checker {
         if !model.services.answers.isEmpty { try compareOutcomes(step, node) }
         try checkExecutions(step)
         if model.index == applied, isServiceCheckDue(applied) {
-            let previous = servicesComparedAt.stamp
             servicesComparedAt = (applied.rawValue, model.stamp)
             try compareServices(step, node)
-            try checkUndeliveredGrants(clients, step, lastLogged: node.pointee.raft.log.lastStamp)
-            try checkExpiry(at: previous, step)
         }
         for position in effects.indices {
             switch effects[position] {
@@ -193,12 +188,12 @@ package struct ModelChecker: Checker {
             default: break
             }
         }
-        if case .tick = event {
-            clients.discountPause(at: now)
-            try checkTimeouts(clients, step, node.pointee.configuration.limits.requestTimeout, now)
+        if case .tick = event, node.pointee.halted == nil {
+            try checkTimeouts(&clients, step)
+            try checkUndeliveredGrants(&clients, step, node)
             try checkRequestsAreHeld(clients, step, node)
         }
-        if clients.mayHaveWaiters { try checkWaiters(&clients, step, node, event, localTime) }
+        if clients.mayHaveWaiters { try checkWaiters(&clients, step, node, event) }
     }
 
     private mutating func advance(
@@ -211,6 +206,10 @@ package struct ModelChecker: Checker {
             if pastTables.count == 512 { pastTables.removeFirst(256) }
             pastTables.append(model.services.tables)
             model.apply(entry, &witness)
+            try Self.require(
+                model.services.choices.unexplainedStops.isEmpty,
+                "entry \(entry.index.rawValue) leaves work undone where the reference model does "
+                    + "not permit that")
         }
     }
 
@@ -301,21 +300,6 @@ extension ModelChecker.ClientViews {
             if connections[middle].id < connection { low = middle + 1 } else { high = middle }
         }
         return low < connections.count && connections[low].id == connection ? low : nil
-    }
-
-    /// Shifts the arrival times of pending requests after a pause of the node, which does not count
-    /// toward their timeout.
-    mutating func discountPause(at now: Instant) {
-        let gap = now - checkedAt
-        if gap > .seconds(1) {
-            for index in connections.indices {
-                for number in connections[index].pendingRequests.indices {
-                    let at = connections[index].pendingRequests[number].startedAt
-                    connections[index].pendingRequests[number].startedAt = min(at + gap, now)
-                }
-            }
-        }
-        checkedAt = now
     }
 
     mutating func remove(_ connection: ConnectionID) {

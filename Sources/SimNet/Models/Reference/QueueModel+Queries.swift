@@ -67,33 +67,6 @@ extension QueueModel {
             return bytes < 1 << 20
         }
     }
-
-    /// The memory that all queues, schedules and sources are charged for.
-    var byteCount: Int { queues.values.reduce(definitionBytes) { $0 + 1_000 + $1.estimatedBytes } }
-
-    /// The size that goes into the digest.
-    var nominalByteCount: Int {
-        queues.values.reduce(definitionBytes) { $0 + 400 + $1.nominalBytes }
-    }
-
-    private var definitionBytes: Int {
-        var bytes = 0
-        for (name, queue) in queues {
-            for (id, source) in queue.sources {
-                bytes += 600 + name.text.utf8.count + id.text.utf8.count
-                bytes += source.progress.definition.encoded().count
-                bytes += source.progress.creator.encoded().count
-                for gap in source.gaps.values { bytes += 120 + gap[0].event.roomName.utf8.count }
-            }
-            for schedule in queue.schedules.values {
-                bytes += 600 + name.text.utf8.count + schedule.id.utf8.count
-                bytes += schedule.definition.encoded().count + schedule.creator.encoded().count
-            }
-        }
-        return bytes
-    }
-
-    var deadCount: Int { queues.values.reduce(0) { $0 + $1.count(.dead) } }
 }
 
 extension QueueModel.Queue {
@@ -102,22 +75,13 @@ extension QueueModel.Queue {
     /// When the oldest job that is not done was sent.
     fileprivate var oldest: ClusterTime? { jobs.first { $0.view.state != .done }?.view.sentAt }
 
-    fileprivate var nominalBytes: Int {
-        jobs.reduce(otherBytes + 200 * holds.count) { $0 + $1.nominalBytes }
-    }
-
-    /// The first 16 jobs are not packed.
-    fileprivate var estimatedBytes: Int {
-        let fixed = otherBytes + 160 * holds.count + 104 * min(jobs.count, 16)
-        return jobs.reduce(fixed) { $0 + $1.estimatedBytes }
-    }
-
-    private var otherBytes: Int {
+    /// The size that its statistics show.
+    private var nominalBytes: Int {
         var bytes = 300 * (consumers.count + watchers.count)
         if settings != QueueSettings() { bytes += 1_200 }
         for key in keys { bytes += 200 + 2 * key.text.utf8.count }
-        for hold in holds { bytes += 2 * hold.group.utf8.count }
-        return bytes
+        for hold in holds { bytes += 200 + 2 * hold.group.utf8.count }
+        return jobs.reduce(bytes) { $0 + $1.nominalBytes }
     }
 
     fileprivate func view(at now: ClusterTime) -> QueueView {
@@ -140,13 +104,6 @@ extension QueueModel.Job {
     private var isIndexed: Bool { !view.name.isEmpty || view.at != nil }
 
     fileprivate var nominalBytes: Int { contentBytes + (isPlain ? 300 : 500) }
-
-    fileprivate var estimatedBytes: Int {
-        let (content, details) = (
-            contentBytes, isPlain ? 0 : isIndexed ? 200 : options.group.isEmpty ? 24 : 112
-        )
-        return content + details + (content > 1_024 ? 160 : 56)
-    }
 
     private var contentBytes: Int {
         var bytes = 2 * options.group.utf8.count + (view.origin?.schedule.utf8.count ?? 0)

@@ -52,7 +52,7 @@ extension QueueModel {
         let longer = sources.map(\.source.progress.definition.rooms).filter {
             $0.utf8.starts(with: rooms.utf8) && !$0.hasSameBytes(rooms)
         }
-        if !longer.isEmpty, entry.choices.isWorkSpent() { return .tooMany }
+        if entry.choices.isWorkSpent(), !longer.isEmpty { return .tooMany }
         let others = sources.filter { ($0.queue, $0.id) != (name, id) }
         let isFull = ([rooms] + longer).contains { room in
             others.count { $0.source.matches(room) } >= 16

@@ -47,7 +47,7 @@ extension QueueStep {
         var bytes = 0
         let count = min(options.count, allowance(at: stamp))
         while found.count < count, bytes < 1 << 20, let index = next {
-            if entry.choices.endsAnswer(after: found, bytes: bytes) { break }
+            if entry.choices.endsAnswer(afterJobs: found.count, bytes: bytes) { break }
             queue.jobs[index].delivery = nextNumber()
             queue.jobs[index].view.deliveries += 1
             if entry.hasJobs { queue.jobs[index].view.startedAt = stamp }

@@ -178,8 +178,8 @@ struct QueueStep {
     /// The dead letters that one command may revive or remove.
     private mutating func nextDeadLetters() -> [UInt64] {
         let ids = queue.jobs.filter { $0.view.state == .dead }.map(\.view.id)
-        let count = min(ids.count, entry.limits.queueWorkPerEntry)
-        return Array(ids.prefix(count > 10 && entry.choices.isWorkSpent() ? 10 : count))
+        let count = min(entry.limits.queueWorkPerEntry, entry.choices.isWorkSpent() ? 10 : .max)
+        return Array(ids.prefix(count))
     }
 
     private mutating func revive(_ id: UInt64) {

@@ -10,7 +10,7 @@ struct ServiceModel: Sendable {
     private var lastCacheVersion: UInt64 = 0
     private(set) var registers = SortedMap<TextKey, RegisterValue>()
     /// The answers to batches with an idempotency key.
-    private(set) var keyedBatches = SortedMap<TextKey, KeyedBatch>()
+    private var keyedBatches = SortedMap<TextKey, KeyedBatch>()
     /// The answers since the last comparison.
     var answers: [ExpectedAnswer] = []
     /// The operations and results so far of the bulks that a later entry may continue.
@@ -18,8 +18,6 @@ struct ServiceModel: Sendable {
     private var revocations = RevocationModel()
     /// The commands that are waiting for a lock or a message.
     private(set) var waiting: [(commandID: CommandID, command: ServiceMessage)] = []
-    /// The answers to commands that had to wait, for as long as the state keeps them.
-    private(set) var lateAnswers = LateAnswerModel()
     /// The commands that were executed, and those that were canceled, since the last comparison.
     var executed: [ServiceMessage] = []
     var canceled: [CommandID] = []
@@ -38,10 +36,9 @@ struct ServiceModel: Sendable {
         let key: String?
     }
 
-    struct KeyedBatch: Sendable {
+    private struct KeyedBatch: Sendable {
         let commands: [ServiceMessage]
         let answer: BatchAnswer
-        let caller: String?
         let expiresAt: ClusterTime
     }
 
@@ -74,11 +71,7 @@ struct ServiceModel: Sendable {
             let command = waiting.remove(at: index).command
             recordChange(command.service, command.key)
             expect(.done(answer), of: command, commandID)
-            // The stored answer has another size if its jobs are sealed.
-            let stored = entry.choices.outcome(of: commandID)?.answer ?? answer
-            lateAnswers.keep(stored, to: commandID, key: command.key, entry)
         }
-        lateAnswers.expire(at: entry.stamp)
         for id in images.hide(at: entry.stamp, unless: { [rooms] in rooms.find($0) != nil }) {
             recordChange(Images.number, id.text)
         }
@@ -104,8 +97,8 @@ struct ServiceModel: Sendable {
     ) {
         answers.append(
             ExpectedAnswer(
-                index: entry.index, commandID: commandID, command: command, expected: expected,
-                isPartial: isPartial))
+                commandID: commandID, command: command, expected: expected, isPartial: isPartial,
+                isRevocable: entry.version.supports(.detachedRenewals)))
     }
 
     mutating func giveUp(_ jobs: PayloadUsers) {
@@ -141,19 +134,22 @@ struct ServiceModel: Sendable {
         let nobody = CommandID(session: SessionID(0), sequence: 0)
         var (items, results) = unfinishedBulks[commandID] ?? ([], [])
         let rest = bulk.items.dropFirst(items.count)
-        let slice = bulk.items.prefix(choices.resultCount(of: bulk, commandID)).dropFirst(
-            items.count)
         let command = ServiceMessage(Bulk(items + rest))
-        items += slice
-        executed += slice.compactMap(\.message)
-        results += slice.map { item -> Bulk.Item in
-            guard let command = item.message else { return item }
-            switch perform(command, command.batch?.key == nil ? commandID : nobody, caller) {
-            case .done(let answer), .refused(let answer): return .message(command.answer(answer))
-            case .waiting, .deadlock: return .refused(.invalidRequest)
+        for item in rest {
+            if item.message != nil, choices.isWorkSpent() { break }
+            items.append(item)
+            guard let operation = item.message else {
+                results.append(item)
+                continue
+            }
+            executed.append(operation)
+            switch perform(operation, operation.batch?.key == nil ? commandID : nobody, caller) {
+            case .done(let answer), .refused(let answer):
+                results.append(.message(operation.answer(answer)))
+            case .waiting, .deadlock: results.append(.refused(.invalidRequest))
             }
         }
-        let isPartial = slice.count < rest.count
+        let isPartial = items.count < bulk.items.count
         unfinishedBulks[commandID] = isPartial ? (items, results) : nil
         let answer = BulkAnswer.results(Bulk(results)).encoded()
         expect(.done(answer), of: command, commandID, isPartial: isPartial)
@@ -309,7 +305,7 @@ struct ServiceModel: Sendable {
         if let name = batch.key {
             for key in earlier { keyedBatches[key] = nil }
             keyedBatches[TextKey(name)] = KeyedBatch(
-                commands: batch.commands.map(Self.identity), answer: answer, caller: caller,
+                commands: batch.commands.map(Self.identity), answer: answer,
                 expiresAt: entry.stamp + entry.limits.idempotencyKeyLife)
         }
         return .done(answer.encoded())
@@ -345,7 +341,6 @@ struct ServiceModel: Sendable {
     /// No client is waiting for the answer anymore, so anything granted to the command is revoked.
     mutating func cancel(_ commandID: CommandID, of service: UInt8, _ key: String) {
         waiting.removeAll { $0.commandID == commandID }
-        lateAnswers.remove { $0 == commandID }
         canceled.append(commandID)
         if unfinishedBulks.removeValue(forKey: commandID) != nil {
             answers.removeAll { $0.commandID == commandID }
@@ -361,9 +356,7 @@ struct ServiceModel: Sendable {
     @discardableResult
     mutating func endSession(_ session: SessionID, isSliced: Bool = false) -> Bool {
         withdrawWaits(of: session, isSliced: isSliced)
-        guard !isWaiting(session) else { return false }
-        lateAnswers.remove { $0.session == session }
-        return true
+        return !isWaiting(session)
     }
 
     /// Cancels the waiting commands of a session, oldest first. A slice may be shorter than its
@@ -373,8 +366,10 @@ struct ServiceModel: Sendable {
             .sorted { $0.commandID.sequence < $1.commandID.sequence }
         let isSliced = isSliced && entry.version.supports(.slices)
         let settledCount = entry.settled.count
-        for (commandID, command) in canceled.prefix(isSliced ? entry.limits.itemsPerSlice : .max) {
-            if isSliced, entry.settled.count > settledCount, entry.choices.guess(false) { break }
+        for (count, (commandID, command)) in canceled.enumerated() {
+            let isFull = isSliced && count >= entry.limits.itemsPerSlice
+            let hasPassedOn = isSliced && entry.settled.count > settledCount
+            if choices.stops(isPermitted: isFull || hasPassedOn) || isFull { break }
             // The wait may have begun since the last comparison.
             answers.removeAll { $0.commandID == commandID }
             cancel(commandID, of: command.service, command.key)
@@ -402,6 +397,19 @@ struct ServiceModel: Sendable {
         }
     }
 
+    /// How many leases, waits, delays, values and keys have expired, but are not removed yet.
+    var overdueCount: Int {
+        guard let next = nextExpiry, next <= entry.stamp else { return 0 }
+        var times: [ClusterTime?] = images.expiries.map(\.0) + cache.values.map(\.end)
+        times += keyedBatches.values.map(\.expiresAt)
+        for lock in locks.locks.values { times += (lock.holders + lock.waiters).map(\.expiresAt) }
+        for queue in queues.queues.values {
+            times += queue.jobs.map(\.view.dueAt)
+            times += queue.keys.map(\.expiresAt)
+        }
+        return max(1, times.compactMap { $0 }.count { $0 <= entry.stamp })
+    }
+
     /// The keys that this entry expires: the earliest ones, up to the limit.
     private func due(_ expiries: [(ClusterTime?, TextKey)]) -> [TextKey] {
         var due: [(ClusterTime, TextKey)] = []
@@ -423,24 +431,15 @@ struct ServiceModel: Sendable {
         return max(lastExpiry, changes[name] ?? .zero)
     }
 
-    /// The locks and messages that were granted and not renewed since, each with the command that
-    /// obtained it.
-    var unrenewedGrants: [(commandID: CommandID, what: String)] {
-        var unrenewedGrants: [(commandID: CommandID, what: String)] = []
-        for (name, lock) in locks.locks {
-            for holder in lock.holders {
-                if let commandID = holder.commandID {
-                    unrenewedGrants.append((commandID, "lock \(name.text)"))
-                }
+    /// The commands of a session that hold a lock or a message, and have not renewed it.
+    func unrenewedGrants(of session: SessionID) -> [CommandID] {
+        var commands = locks.locks.values.flatMap(\.holders).compactMap(\.commandID)
+        for queue in queues.queues.values {
+            for index in queue.jobs.indices where queue.jobs[index].view.state == .active {
+                if let receiver = queue.jobs[index].receiver { commands.append(receiver) }
             }
         }
-        for (name, queue) in queues.queues {
-            for job in queue.jobs where job.view.state == .active {
-                guard let commandID = job.receiver else { continue }
-                unrenewedGrants.append((commandID, "message \(job.view.id) of \(name.text)"))
-            }
-        }
-        return unrenewedGrants
+        return commands.filter { $0.session == session }
     }
 
     var tables: ServiceTables {

@@ -109,6 +109,11 @@ extension StateModel {
                 owner: version.supports(.sessionOwners) ? caller : nil))
     }
 
+    func expiry(of session: OpenSession) -> ClusterTime {
+        session.lastActive
+            + (session.node == nil ? limits.clientSessionLife : limits.nodeSessionLife)
+    }
+
     mutating func expireSessions(_ at: WallTime) {
         services.expire()
         if !closing.isEmpty { release(closing.removeFirst(), at) }
@@ -116,10 +121,7 @@ extension StateModel {
         func order(_ session: OpenSession) -> (Int, ClusterTime, UInt64) {
             (session.node == nil ? 1 : 0, session.lastActive, session.id.rawValue)
         }
-        let idle = sessions.indices.filter {
-            let life = sessions[$0].node == nil ? limits.clientSessionLife : limits.nodeSessionLife
-            return stamp - sessions[$0].lastActive >= life
-        }
+        let idle = sessions.indices.filter { expiry(of: sessions[$0]) <= stamp }
         var expired: [OpenSession] = []
         var budget = version.supports(.slices) ? limits.itemsPerSlice : .max
         for position in idle.sorted(by: { order(sessions[$0]) < order(sessions[$1]) })

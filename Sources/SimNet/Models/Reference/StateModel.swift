@@ -37,20 +37,22 @@ struct StateModel: Sendable {
 
     // MARK: Entries
 
-    mutating func apply(_ entry: Entry, _ commands: [Command], _ choices: EntryChoices) {
+    mutating func apply(_ entry: Entry, _ witness: inout Witness) {
+        let commands = entry.kind == .command ? Command.all(in: entry.payload) : []
         index = entry.index
         stamp = max(stamp, entry.stamp)
         services.begin(index, stamp, version: version)
-        services.choices = choices
+        services.choices = witness.apply(entry, commands)
         defer { services.finish(closing: closing) }
         rooms.begin(index, stamp, version: version)
         defer { rooms.finish() }
         switch entry.kind {
         case .command:
-            for (position, command) in commands.enumerated() {
+            let isShared = entry.payload.first == Command.sharedFormat
+            for command in commands {
                 // Other commands keep their order, even in an entry that has no work left.
-                if position > 0, case .service(let batch) = command.operation, batch.service == 0,
-                    choices.postpones(command.id)
+                if isShared, case .service(let batch) = command.operation, batch.service == 0,
+                    services.choices.isWorkSpent()
                 {
                     continue
                 }

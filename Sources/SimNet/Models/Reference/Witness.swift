@@ -21,77 +21,39 @@ struct Witness: Sendable {
         choices.hasSealedJobs = hasSealedJobs
         choices.reachesWorkLimit =
             report.work >= state.limits.workPerEntry && state.effectiveVersion.supports(.slices)
-        guard choices.reachesWorkLimit || hasSealedJobs || state.limits.hasShortSlices else {
-            return choices
-        }
-        for case .outcome(let session, let sequence, let outcome) in effects {
-            choices.outcomes.append((CommandID(session: session, sequence: sequence), outcome))
-        }
+        choices.unexplainedStops = report.earlyStops[...]
         return choices
     }
 }
 
-/// The points at which one entry may stop early, and whether it does.
-///
-/// The outcomes reveal most of these decisions. For the others the model guesses, and
-/// `StateModel.apply` tries again with some guesses reversed until it agrees with the witness.
+/// The decisions of one entry that the model takes from the witness.
 struct EntryChoices: Sendable {
-    /// The entry may leave work to later ones.
-    fileprivate(set) var reachesWorkLimit = false
-    fileprivate(set) var hasSealedJobs = false
+    fileprivate var reachesWorkLimit = false
+    fileprivate var hasSealedJobs = false
     /// The jobs in the block that the entry gives up.
     fileprivate(set) var givenUpJobs: PayloadUsers?
-    /// Empty if the entry has no choices.
-    fileprivate var outcomes: [(commandID: CommandID, outcome: Outcome)] = []
-    /// The numbers of the guesses to reverse, ascending.
-    var reversed: [Int] = []
-    private(set) var guessCount = 0
-    private var hasSpentWork = false
+    /// The witness's early stops, from the first one that the model has not reached or permitted.
+    fileprivate(set) var unexplainedStops: ArraySlice<Int> = []
+    private var stopPointCount = 0
 
     /// An answer ends once its jobs are in this many blocks (decision 0040).
     static let blocksPerAnswer = 17
 
-    /// The last outcome that the entry has for a command.
-    func outcome(of commandID: CommandID) -> Outcome? {
-        outcomes.last { $0.commandID == commandID }?.outcome
+    /// Whether the entry stops at this point. Each call matches one of `AppliedEntry.stops(if:)`.
+    mutating func stops(isPermitted: Bool) -> Bool {
+        defer { stopPointCount += 1 }
+        guard isPermitted, unexplainedStops.first == stopPointCount else { return false }
+        unexplainedStops.removeFirst()
+        return true
     }
 
-    mutating func guess(_ likely: Bool) -> Bool {
-        defer { guessCount += 1 }
-        return likely != reversed.contains(guessCount)
-    }
-
-    /// Once this is true, it stays true for the rest of the entry.
-    mutating func isWorkSpent() -> Bool {
-        if reachesWorkLimit, !hasSpentWork { hasSpentWork = guess(false) }
-        return hasSpentWork
-    }
-
-    /// True if a batch is left to a later entry.
-    func postpones(_ commandID: CommandID) -> Bool {
-        reachesWorkLimit && outcome(of: commandID) == nil
-    }
-
-    /// How many operations of a bulk have a result after this entry.
-    func resultCount(of bulk: Bulk, _ commandID: CommandID) -> Int {
-        guard reachesWorkLimit else { return bulk.items.count }
-        return outcome(of: commandID)?.bulkResults?.count ?? bulk.items.count
-    }
+    mutating func isWorkSpent() -> Bool { stops(isPermitted: reachesWorkLimit) }
 
     /// True if a `receive` gets no more than these jobs, because they are in too many blocks.
-    mutating func endsAnswer(after found: [Delivery], bytes: Int) -> Bool {
-        guard hasSealedJobs, found.count + bytes / maximumSnapshotChunk >= Self.blocksPerAnswer
-        else { return false }
-        // The answer may be nested in a batch or a bulk. It begins with its length and first receipt.
-        let head = QueueAnswer.received(found).encoded().prefix(2) + found[0].receipt.encoded()
-        let answers = outcomes.lazy.compactMap(\.outcome.answer)
-        return guess(answers.contains { $0.contains(subsequence: Array(head)) })
+    mutating func endsAnswer(afterJobs count: Int, bytes: Int) -> Bool {
+        let blocks = count + bytes / maximumSnapshotChunk
+        return stops(isPermitted: hasSealedJobs && blocks >= Self.blocksPerAnswer)
     }
-}
-
-extension StateLimits {
-    /// True if a simulated node can have more waits than one entry ends.
-    var hasShortSlices: Bool { itemsPerSlice < StateLimits().itemsPerSlice }
 }
 
 extension Outcome {
