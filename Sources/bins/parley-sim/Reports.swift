@@ -26,7 +26,12 @@ func printFailure(_ run: RunResult) {
 
 func printViolation(_ checker: String, _ message: String) {
     if let promise = Promises.sentence(of: checker) { print("  promise: \(promise)") }
-    print("  saw:     \(ReadableText.of(message))")
+    let message = ReadableText.of(message)
+    print("  saw:     \(message)")
+    if let (actual, expected) = FailureExcerpt.difference(in: message) {
+        print("  it was:  \(actual)")
+        print("  and not: \(expected)")
+    }
     print("  checker: \(checker)\(checker == ModelChecker.name ? " (the reference model)" : "")")
 }
 

@@ -138,8 +138,30 @@ struct TraceTests {
         #expect(subjects.allSatisfy { name in excerpt.lines.contains { $0.contains(name) } })
     }
 
+    @Test("a room that a failure names is found by its ID")
+    func roomName() throws {
+        let lines = try trace(
+            ofScenario: "for 13s\n2.000 client0 join lobby\n2.500 client0 say lobby hi")
+        let excerpt = FailureExcerpt(of: lines, message: "room lobby has 2 messages")
+        let id = try #require(excerpt.subjects.first)
+        #expect(
+            excerpt.lines.contains {
+                $0.contains("client0's request") && $0.contains("send(room: \(id)")
+            })
+    }
+
+    @Test("two long values in a message are shown from where they begin to differ")
+    func difference() throws {
+        let common = String(repeating: "job, ", count: 30)
+        let message = "node1 has [\(common)7] instead of [\(common)11]"
+        let (actual, expected) = try #require(FailureExcerpt.difference(in: message))
+        #expect(actual == "…\(common.suffix(40))7]" && expected == "…\(common.suffix(40))11]")
+        #expect(FailureExcerpt.difference(in: "node1 has [7] instead of [11]") == nil)
+    }
+
     @Test("every checker has a sentence that states its promise")
     func promises() {
-        #expect(Checkers.names.filter { Promises.sentence(of: $0) == nil } == [])
+        let names = Checkers.names.filter { !Statistics.retiredCheckers.contains($0) }
+        #expect(names.filter { Promises.sentence(of: $0) == nil } == [])
     }
 }

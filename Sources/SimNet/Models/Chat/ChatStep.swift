@@ -63,7 +63,7 @@ struct ChatStep {
     }
 
     func violation(_ what: String, checker: String = ModelChecker.name) -> Violation {
-        Violation(checker, "\(id), which applied \(after.rawValue) entries: \(what.prefix(1_500))")
+        Violation(checker, "\(id), which applied \(after.rawValue) entries: \(what.prefix(8_000))")
     }
 }
 

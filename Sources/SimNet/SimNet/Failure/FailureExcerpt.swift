@@ -3,56 +3,66 @@ package struct FailureExcerpt: Sendable {
     /// The most specific things that the failure names: keys, or else clients, entries or nodes.
     /// They are names for a `TraceFilter`.
     package let subjects: [String]
-    /// The last lines about the subjects, the last upheavals of the nodes that the failure names,
-    /// and the end of the last step, in the order of the trace.
+    /// The last lines about the subjects, the last restarts and snapshots of the nodes that the
+    /// failure names, and the end of the last step, in the order of the trace.
     package let lines: [String]
+
+    private typealias Event = (text: String, actor: String, isRepetition: Bool)
 
     package init(of trace: [String], message: String) {
         let message = ReadableText.of(message)
-        let words = message.split { !$0.isLetter && !$0.isNumber && $0 != "." }
-            .map { String($0.hasSuffix(".") ? $0.dropLast() : $0) }
-        let nodes = words.filter(TraceFilter.isNode)
-        let clients = words.filter { $0.hasPrefix("client") && Int($0.dropFirst(6)) != nil }
-        let entries = zip(words, words.dropFirst()).filter {
-            ["entry", "index"].contains($0) && Int($1) != nil
-        }.map { "entry \($1)" }
-        let ids = words.filter { $0.count == 8 && $0.allSatisfy(\.isHexDigit) }
-
         let steps = TraceStep.all(in: trace).prefix { $0.actor != "VIOLATION" }.filter {
             $0.time != nil
         }
-        let events = steps.flatMap { Self.events(of: $0) }
-        let keys = Self.keys(in: events.map(\.text), namedBy: message)
-        let mentioned = [keys + ids, clients, entries].map { names in
-            names.filter { name in events.contains { $0.text.mentions(name) } }
-        }
-        var subjects: [String] = []
-        for name in mentioned.first(where: { !$0.isEmpty }) ?? nodes
-        where !subjects.contains(name) && subjects.count < 3 {
-            subjects.append(name)
-        }
-        self.subjects = subjects
+        let events = steps.flatMap(Self.events)
+        let nodes = Self.words(of: message).filter(TraceFilter.isNode)
+        let specific = Self.subjects(of: message, in: events.map(\.text))
+        subjects = specific.isEmpty ? Self.firstThree(of: nodes) : specific
 
         func last(_ count: Int, where isWanted: @escaping (Event) -> Bool) -> [Int] {
             Array(events.indices.reversed().lazy.filter { isWanted(events[$0]) }.prefix(count))
         }
-        let isAboutNodes = subjects.allSatisfy(TraceFilter.isNode)
+        // A client's own lines repeat what its node has received and sent.
         var chosen = last(12) { event in
-            isAboutNodes
-                ? subjects.isEmpty || subjects.contains(where: event.actor.mentions)
-                : !event.isRepetition && !event.actor.hasPrefix("client")
-                    && subjects.contains(where: event.text.mentions)
+            specific.isEmpty
+                ? nodes.isEmpty || nodes.contains(where: event.actor.mentions)
+                : !event.isRepetition && !Self.isClient(event.actor)
+                    && specific.contains(where: event.text.mentions)
         }
         chosen += last(3) { event in
-            nodes.contains(where: event.actor.mentions)
+            nodes.contains(where: event.actor.mentions) && !event.text.hasSuffix("boot 1")
                 && ["starts", "crashes", "halts", "snapshotInstalled"].contains(
                     where: event.text.mentions)
         }
-        chosen += events.indices.suffix(min(3, steps.last.map { Self.events(of: $0).count } ?? 0))
+        // The checker objected to the last step. A reply in it needs its request.
+        let lastStep = events.indices.suffix(steps.last.map { Self.events(of: $0).count } ?? 0)
+        for position in lastStep.filter({
+            specific.isEmpty || Self.words(of: events[$0].text).contains(where: Self.isClient)
+        }).suffix(3) {
+            chosen.append(position)
+            let (text, node, _) = events[position]
+            guard text.mentions("reply to"),
+                let client = Self.words(of: text).first(where: Self.isClient)
+            else { continue }
+            chosen += last(1) { $0.text.mentions("\(node) \(client)") }
+        }
         lines = events.indices.filter(chosen.contains).map { events[$0].text }
     }
 
-    private typealias Event = (text: String, actor: String, isRepetition: Bool)
+    /// If a message compares two long values, the places where they begin to differ.
+    package static func difference(in message: String) -> (actual: String, expected: String)? {
+        let sides = [" should be ", " instead of "].map { message.split(separator: $0) }
+        guard let sides = sides.first(where: { $0.count == 2 }) else { return nil }
+        let (before, expected) = (Array(sides[0]), Array(sides[1]))
+        let matches = before.indices.map { zip(before[$0...], expected).prefix { $0 == $1 }.count }
+        guard let common = matches.max(), common > 50, let start = matches.firstIndex(of: common)
+        else { return nil }
+        func around(_ text: ArraySlice<Character>) -> String {
+            let rest = text.dropFirst(common - 40)
+            return "…" + String(rest.prefix(90)) + (rest.count > 90 ? "…" : "")
+        }
+        return (around(before[start...]), around(expected[...]))
+    }
 
     private static func events(of step: TraceStep) -> [Event] {
         (step.event.isRoutine ? [] : [(step.event.line, step.actor, false)])
@@ -61,9 +71,29 @@ package struct FailureExcerpt: Sendable {
             }
     }
 
-    /// The items, such as `lock door`, that applied commands address and the message names. Some
-    /// checkers name a key without its service.
-    private static func keys(in lines: [String], namedBy message: String) -> [String] {
+    /// Empty if the message names no key, client or entry that occurs in the lines.
+    private static func subjects(of message: String, in lines: [String]) -> [String] {
+        let (words, items) = (words(of: message), items(in: lines))
+        let candidates: [[String]] = [
+            rooms(in: lines).filter { message.mentions("room \($0.key)") }.map(\.value),
+            items.filter { !isID($0.value) && message.mentions($0.key) }.map(\.key),
+            words.filter(isID),
+            // Some checkers name a key without its service.
+            items.filter { !TraceFilter.isNode($0.value) && message.mentions($0.value) }.map(\.key),
+            words.filter(isClient),
+            zip(words, words.dropFirst()).filter { ["entry", "index"].contains($0.0) }
+                .compactMap { Int($0.1) }.map { "entry \($0)" },
+        ]
+        for names in candidates {
+            let found = firstThree(
+                of: names.filter { name in lines.contains { $0.mentions(name) } })
+            if !found.isEmpty { return found }
+        }
+        return []
+    }
+
+    /// The items that applied commands address, such as `lock door`, each with its key.
+    private static func items(in lines: [String]) -> OrderedMap<String, String> {
         let services = (1..<UInt8.max).compactMap { Services.empty.type(of: $0)?.name }
         var items = OrderedMap<String, String>()
         for line in lines where line.mentions("applies") {
@@ -73,8 +103,37 @@ package struct FailureExcerpt: Sendable {
                 if words.count == 2, services.contains(words[0]) { items[String(item)] = words[1] }
             }
         }
-        let all = items.filter { UInt32($0.value, radix: 16) == nil || $0.value.count != 8 }
-        let named = all.filter { message.mentions($0.key) }
-        return (named.isEmpty ? all.filter { message.mentions($0.value) } : named).map(\.key)
+        return items
+    }
+
+    /// The ID of the latest room with each name. Checkers use the name, and commands the ID.
+    private static func rooms(in lines: [String]) -> OrderedMap<String, String> {
+        var rooms = OrderedMap<String, String>()
+        for line in lines where line.mentions("creator") {
+            let parts = line.split(separator: ", name: \"")
+            for (before, after) in zip(parts, parts.dropFirst()) {
+                let id = String(before.suffix(8))
+                if isID(id) { rooms[String(after.prefix { $0 != "\"" })] = id }
+            }
+        }
+        return rooms
+    }
+
+    private static func words(of text: String) -> [String] {
+        text.split { !$0.isLetter && !$0.isNumber && $0 != "." }
+            .map { String($0.hasSuffix(".") ? $0.dropLast() : $0) }
+    }
+
+    private static func firstThree(of names: [String]) -> [String] {
+        names.reduce(into: []) { if $0.count < 3, !$0.contains($1) { $0.append($1) } }
+    }
+
+    private static func isClient(_ word: String) -> Bool {
+        word.hasPrefix("client") && Int(word.dropFirst(6)) != nil
+    }
+
+    /// The ID of a room or a message, as `ReadableText` shortens it. Zero is a placeholder.
+    private static func isID(_ word: String) -> Bool {
+        word.count == 8 && UInt32(word, radix: 16) ?? 0 != 0
     }
 }

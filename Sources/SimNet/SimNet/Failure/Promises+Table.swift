@@ -10,7 +10,7 @@ extension Promises {
         backup: A backup restores the state that its node had applied when the backup began.
         blocks: The packs have every block that a node needs, and keep no dead or damaged one.
         bulk-order: The operations of a bulk take effect in order, and each write has a version of its own.
-        calm: Without faults, there are no elections, refusals, disconnections or long waits.
+        calm: Until the first fault, a cluster keeps its leader. A request to transfer the leadership is carried out only once.
         chat: All clients see a room's messages in the same order, without gaps or duplicates, and an acknowledged message is never lost (total order broadcast, Hadzilacos & Toueg 1994).
         cluster-time: Cluster time, which drives the expiry of sessions and leases, never runs ahead of real time, never decreases, and advances while there is a leader.
         codec: A valid message decodes to what was encoded, and an invalid one is refused.
@@ -23,7 +23,6 @@ extension Promises {
         custody: No message is lost, redelivered after its acknowledgement, or held by two workers at once.
         deletion: Each request to delete a room gets exactly one final answer, and that answer is correct.
         disk-space: A node whose data fits on its disk has space for its writes.
-        drain: When a node closes connections and stops: for a drain, a lost session or a slow reader.
         edge: Runs single client connections against the edge, without a cluster behind it.
         election-safety: A term has at most one leader (Raft section 5.2).
         endless: Virtual time advances: nothing asks to be woken at the same instant forever.
@@ -51,14 +50,10 @@ extension Promises {
         members: A removed member never returns under the same ID, each ID belongs to one incarnation, and all nodes compute quorums from the agreed membership.
         memory: Every queue, buffer and log stays within its limit, and histories retain at least what is promised.
         mirror: A mirror has the messages of its host's room in the same order, and a private room has no mirror.
-        operators: What operators get from a node: its status, a backup, and the answers to membership commands.
         peer-fault: A node accepts the messages of a correct member, and rejects forged ones.
-        peering: Which peers a node must accept, what it tells the others, and when it founds or adopts a cluster (decision 0003).
         presence: Only members and watchers of a room receive its messages, and an idle member is removed once and not too early.
-        raft: An executable specification of one Raft node: for each event, the messages and writes that must follow, the new role, term and commit index, and the next deadline.
         recovery: A node starts from a healthy directory, refuses a damaged one, and reads back what it wrote.
         redis-copy: The copy in Redis catches up with the queues, whatever happens to Redis, and preserves the lists of other programs.
-        requests: When a node proposes, retries and times out its pending requests.
         restored: A state that is restored from a snapshot equals the original.
         rollback: After a member is upgraded, the log stays readable by its old program for the promised time.
         schedules: A schedule creates at most one job per due time, in order and at no other times. Every due time that it has passed either got a job or is reported as skipped.
@@ -69,7 +64,6 @@ extension Promises {
         throttle: A paused queue delivers nothing, and a queue with a rate limit no more than that in any period.
         told: Everything that clients are told is true. All answers, lists and room events are compared with a reference model of the log (`StateModel`), as of the entry that the node had applied.
         unready: A node that is unable to serve for some time refuses requests that it could only answer much later, and keeps no client waiting for a lock or a message.
-        upkeep: A node's background work happens when it is due, and not before: opening its session, announcements, expiry, checkpoints, upgrades, failure detection and membership changes.
         waiting: No client waits for an available lock or message, locks are granted in request order, and no work is kept for disconnected clients.
         """#
 }

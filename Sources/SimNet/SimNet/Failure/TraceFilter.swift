@@ -43,6 +43,12 @@ struct TraceLine {
     /// The first words after the time and the actor, or after the arrow.
     let words: ArraySlice<Substring>
 
+    private static let routine = [
+        "tick", "wake", "heartbeat", "images: bully(heartbeat", "wallClock", "disk budget",
+        "has applied", "blocks(survey(", "blocks(surveyed(damaged: []", "blocks(scan(",
+        "blocks(scanned(damaged: []", "record(",
+    ]
+
     /// True for what goes on all the time, and for what repeats the line before it.
     var isRoutine: Bool {
         var words = words
@@ -51,8 +57,7 @@ struct TraceLine {
         }
         let text = words.joined(separator: " ")
         return text.hasSuffix("bytes of disk are free")
-            || ["tick", "wake", "heartbeat", "wallClock", "disk budget", "has applied", "record("]
-                .contains(where: text.hasPrefix)
+            || Self.routine.contains(where: text.hasPrefix)
     }
 
     /// True if another node has already applied this command, with the same outcome.

@@ -82,6 +82,8 @@ package struct ReadableText {
         if skip("[") { return list(items(until: "]")) }
         if skip("(") { return "(\(items(until: ")").map(\.text).joined(separator: ", ")))" }
         if skip("\"") { return string() }
+        // A service's message with an empty key.
+        if skip(" : ") { return ": " }
         let word = take(while: Self.isInWord)
         guard word.isEmpty else { return value(beginningWith: word) }
         position += 1
@@ -166,7 +168,8 @@ package struct ReadableText {
         case _ where first.text.hasPrefix("rawValue: "): return first.value
         default:
             let set = fields.filter { field in !Self.emptyValues.contains(where: field.ends) }
-            return "(\(set.map(\.text).joined(separator: ", ")))"
+            let texts = set.map(\.text).filter { !$0.hasSuffix(": ()") }
+            return "(\(texts.joined(separator: ", ")))"
         }
     }
 
