@@ -5,7 +5,6 @@ import Testing
 @testable import SimAccess
 @testable import SimFuzzers
 @testable import SimModels
-@testable import SimSteps
 @testable import SimulationSupport
 
 @Suite("Rare requests for which a correct node must pass")
