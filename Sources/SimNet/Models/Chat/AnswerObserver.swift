@@ -59,8 +59,13 @@ struct AnswerObserver: Sendable {
         let candidates = client.requests.filter { $0.request.isAnswered(by: message) }
         if case .failed = message, client.isMixed, candidates.isEmpty { return }
         try step.require(!candidates.isEmpty, "\(message) answers no pending request of \(id)")
+        // The host of another cluster's room has its own rules, and few codes for its refusals.
+        let mayBeForwarded = step.isFederated && message.failure == .invalidRequest
         try step.require(
-            candidates.contains { $0.request.permits(message.failure, formatError: $0.error) },
+            mayBeForwarded
+                || candidates.contains {
+                    $0.request.permits(message.failure, formatError: $0.error)
+                },
             "answers \(candidates[0].request) with \(message), against the rules for its format")
         clients.update(step.id, id) {
             $0.unanswered -= 1

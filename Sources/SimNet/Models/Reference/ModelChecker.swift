@@ -1,5 +1,5 @@
-/// Everything that clients are told is true. All answers, lists and room events are compared with a
-/// reference model of the log (`StateModel`), as of the entry that the node had applied.
+/// Everything that clients are told is true: all answers, lists and room events agree with the
+/// reference model, as of the entry that the node had applied.
 ///
 /// ## Overview
 /// Each request must get exactly one answer of the right kind before the node's timeout.

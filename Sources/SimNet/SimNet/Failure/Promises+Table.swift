@@ -62,7 +62,7 @@ extension Promises {
         state-machine-safety: No two nodes apply different entries at the same index (Raft section 5.4.3). Between restarts, a node's commit index and applied index never decrease.
         term-and-vote: Terms never decrease, and a node votes at most once per term, even across a crash (Raft section 5.2; figure 2, persistent state). A node whose directory was wiped does not vote under its old ID.
         throttle: A paused queue delivers nothing, and a queue with a rate limit no more than that in any period.
-        told: Everything that clients are told is true. All answers, lists and room events are compared with a reference model of the log (`StateModel`), as of the entry that the node had applied.
+        told: Everything that clients are told is true: all answers, lists and room events agree with the reference model, as of the entry that the node had applied.
         unready: A node that is unable to serve for some time refuses requests that it could only answer much later, and keeps no client waiting for a lock or a message.
         waiting: No client waits for an available lock or message, locks are granted in request order, and no work is kept for disconnected clients.
         """#
