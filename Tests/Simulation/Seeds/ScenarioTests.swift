@@ -56,6 +56,11 @@ extension ScenarioRun {
         "vote-stands-after-lost-election", "vote-survives-crash", "vote-waits-for-read-lease",
         "wall-clock-jump-expires-nothing", "wiped-node-has-no-vote",
         "wiped-node-returns-as-new-member",
+        "full-leader-drops-forged-chunk", "missed-upgrade-keeps-options",
+        "pack-truncated-under-waiting-append", "rest-of-bulk-needs-log-space",
+        "retry-in-tail-needs-no-block", "slow-bulk-is-halved", "stalled-node-announces-net-change",
+        "snapshot-keeps-its-space", "throttled-client-makes-progress",
+        "watch-answered-by-next-tick",
     ]
 
     private static let folder = URL(filePath: #filePath).appending(path: "../../Scenarios")

@@ -69,44 +69,6 @@ func run(
         }
     }
 
-    private static let regressions: [(UInt64, Mix)] = [
-        // A bulk filled a disk with its further entries.
-        (7_302_235, .swarm),
-        // A retry waited for a lost block.
-        (7_304_319, .swarm),
-        // A step sent an inbox notice, and then applied a change to the same room.
-        (2_647_609_075_000_068, .swarm),
-        // A client repeated a bulk that took longer than the timeout.
-        (2_046_379_378_001_206, .network),
-        // A leader with a nearly full disk dropped a forged chunk without reporting it.
-        (2_046_379_378_002_020, .swarm),
-        // At its rate limit, a client needed more than the liveness bound to remove its keys.
-        (2_046_379_378_005_294, .network),
-        // The data outgrew a learner's disk, and was deleted while the learner waited for space.
-        (2_046_379_378_009_018, .swarm),
-        // A step used up its work, and left the answer to a watch to the next tick.
-        (2_046_379_378_010_954, .rare),
-        // A request that the cluster version did not support was delayed before it was refused.
-        (2_046_379_378_010_958, .rare),
-        // Evicted blocks took the space of a snapshot in progress, which still contained them.
-        (2_046_379_378_013_423, .disk),
-        // A leader without a majority went on logging commands long after an uncommitted grant.
-        (2_046_379_378_014_952, .rare),
-        // A pack was truncated while an append to it waited for space.
-        (2_046_379_378_016_033, .swarm),
-        // A slice of withdrawn waits ended after it had passed the lock to the session's next waiter.
-        (2_046_379_378_019_485, .disk),
-        // A full disk refused part of a modest caller's bulk, and had space again at the answer.
-        (1_798_820_040_979, .swarm),
-        // A node that lacked blocks installed a snapshot of entries that it kept in its log.
-        (40, .members),
-    ]
-
-    @Test("seeds that have found a bug pass", arguments: regressions)
-    func regressionsHold(seed: UInt64, mix: Mix) {
-        #expect(run(seeds: seed..<seed + 1, mix: mix, codecs: chatCodecs).failures.isEmpty)
-    }
-
     /// `swarm` draws the same faults, and `make release-check` runs hundreds of seeds of each mix.
     @Test("every other mix passes", arguments: Mix.allCases.filter { $0 != .swarm })
     func mixesHold(mix: Mix) {
