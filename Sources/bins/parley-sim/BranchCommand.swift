@@ -187,7 +187,7 @@ struct BranchCommand {
             "seed \(seed) failed in a future"
                 + (after.map { " after \(decimal($0)) simulated seconds" } ?? ""),
             options.map { "  options: \($0)" }, "  commit:  \(buildCommit)",
-            "  checker: \(checker)", "  saw:     \(message)",
+            "  checker: \(checker)", "  saw:     \(ReadableText.of(message))",
             digest.map { "  digest:  \(hex($0))" },
         ].compactMap { $0 }
     }

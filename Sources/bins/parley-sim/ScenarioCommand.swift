@@ -42,7 +42,8 @@ struct ScenarioCommand {
         guard writeTrace(of: &run, to: trace.path, trace.filter) else {
             throw UsageError("\(trace.path ?? "") cannot be written")
         }
-        let result = run.run()
+        // A trace has already taken the run to its end.
+        let result = trace.path == nil ? run.run() : run.world.result
         CrashGuard.setCurrentSeed(nil)
         if let report, !writeReport(of: run.world, "\(command) --trace -", to: report) { return 2 }
         for line in run.story { print(withReadableViolation(line)) }

@@ -79,7 +79,10 @@ extension Live {
                 (["shrink", "3", "--plant", "20"], "'make kill-matrix' builds the one that has"),
                 (["shrink", "3", "--mix", "clusters"], "shrink and branch are for one cluster"),
                 (["replay", "7", "--from", "soon"], "--from soon: expected a duration"),
-                (["replay", "7", "--from", "3s", "--until", "2s"], "--from 3s is after --until 2s"),
+                (
+                    ["replay", "7", "--from", "3s", "--until", "2s"],
+                    "--from 3s is after --until 2s"
+                ),
                 (["replay", "7", "--only", ","], "give a node, a client or a key"),
                 (["run-scenario", "/tmp"], "/tmp cannot be read"),
                 (["run-scenario", "/dev/null"], "/dev/null is empty"),

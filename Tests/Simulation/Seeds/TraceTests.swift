@@ -52,7 +52,7 @@ struct TraceTests {
         "no line is a debug dump, a list of bytes, or very long",
         arguments: [
             (Mix.swarm, "tokens"), (.swarm, "focus=image"), (.swarm, "archive"),
-            (.swarm, "combined"), (.bytes, "http"), (.clusters, ""),
+            (.swarm, "combined"), (.bytes, "http"), (.members, "changesMembers"), (.clusters, ""),
         ])
     func linesAreReadable(mix: Mix, option: String) throws {
         let lines = try trace(mix, with: option).filter { !$0.prefix(20).contains("seed ") }
@@ -72,7 +72,10 @@ struct TraceTests {
             ("\(Outcome.answered([0, 1, 255]))", "answered(0x0001ff)"),
             ("\([TextKey("door")]) and \([SessionID(65)])", #"["door"] and [65]"#),
             ("\(client) and client 4 in \(room)", "client3 and client4 in 0000abcd"),
-            ("\([Hidden(count: 2, isSet: false, wish: false)])", "[(count: 2, wish: false)]"),
+            (
+                "\([Hidden(count: 2, isSet: false, isWanted: false)])",
+                "[(count: 2, isWanted: false)]"
+            ),
             ("got \([33, 34, 35, 36]) and a \" at [", "got [33, 34, 35, 36] and a \" at []"),
         ]
         for (text, expected) in cases { #expect(ReadableText.of(text) == expected) }
@@ -82,7 +85,7 @@ struct TraceTests {
     private struct Hidden {
         let count: Int
         let isSet: Bool
-        let wish: Bool?
+        let isWanted: Bool?
     }
 
     private static let twoWrites = """

@@ -51,7 +51,9 @@ package struct FailureExcerpt: Sendable {
 
     /// If a message compares two long values, the places where they begin to differ.
     package static func difference(in message: String) -> (actual: String, expected: String)? {
-        let sides = [" should be ", " instead of "].map { message.split(separator: $0) }
+        let sides = [" expects ", " should be ", " instead of "].map {
+            message.split(separator: $0)
+        }
         guard let sides = sides.first(where: { $0.count == 2 }) else { return nil }
         let (before, expected) = (Array(sides[0]), Array(sides[1]))
         let matches = before.indices.map { zip(before[$0...], expected).prefix { $0 == $1 }.count }

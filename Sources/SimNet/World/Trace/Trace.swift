@@ -91,6 +91,9 @@ package enum Trace {
         case .deliver(let connections, let message):
             "deliver to [\(connections.map(name).joined(separator: ", "))]: \(text(message))"
         case .close(let connection, let reason): "close \(name(connection)): \(reason)"
+        // `what` is itself a description, and quotes would keep it as it is.
+        case .note(.administered(_, let caller, let what)):
+            "note administered by \(caller ?? "anyone"): \(what)"
         case .note(let note): "note \(note)"
         case .call(let id, let cluster, let call, _): "call \(id.rawValue) to \(cluster): \(call)"
         case .abandonCall(let id): "abandon \(id.rawValue)"
