@@ -5,7 +5,8 @@ extension Options {
         faults.nodes = nodes
         faults.duration = duration
         faults.settling = settling
-        faults.stallPeriod = stallPeriod
+        // Faults outside the core must outlast a stall that they cause.
+        faults.stallPeriod = settling + stallPeriod + stallPeriod / 4
         faults.ablation = ablation
         faults.latency = latency
         faults.jitter = jitter

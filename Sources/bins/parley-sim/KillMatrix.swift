@@ -37,7 +37,8 @@ struct KillMatrix {
     init(_ arguments: KillMatrixArguments) throws(UsageError) {
         self.arguments = arguments
         let chosen = try Plant.find(arguments.bugs)
-        bugs = arguments.bugs.isEmpty ? Plant.bugs.filter(\.isForSeeds) : chosen
+        bugs = (arguments.bugs.isEmpty ? Plant.bugs.filter(\.missed.isEmpty) : chosen).filter(
+            \.hasChecker)
     }
 
     /// Prints one table, or three with `--ablate`. Returns 0 if every bug was caught, and in

@@ -23,8 +23,8 @@ struct PlantedBug: Sendable {
     /// The fuzzer that finds it if the seeds do not, otherwise empty.
     var fuzz: String
 
-    /// False if seeds are known to miss it, or if it is left to a unit test or the table of costs.
-    var isForSeeds: Bool { missed.isEmpty && !["test", "costs"].contains(expect) }
+    /// False if it is left to a unit test or to the table of costs.
+    var hasChecker: Bool { !["test", "costs"].contains(expect) }
 
     var searchCommand: String {
         guard branch.isEmpty else { return "branch --out /dev/null \(branch)" }

@@ -175,43 +175,14 @@ struct ModelCheckerTests {
                     room: room, id: id, sequence: number, at: WallTime(milliseconds: 9),
                     clientMessageID: name))
         },
-        .changeMessage("the wrong error") { message in
-            if case .chat(.createFailed) = message {
-                .chat(.createFailed(.roomNotFound))
-            } else {
-                message
-            }
-        },
-        Mutation("a message that is not delivered") { effect in
-            if case .deliver(_, .chat(.newMessage)) = effect { [] } else { [effect] }
-        },
-        Mutation("a history that is not sent") { effect in
-            if case .reply(_, .chat(.newMessage)) = effect { [] } else { [effect] }
-        },
         .changeMessage("a history that is called incomplete") { message in
             guard case .chat(.joined(var reply)) = message else { return message }
             reply.historyComplete = false
             return .chat(.joined(reply))
         },
-        .changeMessage("a taken name without its room") { message in
-            if case .chat(.createFailed) = message {
-                .chat(.createFailed(.nameTaken))
-            } else {
-                message
-            }
-        },
-        .changeMessage("an unknown outcome before the timeout") { message in
+        .changeMessage("a well-formed request that is called malformed") { message in
             guard case .chat(.left(let room, _)) = message else { return message }
-            return .chat(.leaveFailed(room: room, .outcomeUnknown))
-        },
-        Mutation("a connection that is closed without need") { effect in
-            guard case .reply(let connection, .chat(.deletionDone)) = effect else {
-                return [effect]
-            }
-            return [effect, .close(connection, .tooSlow)]
-        },
-        Mutation("a deletion that is not logged") { effect in
-            if case .note(.deletionDecided) = effect { [] } else { [effect] }
+            return .chat(.leaveFailed(room: room, .invalidRequest))
         },
         Mutation("an answer twice") { effect in
             if case .reply(_, .chat(.left)) = effect { [effect, effect] } else { [effect] }

@@ -114,8 +114,18 @@ struct OptionsTests {
 
     @Test("each fallible step fails, and the cluster copes", arguments: FallibleStep.allCases)
     func failingSteps(step: FallibleStep) throws {
+        let packs = "archive 8192\nlog-tail 4096\nblock-cache 1\nhistory-block 256"
+        let (settings, fault) =
+            switch step {
+            case .indexWrite: (packs, "")
+            case .repair: (packs, "20.000 damage node1 delete")
+            case .operatorCommand: ("", "19.000 transfer to node2")
+            default: ("", "")
+            }
         let scenario = try Scenario.parse(
             """
+            for 40s
+            \(settings)
             clients all
             focus image
             snapshot-log 1024
@@ -126,6 +136,7 @@ struct OptionsTests {
             8.000 crash node1 for 3s
             12.000 crash node2 for 3s
             16.000 crash node3 for 2s
+            \(fault)
             """)
         let failures = (0..<8 as Range<UInt64>).lazy.map { seed in
             var run = scenario

@@ -69,6 +69,13 @@ struct ReplyObserver: Sendable {
                 record?.events(in: step.entries).contains { $0.notification == reply } == true
                 || record?.changes(in: step.entries)
                     .contains { record?.message(message.sequence, at: $0) == message } == true
+        case .messageSent(let room, let id, let sequence, let time, _) where !step.isFederated:
+            // The history may have been trimmed since.
+            let record = step.model.number(of: room).map { step.model.records[$0] }
+            guard let stored = record?.message(sequence, at: step.after), !stored.isLost else {
+                break
+            }
+            isTrue = stored.id == id && stored.at == time
         case .changeDone(_, let receipt): isTrue = isOutcome(.changed(receipt))
         case .readPosition(_, let position): isTrue = isOutcome(.readPosition(position))
         case .history, .joined, .watching, .roomsList, .roomsPage, .globalRoomsList:
@@ -143,25 +150,26 @@ struct ReplyObserver: Sendable {
         return false
     }
 
-    /// A user who stays in a room learns of the joins and leaves of other users in the step that applies
-    /// them. Messages may come later, and `ChatChecker` misses none of them.
+    /// A user who stays in a room learns of the joins and leaves of other users, and of its deletion, in
+    /// the step that applies them. Messages may come later, and `ChatChecker` misses none of them.
     private func requireEvents(in effects: [NodeEffect], _ step: ChatStep) throws(Violation) {
-        for number in step.model.existing
+        for number in step.model.records.indices
         where step.model.records[number].events.last?.index ?? .zero > step.before {
             let record = step.model.records[number]
             for event in record.events(in: step.entries) where event.removal == nil {
-                let user: String
+                var (user, entries) = (String?.none, step.entries)
                 switch event.notification {
                 case .memberJoined(_, let name, _, _), .memberLeft(_, let name, _, _, _):
                     user = name
+                case .roomDeleted: entries = step.before...event.index.previous
                 default: continue
                 }
                 var missing = (record.state(at: step.before)?.seats ?? []).map(\.client)
                 missing.removeAll {
-                    $0 == event.cause || clients[step.id, $0].users.contains(user)
+                    $0 == event.cause || user.map(clients[step.id, $0].users.contains) == true
                         || !clients[step.id, $0].joined.contains(record.id)
                 }
-                for index in record.changes(in: step.entries) {
+                for index in record.changes(in: entries) {
                     missing.removeAll { !record.hasSeat($0, at: index) }
                 }
                 for case .close(let id, _) in effects { missing.removeAll { $0 == id } }

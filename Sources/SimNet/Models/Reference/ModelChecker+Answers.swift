@@ -88,7 +88,7 @@ extension ModelChecker {
                 && !model.sessions.contains { $0.id == numbering.session }
         case (.sessionExpired, _): return true
         case (.invalidContent, _): return false
-        // `CalmChecker` objects to these unless the run can lack space.
+        // The `disk-space` checker objects if these last although the data fits.
         case (.stateFull, _) where marks.contains(.diskLimitHit),
             (.overloaded, _) where marks.contains(.diskLimitHit):
             return true
@@ -135,7 +135,7 @@ extension ModelChecker {
         {
             return true
         }
-        // Changes of stored messages are paced. `CalmChecker` objects if there is no shortage.
+        // Changes of stored messages are paced.
         if !message.isQuery, !node.pointee.state.blocks(readBy: message).isEmpty { return true }
         // The requests in flight on all nodes together might reach into the state's reserve.
         let inFlight =
