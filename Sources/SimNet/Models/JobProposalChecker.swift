@@ -72,7 +72,7 @@ package struct JobProposalChecker: Checker {
         let version = node.withNode {
             $0.core.session != nil && $0.raft.leader != nil ? $0.state.effectiveVersion : .max
         }
-        if version < 14 { sent = sent.withoutOptionalFields }
+        if !version.supports(.provisionalDeliveries) { sent = sent.withoutOptionalFields }
         var allowed = [sent]
         if case .schedule(let name, let definition, _, _) = sent {
             guard let dueTimes = DueTimes(definition.timing),
@@ -98,7 +98,7 @@ package struct JobProposalChecker: Checker {
             return try Self.require(
                 moderated != nil || node.pointee.configuration.access != .closed,
                 "\(id) deletes source \(name) whatever its rooms")
-        } else if version < 12 {
+        } else if !version.supports(.jobs) {
             allowed = [sent.plain]
         } else {
             let room = Self.room(node)

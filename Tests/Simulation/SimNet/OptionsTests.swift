@@ -72,7 +72,10 @@ struct OptionsTests {
 
     @Test("half of the upgrades start from the previous release")
     func upgrades() {
-        let all = Self.drawn.filter(\.upgrades)
+        // Runs with small disks or damaged packs need a recent version anyway.
+        let all = Self.drawn.filter {
+            $0.upgrades && !$0.disks.areSmall && $0[.packDamaged] + $0[.blockDestroyed] == .zero
+        }
         let recent = all.count { $0.upgradesFrom == NodeConfiguration.newestVersion - 1 }
         #expect((40...60).contains(recent * 100 / all.count))
     }

@@ -102,7 +102,8 @@ import Testing
             PlannedFault(at: .seconds(1), .jump(0, by: .seconds(5))),
             PlannedFault(at: .seconds(2), .clog(0, 1, lasting: .seconds(1))),
         ]
-        // No core can serve in such a short time.
+        // No write completes in such a short time.
+        scenario.options.diskLatency = .milliseconds(150)
         (scenario.options.settling, scenario.options.stallPeriod) = (.zero, .milliseconds(1))
         var shrinker = try shrinker(scenario)
         #expect(shrinker.property == "liveness")

@@ -7,11 +7,11 @@ package struct FailureExcerpt: Sendable {
     /// failure names, and the end of the last step, in the order of the trace.
     package let lines: [String]
 
-    private typealias Event = (text: String, actor: String, isRepetition: Bool)
+    private typealias Event = (text: String, source: String, isRepetition: Bool)
 
     package init(of trace: [String], message: String) {
         let message = ReadableText.of(message)
-        let steps = TraceStep.all(in: trace).prefix { $0.actor != "VIOLATION" }.filter {
+        let steps = TraceStep.all(in: trace).prefix { $0.source != "VIOLATION" }.filter {
             $0.time != nil
         }
         let events = steps.flatMap(Self.events)
@@ -25,12 +25,12 @@ package struct FailureExcerpt: Sendable {
         // A client's own lines repeat what its node has received and sent.
         var chosen = last(12) { event in
             specific.isEmpty
-                ? nodes.isEmpty || nodes.contains(where: event.actor.mentions)
-                : !event.isRepetition && !Self.isClient(event.actor)
+                ? nodes.isEmpty || nodes.contains(where: event.source.mentions)
+                : !event.isRepetition && !Self.isClient(event.source)
                     && specific.contains(where: event.text.mentions)
         }
         chosen += last(3) { event in
-            nodes.contains(where: event.actor.mentions) && !event.text.hasSuffix("boot 1")
+            nodes.contains(where: event.source.mentions) && !event.text.hasSuffix("boot 1")
                 && ["starts", "crashes", "halts", "snapshotInstalled"].contains(
                     where: event.text.mentions)
         }
@@ -67,9 +67,9 @@ package struct FailureExcerpt: Sendable {
     }
 
     private static func events(of step: TraceStep) -> [Event] {
-        (step.event.isRoutine ? [] : [(step.event.line, step.actor, false)])
+        (step.event.isRoutine ? [] : [(step.event.line, step.source, false)])
             + step.effects.filter { !$0.isRoutine }.map {
-                (step.standalone($0), step.actor, $0.isRepetition)
+                (step.standalone($0), step.source, $0.isRepetition)
             }
     }
 

@@ -13,12 +13,12 @@ package struct TraceFilter: Sendable {
     }
 
     /// `lines` must consist of whole steps. An effect whose event is not selected gets the time and
-    /// the actor of that event.
+    /// the source of that event.
     package func select(from lines: [String]) -> [String] {
         TraceStep.all(in: lines).flatMap { step -> [String] in
             guard let time = step.time else { return names.isEmpty ? [step.event.line] : [] }
             guard from <= time, time <= until else { return [] }
-            let isOwn = names.contains { Self.isNode($0) && step.actor.mentions($0) }
+            let isOwn = names.contains { Self.isNode($0) && step.source.mentions($0) }
             let effects = step.effects.filter {
                 isVerbose || !$0.isRoutine && (isOwn || !$0.isRepetition)
             }
@@ -40,7 +40,7 @@ package struct TraceFilter: Sendable {
 /// An event or an effect in a trace.
 struct TraceLine {
     let line: String
-    /// The first words after the time and the actor, or after the arrow.
+    /// The first words after the time and the source, or after the arrow.
     let words: ArraySlice<Substring>
 
     private static let routine = [
@@ -70,8 +70,8 @@ struct TraceStep {
     /// Nil for the options at the top.
     let time: Interval?
     /// The node or client, or else the first word.
-    let actor: String
-    /// The line up to and including the actor.
+    let source: String
+    /// The line up to and including the source.
     private let heading: String
     var effects: [TraceLine] = []
 
@@ -90,7 +90,7 @@ struct TraceStep {
                 TraceStep(
                     event: TraceLine(line: line, words: words.dropFirst(start + 2)),
                     time: Interval(words[start] + "s"),
-                    actor: String(words.dropFirst(start + 1).first ?? ""),
+                    source: String(words.dropFirst(start + 1).first ?? ""),
                     heading: words.prefix(start + 2).joined(separator: " ")))
         }
         return steps
