@@ -7,7 +7,7 @@ package struct FaultOptions: Equatable, Sendable {
     package var duration = Interval.seconds(60)
     /// How long before the end of `duration` the faults stop.
     package var settling = Interval.seconds(10)
-    /// How long the core may take to serve and converge once the faults have stopped.
+    /// How long the faults continue for the hosts outside the core.
     package var stallPeriod = Interval.seconds(60)
     package var ablation = Ablation()
     /// The number of clients among which a `resetClient` is drawn.
