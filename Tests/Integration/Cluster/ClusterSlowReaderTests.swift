@@ -30,6 +30,12 @@ extension Live {
             for receiver in receivers { #expect(receiver.received == sender.received) }
             #expect(receivers.map(\.joins) == [1, 1, 1])
             #expect(node.logged("slow client dropped with 1013"))
+            // This comes first: the other clients no longer answer pings, and the node drops them too
+            // if the wait below takes 45 seconds.
+            try eventually("the slow readers have left the room") {
+                try members(of: room, at: node)
+                    == ["late", "receiver1", "receiver2", "receiver3", "sender"]
+            }
             // The close frame follows the data in the socket buffers, unless the node has already
             // dropped the connection.
             let codes = try slow.map { client in
@@ -49,10 +55,6 @@ extension Live {
             // The limit allows 4 MiB per slow reader, plus the log and the history. It is far below
             // 400 MB.
             #expect(peak - before < 250 << 20)
-            try eventually("the slow readers have left the room") {
-                try members(of: room, at: node)
-                    == ["late", "receiver1", "receiver2", "receiver3", "sender"]
-            }
             try node.expectService(in: room)
         }
 
