@@ -3,7 +3,8 @@
 /// Work makes progress when its amount reaches a new minimum. It may first grow, as dead space does
 /// while a client deletes, so the minimum counts from its latest peak. Work that comes and goes, such
 /// as the entries that renew sessions, must not hide a stall: it counts only once it has lasted for
-/// a sixteenth of the period.
+/// a sixteenth of the period. Requests that time out again and again last longer, so it also counts
+/// only the first three times.
 package struct ProgressChecker: Sendable {
     private struct Record: Sendable {
         let subject: String
@@ -17,6 +18,8 @@ package struct ProgressChecker: Sendable {
 
     private let period: Interval
     private var records: [Record] = []
+    /// The subjects that have lasted and then ended, once for each time.
+    private var finished: [String] = []
     /// When there last was no work, and when there last was progress.
     private var times: (idle: Instant, progress: Instant)?
 
@@ -30,7 +33,10 @@ package struct ProgressChecker: Sendable {
         var (idleAt, progressAt) = work.isEmpty ? (now, now) : times ?? (now, now)
         for record in records where now - record.since >= period / 16 {
             let amount = work.first { $0.subject == record.subject }?.amount ?? 0
-            if amount < record.minimum { progressAt = now }
+            guard amount < record.minimum, finished.count(where: { $0 == record.subject }) < 3
+            else { continue }
+            progressAt = now
+            if amount == 0 { finished.append(record.subject) }
         }
         records = work.map { item in
             var record =

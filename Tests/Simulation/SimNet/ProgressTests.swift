@@ -40,8 +40,13 @@ struct ProgressTests {
         #expect(stall(within: 1_000) { [1, 5 - $0 % 6] } == 161)
     }
 
-    @Test("work that never ends fails in the end")
+    @Test("requests that time out again and again do not hide a stall")
+    func repeatedWork() {
+        #expect(stall(within: 1_000) { [1, 50 - $0 % 51] } == 152 + 161)
+    }
+
+    @Test("work that keeps growing fails in the end")
     func endlessWork() {
-        #expect(stall(within: 10_000) { [1, 50 - $0 % 51] } == 30 * 160 + 1)
+        #expect(stall(within: 10_000) { [$0 % 2 == 0 ? $0 + 6 : $0 + 1] } == 30 * 160 + 1)
     }
 }

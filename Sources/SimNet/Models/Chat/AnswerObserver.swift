@@ -59,8 +59,8 @@ struct AnswerObserver: Sendable {
         let candidates = client.requests.filter { $0.request.isAnswered(by: message) }
         if case .failed = message, client.isMixed, candidates.isEmpty { return }
         try step.require(!candidates.isEmpty, "\(message) answers no pending request of \(id)")
-        // The host of another cluster's room has its own rules, and few codes for its refusals.
-        let mayBeForwarded = step.isFederated && message.failure == .invalidRequest
+        // The host of another cluster's room has its own rules, and may refuse with any code.
+        let mayBeForwarded = step.isFederated && message.failure != nil
         try step.require(
             mayBeForwarded
                 || candidates.contains {
