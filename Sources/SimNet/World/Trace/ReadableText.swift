@@ -1,4 +1,4 @@
-/// Rewrites the descriptions that Swift gives to values, wherever they occur in a text.
+/// Rewrites the descriptions that Swift gives to values, wherever they occur in a string.
 ///
 ///     ParleyCache.CacheCommand.put(ParleyCache.Put(value: [104, 105], ifVersion: nil,
 ///         lifetime: Optional(ParleyKernel.Interval(nanoseconds: 1500000000))))
@@ -37,7 +37,7 @@ package struct ReadableText {
         return reader.items(until: nil).map(\.text).joined(separator: ", ")
     }
 
-    /// Cuts the middle out of a text that is longer than `limit` characters.
+    /// Cuts the middle out of a string that is longer than `limit` characters.
     package static func shortened(_ text: String, to limit: Int) -> String {
         guard text.utf8.count > limit, text.count > limit else { return text }
         return text.prefix(limit - limit / 4 - 1) + "…" + text.suffix(limit / 4)
