@@ -7,6 +7,7 @@ extension ImageAgent {
             (bully.role == .coordinator) == (bully.coordinator == node.configuration.id))
         checkCommands(&check, node)
         checkUploads(&check, limit: node.configuration.limits.uploadsPerCaller)
+        checkBuffers(&check, node)
         var writing = 0
         for case (_, .copy(_, _, let range, _)) in fileOperations { writing += range.count }
         check("the pending writes add up", pendingWriteBytes == writing)
@@ -32,6 +33,20 @@ extension ImageAgent {
         check(
             "an appointment is pending only with its command",
             appointing.map(pendingCommands.contains) ?? true)
+    }
+
+    /// Until a majority has a piece, it may have to be sent again.
+    private func checkBuffers(_ check: inout Invariants, _ node: NodeCore) {
+        // While all founders are members, no earlier majority was smaller than theirs.
+        let founders = node.peering.founders.map(\.id)
+        guard founders.allSatisfy(node.members.contains) else { return }
+        for (_, upload) in uploads {
+            for piece in upload.pieces where piece.bytes.isEmpty {
+                check(
+                    "a piece stays in memory until a majority has it",
+                    upload.stored.values.count { $0 >= piece.end } > founders.count / 2)
+            }
+        }
     }
 
     private func checkUploads(_ check: inout Invariants, limit: Int) {

@@ -51,7 +51,7 @@ struct PlantedTests {
             400...414, 420...423, 430...431, 440...443, 450...451, 480...482, 490...490, 520...520,
             540...542, 550...555, 560...568, 570...578,
             580...585, 600...603, 610...612, 620...622, 630...633, 640...641, 650...652, 660...663,
-            670...674, 680...683,
+            670...674, 680...683, 700...714,
         ].flatMap { (range: ClosedRange<Int>) in range }
         let numbers = try Self.fileNames().compactMap { name in Int(name.prefix { $0 != "-" }) }
         #expect(numbers.sorted() == required)

@@ -182,9 +182,12 @@ struct ChatObserver: Sendable {
             read.bulk?.items ?? [.message(read)], answer.bulkResults ?? [.message(answer)])
         for case (.message(let request), .message(let result)) in pairs {
             guard let query = request.chatQuery, let actual = result.roomAnswer else { continue }
+            let expected = step.answer(
+                to: query, of: request.key, client.token, like: actual, &replies.cursors)
             try step.require(
-                step.isAnswer(actual, to: query, of: request.key, client.token, &replies.cursors),
-                "\(actual) contradicts the reference model; query: \(query) of \(request.key)")
+                actual == expected,
+                "the answer to \(query) of \(request.key) contradicts the reference model: "
+                    + "\(actual) should be \(expected as Any)")
         }
     }
 }

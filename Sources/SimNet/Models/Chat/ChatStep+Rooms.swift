@@ -47,18 +47,17 @@ extension ChatStep {
             lastSequence: room.history.last, revision: room.revision)
     }
 
-    /// True if this is the answer to a query after the step's entries.
-    func isAnswer(
-        _ answer: RoomAnswer, to query: ChatQuery, of key: String, _ token: Access?,
+    /// The answer to a query after the step's entries. Where several are correct, and for a cursor,
+    /// it follows the `actual` one.
+    func answer(
+        to query: ChatQuery, of key: String, _ token: Access?, like actual: RoomAnswer,
         _ cursors: inout [String: PageEnd]
-    ) -> Bool {
+    ) -> RoomAnswer? {
         let user = query.requester.user
-        func read(_ expected: (RoomRecord.State) -> RoomAnswer?) -> Bool {
+        func read(_ expected: (RoomRecord.State) -> RoomAnswer?) -> RoomAnswer? {
             let id = UniqueID(key)
-            if let failure = failure(in: id, as: user, token, at: after) {
-                return answer == .failed(failure)
-            }
-            return answer == id.flatMap { model.room($0, at: after) }.flatMap(expected)
+            return failure(in: id, as: user, token, at: after).map { .failed($0) }
+                ?? id.flatMap { model.room($0, at: after) }.flatMap(expected)
         }
         switch query.subject {
         case .room: return read { .room(info($0, for: user ?? token?.user)) }
@@ -81,36 +80,50 @@ extension ChatStep {
         case .changes(let revision, let limit):
             return read { .history(changes(after: revision.inFirstEpoch, limit, in: $0)) }
         case .inbox(let prefix, let paging, _):
-            guard case .inbox(let entries, let next) = answer else { return false }
             let all = inbox(prefix, of: user, token, isListedOnly: query.isListedOnly)
-            guard zip(all, all.dropFirst()).allSatisfy({ $0.sortKey > $1.sortKey }) else {
-                return false
-            }
-            guard paging.after == nil else {
-                // Where a later page begins depends on what has happened since the previous one.
-                let rest = all.drop { $0 != entries.first }
-                return rest.starts(with: entries) && (next != nil) == (entries.count < rest.count)
-            }
-            return entries.elementsEqual(all.prefix(paging.limit))
-                && (next != nil) == (entries.count < all.count)
+            return Self.page(paging, of: all, like: actual)
         case .signal(let signal):
-            guard case .room(let id) = signal.target else { return answer == .done }
-            return [before, after].contains { index in
-                let failure = failure(in: id, as: signal.user, token, isWrite: true, at: index)
-                return answer == failure.map { .failed($0) } ?? .done
+            guard case .room(let id) = signal.target else { return .done }
+            let answers: [RoomAnswer] = [before, after].map { index in
+                failure(in: id, as: signal.user, token, isWrite: true, at: index)
+                    .map { .failed($0) } ?? .done
             }
+            return answers.contains(actual) ? actual : answers.last
         case .rooms(let name, let paging, _):
-            guard case .rooms(let listed, let next) = answer else { return false }
             let start = paging.after.flatMap { cursors[$0]?.created } ?? .zero
             let rooms = model.rooms(at: after).filter {
                 $0.host == nil && $0.createdIndex > start && isListed($0, as: user, token)
                     && name?.hasSameBytes($0.creation.name) != false
             }
             let page = rooms.prefix(paging.limit)
-            if let next, let last = page.last { cursors[next] = .init(created: last.createdIndex) }
-            return listed == page.map { info($0, for: user ?? token?.user) }
-                && (next != nil) == (page.count < rooms.count)
+            var cursor = Self.anyCursor
+            if case .rooms(_, let next?) = actual {
+                if let last = page.last { cursors[next] = .init(created: last.createdIndex) }
+                cursor = next
+            }
+            return .rooms(
+                page.map { info($0, for: user ?? token?.user) },
+                next: page.count < rooms.count ? cursor : nil)
         }
+    }
+
+    /// Stands for the cursor that an answer lacks. The model does not know the form of cursors.
+    private static let anyCursor = "a cursor"
+
+    /// Nil if two entries have the same place in the order.
+    private static func page(_ paging: Paging, of all: [InboxEntry], like actual: RoomAnswer)
+        -> RoomAnswer?
+    {
+        guard zip(all, all.dropFirst()).allSatisfy({ $0.sortKey > $1.sortKey }) else { return nil }
+        var (rest, count, cursor) = (all[...], paging.limit, anyCursor)
+        if case .inbox(let entries, let next) = actual {
+            cursor = next ?? cursor
+            // Where a later page begins depends on what has happened since the previous one.
+            if paging.after != nil {
+                (rest, count) = (all.drop { $0 != entries.first }, entries.count)
+            }
+        }
+        return .inbox(Array(rest.prefix(count)), next: count < rest.count ? cursor : nil)
     }
 
     private func message(_ sequence: UInt64, in room: RoomRecord.State, at index: LogIndex? = nil)

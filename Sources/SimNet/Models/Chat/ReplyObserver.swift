@@ -100,7 +100,9 @@ struct ReplyObserver: Sendable {
             $0.isAnswered(by: .chat(reply)) && isAnswer(reply, to: $0, token, step)
         }
         try step.require(
-            isTrue, "\(reply) contradicts the reference model; requests: \(requests.suffix(4))")
+            isTrue,
+            "the answer to one of \(requests.suffix(4)) contradicts the reference model: \(reply)"
+                + expectation(insteadOf: reply, requests, token, step))
         clients.update(step.id, id) {
             $0.answerCount += 1
             if $0.answerCount == requests.count { ($0.requests, $0.answerCount) = ([], 0) }
@@ -108,6 +110,25 @@ struct ReplyObserver: Sendable {
                 $0.joined.append(join.room.id)
             }
         }
+    }
+
+    /// The end of a failure's message: the model's answer to the last request that fits the reply.
+    private func expectation(
+        insteadOf reply: ChatReply, _ requests: [ChatRequest], _ token: Access?, _ step: ChatStep
+    ) -> String {
+        guard let request = requests.last(where: { $0.isAnswered(by: .chat(reply)) }) else {
+            return " answers none of them"
+        }
+        if case .getHistory(let room, let user, let range) = request {
+            let failure = step.failure(in: room, as: user, token, at: step.after)
+            return " should be "
+                + (failure.map { "\($0)" } ?? "\(step.page(range, of: room) as Any)")
+        }
+        guard let query = request.roomQuery else {
+            return " should be \(step.joinReply(to: request, at: step.after) as Any)"
+        }
+        let start = query.after.flatMap { cursors[$0] } ?? .init()
+        return " should be \(step.list(query, after: start, token, at: step.after).rooms)"
     }
 
     private mutating func isAnswer(

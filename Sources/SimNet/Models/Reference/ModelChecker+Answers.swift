@@ -25,7 +25,9 @@ extension ModelChecker {
             isCorrect = isValid(message, pending, step)
         }
         try step.require(
-            isCorrect, "\(message) contradicts the reference model; request: \(pending.request)")
+            isCorrect,
+            "the answer to \(pending.request) contradicts the reference model: \(message)"
+                + (expectedAnswer(to: pending, step).map { " should be \($0)" } ?? ""))
     }
 
     /// A tick after a request's timeout must answer it, if only with an error. One that blocks or

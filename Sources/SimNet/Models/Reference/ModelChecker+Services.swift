@@ -13,6 +13,16 @@ extension ModelChecker {
         var wasDelivered = false
         /// The client was told that it holds a lock.
         var wasGranted = false
+
+        /// Without a number, a request may have any undelivered outcome of an equal command.
+        func belongs(to sent: ServiceMessage, _ numbering: RequestNumbering?, at id: NodeID) -> Bool
+        {
+            guard let numbering else {
+                return node == id && !wasDelivered && command.isLogged(sent)
+            }
+            return commandID.session == numbering.session
+                && commandID.sequence == numbering.sequence
+        }
     }
 
     /// Far more than the number of pending requests.
@@ -39,15 +49,9 @@ extension ModelChecker {
             return isValidQueryAnswer(answer, sent, index, step)
         case .service(let sent, let numbering):
             guard ServiceModel.covers(sent.service) else { return true }
-            let known = outcomes.indices.last { index in
-                let outcome = outcomes[index]
-                if let numbering {
-                    return outcome.commandID.session == numbering.session
-                        && outcome.commandID.sequence == numbering.sequence
-                }
-                return outcome.node == step.id && !outcome.wasDelivered
-                    && outcome.command.isLogged(sent)
-                    && isAcceptable(answer, outcome.answer, pending, stepTime)
+            let known = outcomes.lastIndex {
+                $0.belongs(to: sent, numbering, at: step.id)
+                    && (numbering != nil || isAcceptable(answer, $0.answer, pending, stepTime))
             }
             guard let known else {
                 return outcomes.count < Self.maxOutcomes / 2 ? false : numbering != nil
@@ -56,6 +60,17 @@ extension ModelChecker {
             if answer.isGrant { outcomes[known].wasGranted = true }
             return isAcceptable(answer, outcomes[known].answer, pending, stepTime)
         case .openSession, .chat, .images: return true
+        }
+    }
+
+    /// For a failure's message. Other answers may be correct too, such as an earlier one of the step.
+    func expectedAnswer(to pending: PendingRequest, _ step: Step) -> ServiceMessage? {
+        switch pending.request {
+        case .service(let sent, let numbering) where !sent.isQuery:
+            outcomes.last { $0.belongs(to: sent, numbering, at: step.id) }?.answer
+        case .service(let query, _), .watch(let query, _, _):
+            tables(at: step.entries.upperBound)?.answer(to: query, at: step.timing.stamp)
+        case .openSession, .chat, .images: nil
         }
     }
 
