@@ -9,6 +9,10 @@ extension NodeCore {
         check(
             "buffered commands are proposed at once",
             proposals.count == 0 || proposals.since.map { wakeAt <= $0 } == true)
+        check(
+            "a purge ends only with a snapshot above the closed segments",
+            storage.purge.needsSnapshot || raft.purgeThrough == .zero || !raft.canTakeSnapshot
+                || raft.snapshot?.point.index ?? .zero > raft.purgeThrough)
         guard let drain = maintenance.drain else { return }
         check("a drain ends on time", wakeAt <= drain.until)
         check("a drain closes each connection on time", wakeAt <= drain.closing.next ?? wakeAt)

@@ -85,7 +85,13 @@ extension Service {
     /// Formats a message to or from this service, for logs and traces.
     public static func describe(_ message: ServiceMessage) -> String {
         func format<Value: Wire>(_: Value.Type) -> String {
-            (try? Value(decoding: message.body)).map { "\($0)" } ?? "unreadable"
+            guard let value = try? Value(decoding: message.body) else { return "unreadable" }
+            // Swift takes microseconds for each byte of an array.
+            guard message.body.count > 4_096, !message.isAnswer,
+                case let mirror = Mirror(reflecting: value), mirror.displayStyle == .enum,
+                let name = mirror.children.first?.label
+            else { return "\(value)" }
+            return "\(name)(\(message.body.count) bytes)"
         }
         let body =
             message.isAnswer

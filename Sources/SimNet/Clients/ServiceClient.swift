@@ -307,6 +307,12 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             timeoutAt = nil
             session = opened
             nextSequence = 1
+        // The answer is lost, and the cluster may be full by the time of the retry.
+        case .answered
+        where options.fillBytes > 0 && inFlight?.request.batch?.key != nil && !isQuiescing
+            && prng.chance(1, in: 2):
+            dialer.disconnect(now, &prng, into: &out)
+            onConnectionLost()
         case .answered(let answer)
         where inFlight?.request.service == Bulk.service && answer.bulkAnswer == .unsupported:
             onFailure(.unavailable)

@@ -84,12 +84,7 @@ struct WorkFuzzer {
         try sendBurst(of: request)
         var served = takeAnswers()
         // Reads wait behind reads, and commands behind commands.
-        try host.step(
-            .request(
-                modest, .service(request.isQuery ? query : .queue("own", .purge), request: nil)))
-        var replies = host.takeMessages(for: modest)
-        while replies.isEmpty, try host.advance() { replies = host.takeMessages(for: modest) }
-        try require(replies.map(\.reportedError) == [nil], "a modest caller gets \(replies)")
+        try expectAnswer(to: request.isQuery ? query : .queue("own", .purge), on: modest)
         // The requests in flight have 50 ms of work, and the last one may exceed that. One more may be
         // answered in the same step.
         let ahead = takeAnswers()
@@ -102,6 +97,19 @@ struct WorkFuzzer {
         try require(
             (2...900 * Self.unitsPerMillisecond / work + 2).contains(served),
             "a greedy caller gets \(served) requests of \(work) units in 900 ms")
+        try expectRenewal(aheadOf: request)
+    }
+
+    /// The greedy caller must not lose a lease because its other requests have to wait.
+    private mutating func expectRenewal(aheadOf request: ServiceMessage) throws(Violation) {
+        let holder = try host.connect(user: "eve")
+        _ = try ask(.queues(.state, "own"), on: modest)
+        try sendBurst(of: request)
+        _ = takeAnswers()
+        let renewal = LockCommand.renew(fence: 1, lease: .seconds(5))
+        try expectAnswer(to: ServiceMessage(Locks.self, "door", command: renewal), on: holder)
+        let ahead = takeAnswers()
+        try require(ahead < Self.burstCount / 4, "a renewal waits for \(ahead) other requests")
     }
 
     // MARK: Requests
@@ -110,6 +118,16 @@ struct WorkFuzzer {
         for _ in 0..<Self.burstCount {
             try host.step(.request(greedy, .service(request, request: nil)))
         }
+    }
+
+    /// Unlike `ask`, this returns as soon as the answer has come.
+    private mutating func expectAnswer(to request: ServiceMessage, on connection: ConnectionID)
+        throws(Violation)
+    {
+        try host.step(.request(connection, .service(request, request: nil)))
+        var replies = host.takeMessages(for: connection)
+        while replies.isEmpty, try host.advance() { replies = host.takeMessages(for: connection) }
+        try require(replies.map(\.reportedError) == [nil], "\(request) gets \(replies)")
     }
 
     private mutating func takeAnswers() -> Int {

@@ -31,6 +31,8 @@ enum FallibleStep: String, NamedChoice {
     case operatorCommand = "operator-command"
     /// The packs are damaged again while the node repairs them.
     case repair
+    /// A link breaks while one of its ends reads blocks for the other.
+    case blockRequest = "block-request"
 
     var name: String { rawValue }
 
@@ -38,7 +40,7 @@ enum FallibleStep: String, NamedChoice {
         switch self {
         case .imageWrite, .imageRead, .imageName, .imageStall, .imageRot, .imageLoss: true
         case .logWrite, .snapshotSave, .compaction, .snapshotTransfer, .recovery, .indexWrite,
-            .rarePath, .operatorCommand, .repair:
+            .rarePath, .operatorCommand, .repair, .blockRequest:
             false
         }
     }
@@ -177,8 +179,14 @@ extension World {
         return true
     }
 
-    /// Sometimes breaks the transfer of a snapshot after one of its chunks has arrived.
+    /// Sometimes breaks a transfer after a chunk of a snapshot, or a request for blocks, has arrived.
     mutating func interruptTransfer(of message: PeerMessage, _ sender: Int, _ receiver: Int) {
+        switch message {
+        case .blockRequest, .repairRequest:
+            guard failsAfterPause(.blockRequest, chance: 32_768, receiver) else { return }
+            return closeLink(sender, receiver, detectedWithin: .zero)
+        default: break
+        }
         guard MessageKind.snapshotChunk.matches(message),
             failsAfterPause(.snapshotTransfer, chance: 16_384, receiver)
         else { return }

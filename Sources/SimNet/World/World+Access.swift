@@ -59,6 +59,9 @@ extension World {
     /// Draws a token that allows little more than this request, or sometimes a little less.
     mutating func drawAccess(for request: ClientRequest, _ client: Int, _ host: Int) -> Access {
         let user = clients[client].user
+        if case .service(let message, _) = request, case .inbox? = message.chatQuery?.subject {
+            return drawInboxAccess(client, host)
+        }
         // What a backend sees and may do in rooms depends on all of its token.
         guard case .service(let sender) = clients[client], !sender.usesChat else {
             return drawAccess(client, host)
@@ -74,6 +77,17 @@ extension World {
             && request != .openSession && clientLinks[client].prng.chance(1, in: 12)
         return TokenScopes(for: needs, hasGap: hasGap, &clientLinks[client].prng)
             .token(user: user, expires: drawExpiry(within: 3_000, client, host))
+    }
+
+    /// Draws a token that may act as any user, and covers some rooms by prefixes that may overlap.
+    private mutating func drawInboxAccess(_ client: Int, _ host: Int) -> Access {
+        let own = clients[client].user ?? ""
+        let scopes = ["room*:", "room*:r", "room*:\(own)", "moderate:\(own) 0", "moderate*:\(own)"]
+            .filter { _ in clientLinks[client].prng.chance(1, in: 3) }
+        return Access(
+            issuer: "web", user: clients[client].user,
+            expires: drawExpiry(within: 3_000, client, host),
+            write: (scopes + ["user*:"]).compactMap { Scope($0) })
     }
 
     /// Sometimes repeats a client's request with another token, on a copy of the node.

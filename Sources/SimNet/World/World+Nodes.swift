@@ -163,6 +163,9 @@ extension World {
         case .call, .abandonCall: sendToCluster(effect, host)
         case .imageFile(let number, let step): submitImageOperation(step, number, host)
         case .note(.membersChanged):
+            if case let index = nodes[host].state.applied.index, index > voters.index {
+                voters = (nodes[host].members, index)
+            }
             for other in hosts.indices where hosts[other].isWiped {
                 let member = Member(id: hosts[other].id, incarnation: hosts[other].incarnation)
                 hosts[other].isWiped = !nodes[host].state.members.contains(member)
@@ -213,6 +216,8 @@ extension World {
                 environment.hosts[host].disk.perform(operation)
             }
             push(.restart, after: .milliseconds(50), host: host)
+        case .removed where voters.ids.contains(hosts[host].id):
+            fail("halt", "\(hosts[host].id) considers itself removed, but is still a voter")
         case .removed:
             // The operator empties the directory and starts the node again.
             if phase != .chaos {

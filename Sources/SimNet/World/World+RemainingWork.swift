@@ -31,7 +31,8 @@ extension World {
             return clients[client].requiredVersion > nodes[host].state.clusterVersion
         case .removals(let leader):
             switch nodes[leader].memberObstacle {
-            case .learner?, .majority?: return true
+            case .learner(let id)?: return !isLeaving(id, at: leader)
+            case .majority?: return true
             case .images?, nil: return false
             }
         case .fetching(let id, let members):
@@ -82,6 +83,7 @@ extension World {
             found += work("starts of \(id)", isUp ? 0 : 1)
             found += work("entries that \(id) is behind", lag)
             found += work("requests pending at \(id)", nodes[host].pendingCount)
+            found += work("reads of blocks for members at \(id)", nodes[host].core.blockLookupCount)
         }
         return found
     }
@@ -91,7 +93,12 @@ extension World {
             let leader = core.first(where: { nodes[$0].raft.role == .leader }),
             !isExcused(.removals(leader: leader))
         else { return [] }
-        return work("members that are marked for removal", nodes[leader].leavers.count)
+        let all = nodes[leader].members + nodes[leader].learners
+        return work("members that are marked for removal", all.count { isLeaving($0, at: leader) })
+    }
+
+    private func isLeaving(_ id: NodeID, at host: Int) -> Bool {
+        nodes[host].core.desiredMembers?[id]?.desiredState == .leaves
     }
 
     private func imageWork(_ core: [Int]) -> [RemainingWork] {

@@ -55,6 +55,8 @@ public struct World: Sendable {
     var destroyed = (blocks: [BlockName](), index: LogIndex.zero)
     /// The state of the checks on images.
     var imageChecks = ImageChecks()
+    /// The voters after the latest change that any node has applied.
+    var voters = (ids: [NodeID](), index: LogIndex.zero)
     package var hosts: [Host]
     package var clients: [SimClient]
     package var clientLinks: [ClientLink]

@@ -9,6 +9,9 @@ struct BlockLookup: Equatable, Sendable {
 }
 
 extension NodeCore {
+    /// The members whose next request for blocks would be ignored, because their last one is open.
+    package var blockLookupCount: Int { blocks.lookups.count }
+
     package mutating func onBlockRequest(_ names: [BlockName], from peer: NodeID) {
         guard configuration.limits.blockCacheBytes > 0, !blocks.lookups.contains(peer) else {
             return

@@ -186,7 +186,7 @@ struct ChatObserver: Sendable {
                 to: query, of: request.key, client.token, like: actual, &replies.cursors)
             try step.require(
                 actual == expected,
-                "the answer to \(query) of \(request.key) contradicts the reference model: "
+                "the answer to \(request) contradicts the reference model: "
                     + "\(actual) should be \(expected as Any)")
         }
     }

@@ -90,10 +90,11 @@ extension ModelChecker {
                 && !model.sessions.contains { $0.id == numbering.session }
         case (.sessionExpired, _): return true
         case (.invalidContent, _): return false
+        // A retry that gets its stored answer needs no space.
+        case (.stateFull, _) where hasStoredAnswer(pending.request, connection, step, node):
+            return false
         // The `disk-space` checker objects if these last although the data fits.
-        case (.stateFull, _) where marks.contains(.diskLimitHit),
-            (.overloaded, _) where marks.contains(.diskLimitHit):
-            return true
+        case (.stateFull, _) where marks.contains(.diskLimitHit): return true
         // The `images` checker judges the quota.
         case (.stateFull, .service(let message, _))
         where limits.imageQuota > 0 && message.command(to: Images.self)?.newImage != nil:
@@ -119,39 +120,28 @@ extension ModelChecker {
                     model.rooms.rooms(at: $0).count >= limits.roomLimit - reserve
                 }
         case (.roomLimit, _), (.roomFull, _): return false
-        case (.overloaded, .service(let message, _)): return isOverloaded(by: message, limits, node)
         case (.invalidRequest, .service(let message, _)):
             return message.service == Members.number
                 || RequestRules.isValid(pending.request) == false
+        // These promise nothing. If they last, the clients make no progress.
         case (.invalidRequest, _), (.unavailable, _), (.outcomeUnknown, _),
             (.overloaded, _), (.alreadyAcknowledged, _):
             return true
         }
     }
 
-    private func isOverloaded(
-        by message: ServiceMessage, _ limits: NodeLimits, _ node: UnsafePointer<Node>
+    /// True if the node had the answer for the request's idempotency key during the whole step.
+    private func hasStoredAnswer(
+        _ request: ClientRequest, _ connection: ConnectionID, _ step: Step,
+        _ node: UnsafePointer<Node>
     ) -> Bool {
-        if message.createsRoom, (1..<NodeLimits.production.roomLimit).contains(limits.roomLimit),
-            node.pointee.configuration.access == .closed
-        {
-            return true
-        }
-        // Changes of stored messages are paced.
-        if !message.isQuery, !node.pointee.state.blocks(readBy: message).isEmpty { return true }
-        // The requests in flight on all nodes together might reach into the state's reserve.
-        let inFlight =
-            node.pointee.pendingBytes + ClientRequest.service(message, request: nil).maxGrowth
-        if node.pointee.configuration.access == .closed, node.pointee.pendingBytes > 0,
-            node.pointee.state.byteCount + inFlight * node.pointee.state.members.count
-                >= limits.stateBytes / 10 * 9
-        {
-            return true
-        }
-        // Entries of the same step may have freed some capacity.
-        return node.withNode { $0.pendingCount } * 2 + 8 >= limits.pendingRequests
-            || node.pointee.pendingBytes * 2 + 4_096 >= limits.pendingBytes
-            || node.pointee.waitingBytes * 2 + 4_096 >= limits.pendingBytes
+        guard case .service(let message, _) = request, let key = message.batch?.key,
+            step.entries.lowerBound == step.entries.upperBound
+        else { return false }
+        let caller = node.withNode { $0.core.caller(of: connection) }
+        let scoped = caller.map { IdempotencyKeys.scope(key, to: $0.text) } ?? key
+        let keys = node.pointee.state.services.state(of: IdempotencyKeys.self)
+        return keys?.table[TextKey(scoped)] != nil
     }
 }
 

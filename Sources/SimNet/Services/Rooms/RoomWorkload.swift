@@ -44,7 +44,9 @@ struct RoomWorkload: ServiceWorkload {
         let list = ServiceMessage.room("", query: ChatQuery(.rooms(name: nil, Paging()), by: nil))
         if isQuiescing || operation % 12 == 1 { return list }
         let own = rooms.filter { $0.creation.creator == tag }
-        guard let kept = own.last, !prng.chance(1, in: 20) else { return creation(&prng) }
+        guard let kept = own.last, !prng.chance(1, in: own.count < 2 ? 4 : 20) else {
+            return creation(&prng)
+        }
         if prng.chance(1, in: 2), let command = readmission.take() { return command }
         if !trial.isEmpty, prng.chance(1, in: 2) { return trial.removeFirst() }
         if trial.isEmpty, prng.chance(1, in: 2), let edit = ownEdit.take() {
@@ -63,6 +65,8 @@ struct RoomWorkload: ServiceWorkload {
         case 1..<9, 24..<28: return query(about: room, &prng)
         case 9..<17: return batch(in: room, key: prng.chance(1, in: 2) ? name : nil, &prng)
         case 17..<21: return bulk(ofChangesIn: room, &prng)
+        // Several rooms of an inbox change at once.
+        case 28..<31: return bulk(own.map { command(in: $0, &prng) })
         case 21, 22: return bulk(ofQueriesAbout: room, &prng)
         // A key means the same in a bulk and alone.
         case 23: return lastKeyed ?? command(in: room, &prng)
@@ -79,7 +83,7 @@ struct RoomWorkload: ServiceWorkload {
         var creation = RoomCommand.creation(
             description: prng.pick(["", "d"]), users: users, roles: roles, by: tag)
         if prng.chance(1, in: 4) { creation.data = options.message(name) }
-        let command = ServiceMessage.room("\(tag) \(prng.below(2))", creation)
+        let command = ServiceMessage.room("\(tag) \(prng.below(3))", creation)
         return prng.chance(1, in: 2) ? command : ServiceMessage(Batch([command], key: name))
     }
 

@@ -79,7 +79,7 @@ package struct ReadableText {
     }
 
     private mutating func token() -> String {
-        if skip("[") { return list(items(until: "]")) }
+        if skip("[") { return longByteList().map(Self.text(ofBytes:)) ?? list(items(until: "]")) }
         if skip("(") { return "(\(items(until: ")").map(\.text).joined(separator: ", ")))" }
         if skip("\"") { return string() }
         // A service's message with an empty key.
@@ -89,6 +89,22 @@ package struct ReadableText {
         position += 1
         let byte = bytes[position - 1]
         return byte < 0x20 || byte == 0x7F ? "\\x" + Self.hex([byte]) : String(Unicode.Scalar(byte))
+    }
+
+    /// Reads the rest of a list if it has many bytes, without the cost of an item for each.
+    private mutating func longByteList() -> [UInt8]? {
+        var (values, value) = ([UInt8](), 0)
+        for index in position..<bytes.count where bytes[index] != UInt8(ascii: " ") {
+            switch Unicode.Scalar(bytes[index]) {
+            case "0"..."9" where value < 256: value = value * 10 + Int(bytes[index] - 0x30)
+            case "," where value < 256: values.append(UInt8(exchange(&value, with: 0)))
+            case "]" where value < 256 && values.count > 16 && depth > 0:
+                position = index + 1
+                return values + [UInt8(value)]
+            default: return nil
+            }
+        }
+        return nil
     }
 
     private static func isInWord(_ scalar: Unicode.Scalar) -> Bool {
