@@ -60,7 +60,7 @@ extension ScenarioRun {
         "pack-truncated-under-waiting-append", "rest-of-bulk-needs-log-space",
         "retry-in-tail-needs-no-block", "slow-bulk-is-halved", "stalled-node-announces-net-change",
         "snapshot-keeps-its-space", "throttled-client-makes-progress",
-        "watch-answered-by-next-tick",
+        "watch-answered-by-next-tick", "stale-log-room-expires", "stuck-learner-is-removed",
     ]
 
     private static let folder = URL(filePath: #filePath).appending(path: "../../Scenarios")
