@@ -218,6 +218,9 @@ extension World {
             push(.restart, after: .milliseconds(50), host: host)
         case .removed where voters.ids.contains(hosts[host].id):
             fail("halt", "\(hosts[host].id) considers itself removed, but is still a voter")
+        case .removed where isExcused(.keepingBlocks(without: host)):
+            note { "\($0.hosts[host].id) may have the last good copy of a block, so the run ends" }
+            (phase, verdict) = (.finished, verdict ?? .held)
         case .removed:
             // The operator empties the directory and starts the node again.
             if phase != .chaos {

@@ -13,6 +13,8 @@ extension World {
         case fetching(image: String, members: [Int])
         /// To do work that takes space on the disk.
         case writing(host: Int)
+        /// To keep all data when the operator empties the directory of this removed member.
+        case keepingBlocks(without: Int)
     }
 
     /// True if a correct cluster may be unable to meet the obligation.
@@ -42,6 +44,15 @@ extension World {
                     nodes[$0].state.images.missing(at: hosts[$0].id).contains(id)
                 }
         case .writing(let host): return !hasSpace(host)
+        case .keepingBlocks(let removed):
+            // The simulated operator does not verify the other members first, as the manual says.
+            let others = hosts.indices.filter { $0 != removed }.map { hosts[$0] }
+            return others.flatMap(\.packs.unreadable).contains { name in
+                !others.contains {
+                    $0.storage.writer?.files.packs.names.contains(name) == true
+                        && !$0.packs.unreadable.contains(name)
+                } && !destroyed.blocks.contains(name)
+            }
         }
     }
 

@@ -54,7 +54,7 @@ struct FuzzCommand {
             print("seed \(first.seed) failed")
             print("  commit:  \(buildCommit)")
             print("  checker: \(first.verdict.checker)")
-            print("  saw:     \(first.verdict.failureMessage)")
+            print("  saw:     \(ReadableText.of(first.verdict.failureMessage))")
             print("\nTo repeat it:\n  \(command) \(first.seed)\(run.settings.options)")
         } else {
             print("\(total.seeds) seed\(total.seeds == 1 ? "" : "s") passed in \(duration(wall))")

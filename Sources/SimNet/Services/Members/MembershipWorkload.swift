@@ -17,6 +17,8 @@ struct MembershipWorkload: ServiceWorkload {
             let old = current.first {
                 $0.id.number == newcomer.id.number && $0.id < newcomer.id
             }
+            // It lists the members next, or it would add the same one forever.
+            rows = []
             return .member(newcomer.id, .add(replacing: old?.id))
         }
         guard !isQuiescing, !current.isEmpty else { return Self.list }
@@ -24,6 +26,9 @@ struct MembershipWorkload: ServiceWorkload {
         switch prng.int(in: 0..<40) {
         case 0..<4: return .member(row.id, .lead)
         case 4 where current.count > 2: return .member(row.id, .remove)
+        // A node that was just added may still be a learner.
+        case 9..<13 where row.id.formerDirectory != nil && current.count > 2:
+            return .member(row.id, .remove)
         case 5:
             // This cancels a removal that is still pending.
             let leavers = rows.filter { $0.desiredState == .leaves }
