@@ -71,6 +71,7 @@ extension Raft {
         check("queued reads have a flush", reads.queued.isEmpty || flushAt != nil)
         if let transfer = pendingTransfer {
             check("leadership goes only to a voter", quorum.contains(transfer.target))
+            check("a transfer ends on time", deadline.map { $0 <= transfer.deadline } == true)
             check(
                 "no lease is granted once the successor may campaign",
                 !transfer.hasSentTimeoutNow || leases.hasStoppedGranting)

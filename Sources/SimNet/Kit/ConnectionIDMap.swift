@@ -12,7 +12,7 @@ package struct ConnectionIDMap: Sendable {
         self.clientCount = clientCount
     }
 
-    func toNode(_ connection: ConnectionID, _ node: NodeID) -> ConnectionID {
+    package func toNode(_ connection: ConnectionID, _ node: NodeID) -> ConnectionID {
         guard connection.slot < clientCount else { return connection }
         return ConnectionID(
             slot: (connection.slot + node.rawValue) % clientCount, generation: connection.generation

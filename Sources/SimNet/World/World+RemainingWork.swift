@@ -93,7 +93,8 @@ extension World {
                 applied - nodes[host].state.applied.index, committed - nodes[host].raft.commitIndex)
             found += work("starts of \(id)", isUp ? 0 : 1)
             found += work("entries that \(id) is behind", lag)
-            found += work("requests pending at \(id)", nodes[host].pendingCount)
+            // In a stalled node, their number rises and falls for as long as clients retry.
+            found += work("a backlog of requests at \(id)", min(1, nodes[host].pendingCount))
             found += work("reads of blocks for members at \(id)", nodes[host].core.blockLookupCount)
         }
         return found

@@ -138,7 +138,7 @@ extension ModelChecker {
         guard case .service(let message, _) = request, let key = message.batch?.key,
             step.entries.lowerBound == step.entries.upperBound
         else { return false }
-        let caller = node.withNode { $0.core.caller(of: connection) }
+        let caller = node.withNode { $0.core.caller(of: connectionIDs.toNode(connection, step.id)) }
         let scoped = caller.map { IdempotencyKeys.scope(key, to: $0.text) } ?? key
         let keys = node.pointee.state.services.state(of: IdempotencyKeys.self)
         return keys?.table[TextKey(scoped)] != nil

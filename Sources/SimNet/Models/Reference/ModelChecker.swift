@@ -73,10 +73,12 @@ package struct ModelChecker: Checker {
     /// How often each command was sent without being executed or refused, by hash.
     var openAttempts: [UInt64: Int] = [:]
     var chat = ChatState()
+    let connectionIDs: ConnectionIDMap
 
     package init(
         limits: StateLimits, connectionIDs: ConnectionIDMap = ConnectionIDMap(clientCount: 0)
     ) {
+        self.connectionIDs = connectionIDs
         model = StateModel(limits: limits, connectionIDs: connectionIDs)
         witness = Witness(limits: limits)
     }

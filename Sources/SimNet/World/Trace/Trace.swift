@@ -197,8 +197,9 @@ extension World {
             lines += entryTrace.lines(for: index, of: nodes[host])
         }
         entryTrace.recordRequests(of: nodes[host], after: event, connectionNames)
-        lines += nodes[host].core.limitHits.map {
-            "refuses \(Trace.name($0.connection)) at the limit \($0.limit.rawValue)"
+        for hit in nodes[host].core.limitHits {
+            let client = Trace.name(connectionNames.toWorld(hit.connection, hosts[host].id))
+            lines.append("refuses \(client) at the limit \(hit.limit.rawValue)")
         }
         for line in lines + effects.map(Trace.text) {
             trace?.append("          -> \(Trace.readable(line))")
