@@ -186,6 +186,13 @@ extension World {
         }
     }
 
+    /// Ends a run whose nodes cannot converge any more, through no fault of theirs.
+    mutating func finishEarly() {
+        phase = .finished
+        do throws(Violation) { try checkers.checkAnswers(clients) } catch { fail(error) }
+        if verdict == nil { verdict = .held }
+    }
+
     /// The first item whose checker is not muted names the failure.
     private func verdict(onStalled work: [RemainingWork]) -> Verdict {
         guard !isExcused(.everything),

@@ -220,7 +220,7 @@ extension World {
             fail("halt", "\(hosts[host].id) considers itself removed, but is still a voter")
         case .removed where isExcused(.keepingBlocks(without: host)):
             note { "\($0.hosts[host].id) may have the last good copy of a block, so the run ends" }
-            (phase, verdict) = (.finished, verdict ?? .held)
+            finishEarly()
         case .removed:
             // The operator empties the directory and starts the node again.
             if phase != .chaos {

@@ -46,14 +46,18 @@ extension World {
         case .writing(let host): return !hasSpace(host)
         case .keepingBlocks(let removed):
             // The simulated operator does not verify the other members first, as the manual says.
-            let others = hosts.indices.filter { $0 != removed }.map { hosts[$0] }
-            return others.flatMap(\.packs.unreadable).contains { name in
-                !others.contains {
-                    $0.storage.writer?.files.packs.names.contains(name) == true
-                        && !$0.packs.unreadable.contains(name)
-                } && !destroyed.blocks.contains(name)
+            let others = hosts.indices.filter { $0 != removed }
+            return others.flatMap { hosts[$0].packs.unreadable }.contains { name in
+                !destroyed.blocks.contains(name) && !others.contains { hasGoodCopy(of: name, $0) }
             }
         }
+    }
+
+    private func hasGoodCopy(of name: BlockName, _ host: Int) -> Bool {
+        guard !hosts[host].packs.unreadable.contains(name) else { return false }
+        // A host that is down has no index in memory.
+        return hosts[host].storage.writer?.files.packs.names.contains(name)
+            ?? (!hosts[host].isWiped && checkers.blocks.uses(of: name, by: hosts[host].id) != nil)
     }
 
     /// The causes come first: a node that refuses writes also keeps its clients waiting.

@@ -90,15 +90,15 @@ extension ModelChecker {
                 && !model.sessions.contains { $0.id == numbering.session }
         case (.sessionExpired, _): return true
         case (.invalidContent, _): return false
+        // The `images` checker judges the quota.
+        case (.stateFull, .service(let message, _))
+        where limits.imageQuota > 0 && message.command(to: Images.self)?.newImage != nil:
+            return true
         // A retry that gets its stored answer needs no space.
         case (.stateFull, _) where hasStoredAnswer(pending.request, connection, step, node):
             return false
         // The `disk-space` checker objects if these last although the data fits.
         case (.stateFull, _) where marks.contains(.diskLimitHit): return true
-        // The `images` checker judges the quota.
-        case (.stateFull, .service(let message, _))
-        where limits.imageQuota > 0 && message.command(to: Images.self)?.newImage != nil:
-            return true
         case (.stateFull, _):
             // Later entries of the same step may have freed some space.
             let used = node.pointee.state.byteCount + 4_096
