@@ -31,5 +31,5 @@
 12.500 damage node3 delete
 14.000 client3 leave lobby
        the faults stop for node1 node2 node3
-       committed to 147
+       committed to 159
        held

@@ -1,6 +1,6 @@
 0.000 candidates node1
-      node1 starts, boot 1
       node2 starts, boot 1
+      node1 starts, boot 1
       node3 starts, boot 1
       node1 campaigns in term 2
       committed to 1
@@ -8,11 +8,6 @@
 2.000 client0 at node2
 2.100 client0 write r0 A
       client0 writes r0: done
-      node3 campaigns in term 3
-      node1 leads no more
-      node1 campaigns in term 4
-      committed to 12
-      node1 leads in term 4
 3.000 wipe node3 for 500ms
       node3 is down
       node3 starts, boot 1
@@ -21,12 +16,17 @@
 14.000 crash node1
        node1 is down
 14.000 candidates node2
+       node2 campaigns in term 3
+       committed to 22
+       node2 leads in term 3
+       node3 campaigns in term 4
+       node2 leads no more
        node2 campaigns in term 5
-       committed to 52
+       committed to 24
        node2 leads in term 5
 16.500 client0 write r0 B
        client0 writes r0: done
        the faults stop for node1 node2 node3.2
        node1 starts, boot 2
-       committed to 77
+       committed to 29
        held

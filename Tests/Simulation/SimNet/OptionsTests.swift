@@ -121,7 +121,7 @@ struct OptionsTests {
         let (settings, fault) =
             switch step {
             case .indexWrite: (packs, "")
-            case .repair: (packs, "20.000 damage node1 delete")
+            case .repair, .blockRequest: (packs, "20.000 damage node1 delete")
             case .operatorCommand: ("", "19.000 transfer to node2")
             default: ("", "")
             }

@@ -1,0 +1,50 @@
+0.000 candidates node1
+      node2 starts, boot 1
+      node1 starts, boot 1
+      node3 starts, boot 1
+      node1 campaigns in term 2
+      committed to 1
+      node1 leads in term 2
+1.500 candidates all
+1.500 wipe node3 for 100ms
+      node3 is down
+1.500 drop append any->node3
+      node3 starts, boot 1
+      node3 is down
+      node3 starts, boot 2
+      node2 campaigns in term 3
+      node1 leads no more
+      committed to 21
+      node2 leads in term 3
+       node1 campaigns in term 4
+       node2 leads no more
+       committed to 42
+       node1 leads in term 4
+       node3 is down
+       node3 starts, boot 1
+       node3 is down
+       node3 starts, boot 2
+       node2 campaigns in term 5
+       node1 leads no more
+       committed to 51
+       node2 leads in term 5
+       node3 is down
+       node3 starts, boot 1
+       node3 is down
+       node3 starts, boot 2
+       node1 campaigns in term 6
+       node2 leads no more
+       committed to 71
+       node1 leads in term 6
+       node3 is down
+       node3 starts, boot 1
+       node3 is down
+       node3 starts, boot 2
+       node2 campaigns in term 7
+       node1 leads no more
+       committed to 80
+       node2 leads in term 7
+       the faults stop for node1 node2
+       node3 is down
+       committed to 83
+       held
