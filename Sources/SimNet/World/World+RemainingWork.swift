@@ -45,7 +45,7 @@ extension World {
                 }
         case .writing(let host): return !hasSpace(host)
         case .keepingBlocks(let removed):
-            // The simulated operator does not verify the other members first, as the manual says.
+            // The manual says to verify the others first, which the simulated operator omits.
             let others = hosts.indices.filter { $0 != removed }
             return others.flatMap { hosts[$0].packs.unreadable }.contains { name in
                 !destroyed.blocks.contains(name) && !others.contains { hasGoodCopy(of: name, $0) }

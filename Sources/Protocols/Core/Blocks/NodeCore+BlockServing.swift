@@ -9,7 +9,7 @@ struct BlockLookup: Equatable, Sendable {
 }
 
 extension NodeCore {
-    /// The members whose next request for blocks would be ignored, because their last one is open.
+    /// How many members have an open request for blocks. Their further ones are ignored.
     package var blockLookupCount: Int { blocks.lookups.count }
 
     package mutating func onBlockRequest(_ names: [BlockName], from peer: NodeID) {
