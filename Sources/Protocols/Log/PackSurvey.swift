@@ -69,7 +69,7 @@ extension PackIndex {
         var (found, bytes) = ([BlockRead.Source](), 0)
         for (number, _) in survey.sparse {
             for source in packs[number]?.isDamaged == false ? sources(in: number) : [] {
-                guard bytes + source.name.length <= room, bytes < packLimit / 8,
+                guard bytes + source.name.length <= room, bytes < max(packLimit / 8, 1),
                     found.count < entriesPerStep / 8
                 else { return found }
                 if open == number { open = nil }

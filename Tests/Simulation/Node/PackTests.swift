@@ -422,6 +422,16 @@ struct PackSurveyTests {
         #expect(directory.run(read) == .read([numberedBlock(2)], damaged: [], for: nil))
     }
 
+    @Test("blocks move even with the smallest limit for packs")
+    func movesWithTinyLimit() throws {
+        var directory = try sparseDirectory()
+        let recovered = try PackDirectory.recover(directory.disk, segmentLimit: 1)
+        directory.writer = recovered.writer
+        directory.perform(recovered.operations)
+        directory.survey()
+        #expect(directory.packs.map(directory.length) == [1_024, 1_024])
+    }
+
     @Test("a power loss during a move leaves exactly one copy of each block")
     func interruptedMove() throws {
         let start = try sparseDirectory()
