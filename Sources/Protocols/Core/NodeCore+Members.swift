@@ -155,9 +155,18 @@ extension NodeCore {
             return .majority(leaver: leaver, missing: remaining.filter { !isReachable($0) })
         }
         // If the member is reachable, the others must first copy the data that only it has.
-        guard peering.accepts(leaver) || leaver == configuration.id else { return nil }
-        return state.services.obstacle(toLeaving: leaver, others: remaining)
+        if peering.accepts(leaver) || leaver == configuration.id {
+            return state.services.obstacle(toLeaving: leaver, others: remaining)
+        }
+        // Otherwise it may only be restarting, which must not cost the last copy of an image.
+        guard let contact = raft.progress[leaver]?.lastContact, now - contact < Self.leaverTimeout,
+            state.images.hasLastCopy(leaver, others: remaining)
+        else { return nil }
+        return .images(leaver: leaver, count: 0)
     }
+
+    /// A member that has been silent for this long leaves, even with the last copy of an image.
+    private static let leaverTimeout = Interval.seconds(60)
 
     private mutating func transferLeadership(to member: NodeID?) {
         mark(.leaderReplaced)

@@ -300,33 +300,6 @@ public struct Images: Service {
 
     // MARK: - Members
 
-    /// The images that the other members must fetch before `member` may leave: it has all their
-    /// safe bytes, but a majority of the others does not.
-    package func needed(from member: NodeID, by others: [NodeID]) -> [String] {
-        table.values.filter { _, image in
-            image.holders[member] ?? 0 >= image.offset && !image.isHeld(by: others)
-        }.map(\.key.text)
-    }
-
-    /// True if `needed(from:by:)` would return any image.
-    func areNeeded(from member: NodeID, by others: [NodeID]) -> Bool {
-        // Usually the others have every complete image, so only unfinished uploads need to be
-        // searched.
-        let areComplete = others.allSatisfy { missingCount(at: $0) == 0 }
-        func isNeeded(_ image: Image) -> Bool {
-            image.holders[member] ?? 0 >= image.offset && !image.isHeld(by: others)
-        }
-        return areComplete
-            ? unfinished.contains { table[$0.key].map(isNeeded) ?? false }
-            : table.values.contains { isNeeded($0.value) }
-    }
-
-    /// A member cannot leave while the others still need its images. Counting those is slow and is
-    /// left to the node.
-    public func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle? {
-        areNeeded(from: member, by: others) ? .images(leaver: member, count: 0) : nil
-    }
-
     /// The unfinished uploads, starting at an id.
     package func uploads(from id: TextKey) -> OrderedMap<TextKey, Nothing>.Iterator {
         unfinished.elements(from: id)

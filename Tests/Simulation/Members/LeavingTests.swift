@@ -136,6 +136,35 @@ struct LeavingTests {
         #expect(net[leader].memberObstacle == nil)
     }
 
+    @Test(
+        "a member with the last copy of an upload has a minute to return before it is removed",
+        arguments: [true, false])
+    func lastCopy(returns: Bool) {
+        var net = NodeNet.newest()
+        let (leader, leaver, lost) = (net.leader, net.followers[0], net.followers[1])
+        net.images[Int(leader) - 1].fullUntil = .max
+        pause(&net, "a", at: leaver)
+        let new = replaceDisk(&net, lost)
+        net.images[Int(lost) - 1].fullUntil = .max
+        #expect(submit(&net, leader, "\(new)", .add(replacing: node(lost))) == .accepted)
+        net.run(3_000)
+        #expect(submit(&net, leader, "node\(leaver)", .remove) == .accepted)
+        net.isolate(leaver)
+        for id in [leader, lost] {
+            net.step(id, .peerDown(node(leaver)))
+            net.images[Int(id) - 1].fullUntil = 0
+        }
+        net.run(50_000, by: 50)
+        #expect(net[leader].memberObstacle == .images(leaver: node(leaver), count: 1))
+        if returns {
+            net.heal()
+            net.restart(leaver)
+        }
+        net.run(15_000, by: 50)
+        #expect(Set(net[leader].members) == [node(leader), new])
+        #expect(finish(&net, "a", at: leader) == returns)
+    }
+
     @Test("an operator can cancel a pending removal, but not a completed one")
     func canceledRemoval() {
         var net = NodeNet.newest()
