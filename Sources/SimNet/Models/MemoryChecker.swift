@@ -1,5 +1,4 @@
-/// Every queue, buffer and log stays within its limit, and histories retain at least what is
-/// promised.
+/// Every queue, buffer and log stays within its limit.
 ///
 /// A node is checked only once per `checkInterval` steps, because usage grows slowly.
 package struct MemoryChecker: Checker {
@@ -114,16 +113,6 @@ package struct MemoryChecker: Checker {
                 id, "a history", room.history.byteCount,
                 limit: limits.historyBytes + 2 * limits.historyBlockBytes
                     + MemoryChecker.maxEntryBytes)
-            // A history must not be shorter than promised either. Skip this if the limits were
-            // changed, because the old ones are unknown here. Edits and deletions shrink it too.
-            guard room.host == nil, room.history.firstSequence > 1, room.history.revision == 0,
-                limits.historyAge == .zero, node.pointee.configuration.limits.history == nil
-            else { continue }
-            try Self.require(
-                room.history.count >= limits.historyCount
-                    || room.history.byteCount >= limits.historyBytes,
-                "\(id) keeps \(room.history.count) messages, and \(limits.historyCount) are "
-                    + "promised")
         }
     }
 

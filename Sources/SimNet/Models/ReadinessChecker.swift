@@ -7,6 +7,8 @@ package struct ReadinessChecker: Checker {
     /// How often a node that could not serve was checked.
     package private(set) var exercised = 0
     private var unreadySince = PerNode<Instant?>(nil)
+    /// A node can release its clients only in a tick. After a pause, requests may come first.
+    private var lastTick = PerNode(Instant.zero)
 
     package init() {}
 
@@ -18,7 +20,8 @@ package struct ReadinessChecker: Checker {
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, localTime: Instant
     ) throws(Violation) {
         switch event {
-        case .tick, .request: break
+        case .tick: lastTick[id] = localTime
+        case .request: break
         default: return
         }
         guard let reason = node.withNode({ $0.notReady }), reason.lasts else {
@@ -30,7 +33,7 @@ package struct ReadinessChecker: Checker {
             unreadySince[id] = localTime
             return
         }
-        guard localTime - first > ReadinessChecker.gracePeriod,
+        guard lastTick[id] - first > ReadinessChecker.gracePeriod,
             node.withNode({ $0.servedCount }) > 0
         else { return }
         throw Violation(
@@ -39,5 +42,5 @@ package struct ReadinessChecker: Checker {
                 + "\(node.withNode { $0.servedCount }) client requests are waiting")
     }
 
-    package mutating func crashed(_ id: NodeID) { unreadySince[id] = nil }
+    package mutating func crashed(_ id: NodeID) { (unreadySince[id], lastTick[id]) = (nil, .zero) }
 }
