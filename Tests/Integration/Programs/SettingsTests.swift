@@ -149,6 +149,33 @@ struct SettingsTests {
         #expect(member.tcp == Endpoint(host: "127.0.0.1", port: 7002))
     }
 
+    @Test("a lone node opens its port from PEERS, unless it serves clients there")
+    func lonePeerPort() throws {
+        let peers = "1=127.0.0.1:7001"
+        #expect(try read(["PEERS": peers]).tcp?.port == 7001)
+        #expect(try read(["PEERS": peers, "PORT": "8001"]).tcp?.port == 7001)
+        #expect(try read(["PEERS": peers, "PORT": "7001"]).tcp == nil)
+    }
+
+    @Test("a NODE_ID with two numbers is refused, unless the directory has one of them")
+    func ambiguousNodeID() throws {
+        let directory = TemporaryDirectory()
+        for name in ["parley-2.ns1", "parley-0.ns1", "node3.2"] {
+            #expect(refusal(["NODE_ID": name, "DATA_DIR": directory.path]).contains("first label"))
+        }
+        for name in ["parley-2.ns2", "eu.node2", "10.0.0.2"] {
+            #expect(try read(["NODE_ID": name]).node == NodeID(2))
+        }
+        for node in [NodeID(1), NodeID(2).nextDirectory] {
+            let identity = DirectoryIdentity(incarnation: Incarnation(7), node: node, boot: Boot(1))
+            try Data(identity.encoded()).write(
+                to: URL(fileURLWithPath: directory.path + "/identity"))
+            let settings = try read(["NODE_ID": "parley-2.ns1", "DATA_DIR": directory.path])
+            #expect(settings.node == NodeID(node.number))
+        }
+        withExtendedLifetime(directory) {}
+    }
+
     @Test("members can be listed in PEERS, ALL_NODES, PEER_NODES or a file")
     func memberForms() throws {
         func ids(_ settings: NodeSettings) -> [UInt32] { settings.members.map(\.id.rawValue) }

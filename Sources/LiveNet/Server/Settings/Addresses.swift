@@ -198,7 +198,7 @@ enum PeerList {
     }
 
     /// The first label of a host name; empty for a numeric address.
-    private static func hostName(_ endpoint: Endpoint) -> Substring {
+    static func hostName(_ endpoint: Endpoint) -> Substring {
         if endpoint.host.contains(":") { return "" }
         let isNumeric = endpoint.host.utf8.allSatisfy { $0 == 46 || ($0 >= 48 && $0 <= 57) }
         return isNumeric ? "" : endpoint.host.prefix { $0 != "." }

@@ -108,7 +108,21 @@ public struct NodeSettings: Sendable {
                 ? PeerList.number(atEndOf: $0)
                 : nil
         }
-        return NodeID(number ?? 1)
+        let (node, name) = (NodeID(number ?? 1), source["NODE_ID"] ?? "")
+        // In a list of members, the host parley-2.ns1 is node2.
+        let label = PeerList.hostName(Endpoint(host: name, port: 0))
+        let first = PeerList.number(atEndOf: label)
+        guard label.last?.isNumber == true, first != number else { return node }
+        let directory = source.path("DATA_DIR") ?? "data/\(node)"
+        if let bytes = try? readBytes("\(directory)/\(DataFile.identityName)"),
+            let stored = try? DirectoryIdentity(decoding: bytes).node.number,
+            stored == first || stored == number
+        {
+            return NodeID(stored)
+        }
+        throw SettingError(
+            "NODE_ID", name,
+            "its first label and its end have different numbers; set it to the node's number")
     }
 
     /// The members from the configured lists, which may omit this node.
@@ -240,8 +254,10 @@ public struct NodeSettings: Sendable {
         xmlRPC = endpoint(source["XMLRPC_HOST"], try port("XMLRPC_PORT", 9090))
         http = endpoint(bind.host, try port("PORT", 8000))
         // In a list of TCP addresses, this node's entry determines where it listens for peer links.
-        let listed =
-            localMember?.transport == .plain && members.count > 1 ? localMember?.endpoint : nil
+        var listed = localMember?.transport == .plain ? localMember?.endpoint : nil
+        // A lone node may be listed with a port that it opens anyway.
+        let opened = [webSocket?.port, xmlRPC?.port, http?.port, hasExplicitPorts ? nil : 7000]
+        if members.count == 1, opened.contains(listed?.port) { listed = nil }
         tcp = endpoint(
             bind.host ?? (listed?.isLoopback == true ? listed?.host : nil),
             bind.port ?? listed?.port ?? (hasExplicitPorts ? nil : 7000))
