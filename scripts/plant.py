@@ -27,8 +27,8 @@ from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 COPIED = ["Sources", "Plugins"]
-# Package.swift names these too, but the simulator is not built from them.
-LINKED = ["Tests", "clients", "examples", "scripts"]
+# The build needs these too, but no bug is planted in them.
+LINKED = ["Tests", "clients", "deployment", "examples", "scripts"]
 # The fields that the simulator gets, in the order of PlantedBug.
 PASSED_ON = ["expect", "missed", "mix", "with", "explore", "branch", "fuzz"]
 FIELDS = {"number", "title", "note", "unpromised", "test", *PASSED_ON}

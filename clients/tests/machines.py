@@ -39,15 +39,33 @@ mount --rbind /dev root/dev
 chroot root cp /opt/parley/systemctl /usr/local/sbin
 exec unshare --pid --kill-child --root root --mount-proc sleep 3600
 """
-#: Starts the unit's program, with the unit's user and settings.
+#: Runs a unit's program, with the unit's user and settings.
 _SYSTEMCTL = r"""#!/bin/bash -e
-[[ $1 == start && ! -e /run/$2 ]] || exit 0
-field() { sed -n "s/%i/${2#*@}/g; s/^$1=//p" /etc/systemd/system/parley@.service; }
-install -d -o "$(field User)" "/var/lib/$(field StateDirectory "$2")"
-settings=$(grep -v '^#' "$(field EnvironmentFile | head -n 1)")
-setpriv --reuid "$(field User)" --regid "$(field User)" --clear-groups \
-    env -i $(field Environment "$2") $settings "$(field ExecStart)" &>"/run/$2" &
-until [[ -s /run/$2 ]]; do sleep 0.1; done
+unit=$2
+field() { sed -n "s/%i/${unit#*@}/g; s/^$1=-\?//p" "/etc/systemd/system/${unit/@*/@}.service"; }
+runs() { [[ -e /run/$unit.pid ]] && ps -Lo state= "$(<"/run/$unit.pid")" | grep -qv Z; }
+run() {
+    mapfile -t settings < <(grep -hs '^[A-Z]' $(field EnvironmentFile) | tr -d '"')
+    exec setpriv --reuid "$(field User)" --regid "$(field User)" --clear-groups \
+        env -i PATH="$PATH" $(field Environment) "${settings[@]}" "$(field ExecStart)"
+}
+case "$1 $unit" in
+"start parley@"*)
+    ! runs || exit 0
+    mkdir -p "/var/lib/$(field StateDirectory)"
+    chown -R "$(field User):" "/var/lib/$(field StateDirectory)"
+    rm -f "/run/$unit"
+    run &>"/run/$unit" &
+    echo $! >"/run/$unit.pid"
+    until [[ -s /run/$unit ]]; do sleep 0.1; done ;;
+"stop parley@"*)
+    ! runs || kill "$(<"/run/$unit.pid")"
+    while runs; do sleep 0.1; done ;;
+"start parley-backup")
+    install -d -o "$(field User)" "/var/cache/$(field CacheDirectory)"
+    run ;;
+"restart nginx") nginx ;;
+esac
 """
 _SSH = f"""#!/bin/bash -e
 pid=$(<"$HOME/${{1#root@}}.pid")
@@ -67,7 +85,7 @@ class Network:
         until(lambda: _name(self._switch) == "sleep", "the switch")
         self.run("""ip link add bridge type bridge
             ip address add 10.0.0.9/24 dev bridge
-            ip link set bridge up""")
+            ip link set bridge up; ip link set lo up""")
 
     @staticmethod
     def is_supported(directory: Path) -> bool:
@@ -111,6 +129,11 @@ class Network:
                 ip link set eth0 up; ip link set lo up'
             until ssh root@10.0.0.{number} systemctl is-active basic.target; do sleep 0.5; done""")
 
+    def move_server(self, old: int, new: int) -> None:
+        self.run(f"""mv 10.0.0.{old}.pid 10.0.0.{new}.pid
+            nsenter --target $(<10.0.0.{new}.pid) --net sh -ec 'ip -4 address flush dev eth0
+                ip address add 10.0.0.{new}/24 dev eth0'""")
+
     def _start(self, script: str, *arguments: str | Path) -> subprocess.Popen[bytes]:
         command = ["unshare", "--net", "--mount", "bash", "-ec", script, "-"]
         process = subprocess.Popen([*command, *arguments], stdin=subprocess.DEVNULL)
@@ -124,7 +147,7 @@ class Network:
         for mount, controller in [("", ""), ("unified", ""), ("systemd", "name=systemd")]:
             parent = Path(f"/sys/fs/cgroup/{mount}/{own.get(controller)}")
             if (parent / "cgroup.procs").exists():
-                group = parent / f"parley-{os.getpid()}-{number}"
+                group = parent / f"parley-{self._switch}-{number}"
                 group.mkdir()
                 self._cleanup.callback(
                     subprocess.call, ["find", str(group), "-type", "d", "-delete"]

@@ -63,7 +63,7 @@ def test_the_certificates_name_their_hosts_and_the_keys_are_private() -> None:
     assert run('. parley-cluster/operator.env; cd /; cat "$PARLEY_CA"') == files()["ca.crt"]
 
 
-def test_keys_are_never_replaced() -> None:
+def test_the_clusters_keys_are_kept() -> None:
     run(f"{INIT} --days 1 --name all.example.org")
     before = files()
     run(INIT)
@@ -75,13 +75,17 @@ def test_keys_are_never_replaced() -> None:
 
     run("parley cluster renew")
     changed = {name for name, text in files().items() if before[name] != text}
-    assert changed == {f"node{node}.{kind}" for node in "123" for kind in ["crt", "bundle"]}
+    nodes = {f"node{node}.{kind}" for node in "123" for kind in ["crt", "bundle"]}
+    assert changed == nodes | {"nginx.crt", "parley.crt"}
     verify(1, "-verify_hostname all.example.org -attime $(date -d '800 days' +%s)")
 
     assert "node4: new -> 10.0.0.4" in run(f"{INIT} 10.0.0.4")
+    former = files()["node4.key"]
     assert "node4: 10.0.0.4 -> 10.0.0.5" in run(f"{INIT} 10.0.0.5")
-    assert "node4: 10.0.0.5 -> dropped" in run(INIT)
     assert before["cluster.key"] in files()["node4.bundle"]
+    assert former not in files()["node4.bundle"]
+    assert "node4: 10.0.0.5 -> dropped" in run(INIT)
+    assert "node4.bundle" not in files()
     (DIRECTORY / "cluster.key").unlink()
     assert "cluster.key is missing" in run(INIT, code=1)
 
@@ -103,6 +107,14 @@ def test_the_ca_key_of_an_interrupted_run_is_used_and_a_damaged_one_is_named() -
         ("init a b ''", "requires a value"),
         ("init a b localhost", "parley up"),
         *[(f"init a b {c}", "is not a host") for c in ["c:7000", "root@c", "10.0.0.256", "c..d"]],
+        ("init a 1=b", "node1 is listed twice"),
+        ("init fd00::1 fd00:0::1", "listed twice"),
+        ("init 10.0.0.1 ::ffff:10.0.0.1", "listed twice"),
+        ("init 0=a", "needs a number"),
+        ("init -", "expects the servers"),
+        *[(f"init a b {c}", "cannot reach") for c in ["fe80::1", "224.0.0.1", "0::1"]],
+        *[(f"init a b {c}", "is not a host") for c in ["0::0", "0xa000001"]],
+        ("init a b c --new-addresses", "--dir names another"),
         ("init a b c --days 0", "--days must be"),
         ("renew", "--dir names another"),
         ("install", "expects a bundle"),
@@ -143,3 +155,63 @@ def test_certificates_that_were_issued_elsewhere_are_checked_and_used() -> None:
     run(f"{INIT} --ca-cert issuer/ca.crt")
     verify(3, "-verify_ip 10.0.0.3")
     assert before.items() <= files().items()
+
+
+@pytest.mark.parametrize("hosts", ["a - c d", "a 3=c d", "node4=d,1=a,3=c"])
+def test_the_numbers_may_have_a_gap(hosts: str) -> None:
+    run(f"parley cluster init a b c; parley cluster init {hosts}")
+    (DIRECTORY / "hosts").write_text(files()["hosts"], "utf-8-sig", newline="\r\n")
+    assert "root@b " not in run("parley cluster renew")
+    assert "PEERS=1=a:7000,3=c:7000,4=d:7000\n" in files()["node3.bundle"]
+    assert '["a:8000", "c:8000", "d:8000"]' in files()["prometheus.yml"]
+
+
+def test_new_addresses_keep_the_key_and_the_ca() -> None:
+    run(INIT)
+    before = files()
+    for hosts in ["10.0.0.2 10.0.0.3 10.0.0.4", "10.1.0.1 10.1.0.2 10.1.0.3"]:
+        assert "--update-settings" in run(f"parley cluster init {hosts} --new-addresses")
+        verify(1, f"-verify_ip {hosts.split()[0]}")
+    assert all(files()[name] == before[name] for name in ["cluster.key", "ca.crt", "backup.env"])
+
+
+def test_new_keys_replace_every_key_and_keep_copies() -> None:
+    run(INIT)
+    keys = {name: text for name, text in files().items() if name.endswith(".key")}
+    assert "--replace-key" in run("parley cluster renew --new-keys")
+    verify(1, "-verify_ip 10.0.0.1")
+    assert not keys.items() & files().items()
+    assert all(files()[f"{name}.old1"] == keys[name] for name in ["cluster.key", "ca.key"])
+
+
+def test_a_new_ca_is_used_only_once_all_its_certificates_are_there() -> None:
+    run(f"{INIT}; {INIT} --dir issuer; cp issuer/tls/node[12].* parley-cluster/tls")
+    before, change = files(), "parley cluster renew --new-ca --ca-cert issuer/ca.crt"
+    assert "node3.crt" in run(change, code=1)
+    assert files() == before
+    run(f"cp issuer/tls/node3.* parley-cluster/tls; {change}; {INIT}")
+    verify(3, "-verify_ip 10.0.0.3", "issuer/ca.crt")
+    assert files()["cluster.key"] == before["cluster.key"]
+
+
+@pytest.mark.parametrize(
+    ("options", "warning"),
+    [
+        (f"{CURVE} -days 100", "key usage"),
+        ("rsa:1024 -days 100 -addext keyUsage=keyCertSign", "too weak"),
+        (f"{CURVE} -days 9 -addext keyUsage=keyCertSign", "CN=own expires"),
+    ],
+)
+def test_a_ca_that_clients_will_reject_is_named(options: str, warning: str) -> None:
+    run(f"openssl req -x509 -nodes -subj /CN=own -keyout own.key -out own.crt -newkey {options}")
+    assert warning in run(f"{INIT} --ca-cert own.crt --ca-key own.key")
+    assert warning in run("parley cluster renew --ca-key own.key")
+    assert "warning" not in run("parley cluster renew --new-ca")
+
+
+def test_nginx_needs_a_name_with_the_users_ca() -> None:
+    make_authority("own")
+    assert "--name" in run(f"{INIT} --ca-cert own.crt --ca-key own.key")
+    run("parley cluster renew --ca-key own.key --name all.example.org")
+    assert "proxy_ssl_name all.example.org;" in files()["parley-tls.server"]
+    assert "192.168." not in files()["parley.conf"]

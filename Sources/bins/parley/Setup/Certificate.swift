@@ -62,7 +62,13 @@ final class Certificate {
         }
     }
 
+    /// True if the file has exactly these certificates.
+    static func file(_ path: String, has certificates: [Certificate]) -> Bool {
+        (try? all(in: path))?.map(\.pem) == certificates.map(\.pem)
+    }
+
     var pem: String { written { PEM_write_bio_X509($0, raw) } }
+    var subject: String { written { X509_NAME_print($0, X509_get_subject_name(raw), 0) } }
     var isSelfSigned: Bool { X509_self_signed(raw, 0) == 1 }
 
     /// The last day of its validity, such as 2030-01-31.
@@ -83,10 +89,13 @@ final class Certificate {
 
     func matches(_ key: PrivateKey) -> Bool { X509_check_private_key(raw, key.raw) == 1 }
 
-    func covers(_ host: HostName) -> Bool {
+    /// - Parameter isStrict: Ignore the common name, as browsers and Go do.
+    func covers(_ host: HostName, isStrict: Bool = false) -> Bool {
         host.isAddress
             ? X509_check_ip_asc(raw, host.text, 0) == 1
-            : X509_check_host(raw, host.text, 0, 0, nil) == 1
+            : X509_check_host(
+                raw, host.text, 0, isStrict ? UInt32(X509_CHECK_FLAG_NEVER_CHECK_SUBJECT) : 0, nil)
+                == 1
     }
 }
 
@@ -107,10 +116,39 @@ struct ServerIdentity {
     var chainPEM: String { ([certificate] + intermediates).map(\.pem).joined() }
 
     /// Why a client that trusts these authorities would reject it; nil if it would not.
-    func problem(for hosts: [HostName], trusting authorities: [Certificate]) -> String? {
-        if let host = hosts.first(where: { !certificate.covers($0) }) {
-            return "it does not name \(host.text)"
+    func problem(for hosts: [HostName], trusting authorities: [Certificate], isStrict: Bool = false)
+        -> String?
+    {
+        if let host = hosts.first(where: { !certificate.covers($0, isStrict: isStrict) }) {
+            return "it does not name \(host.text) as a subject alternative name"
         }
+        return verify(trusting: authorities, isStrict: isStrict).problem
+    }
+
+    /// The last day on which both the certificate and all its issuers are valid.
+    func expiryDate(trusting authorities: [Certificate]) -> String {
+        verify(trusting: authorities, isStrict: false).chain.map(\.expiryDate).min() ?? ""
+    }
+
+    /// What affects only some clients, or will soon affect all.
+    func warnings(for host: HostName, trusting authorities: [Certificate]) -> [String] {
+        var warnings = verify(trusting: authorities, isStrict: false).chain.dropFirst()
+            .filter { $0.expires(withinDays: 30) }
+            .map {
+                "the CA \($0.subject) expires on \($0.expiryDate), and its certificates with it"
+            }
+        if let problem = problem(for: [host], trusting: authorities, isStrict: true) {
+            warnings.append(
+                "strict clients, such as Python 3.13, reject the certificate: \(problem)")
+        }
+        return warnings.map {
+            "parley: warning: \($0). parley cluster renew --new-ca changes the CA"
+        }
+    }
+
+    private func verify(trusting authorities: [Certificate], isStrict: Bool) -> (
+        chain: [Certificate], problem: String?
+    ) {
         let (store, context) = (X509_STORE_new(), X509_STORE_CTX_new())
         defer {
             X509_STORE_CTX_free(context)
@@ -120,9 +158,20 @@ struct ServerIdentity {
         for issuer in authorities + intermediates { X509_STORE_add_cert(store, issuer.raw) }
         X509_STORE_CTX_init(context, store, certificate.raw, nil)
         X509_STORE_CTX_set_purpose(context, X509_PURPOSE_SSL_SERVER)
-        guard X509_verify_cert(context) != 1 else { return nil }
-        return String(
-            cString: X509_verify_cert_error_string(Int(X509_STORE_CTX_get_error(context))))
+        if isStrict {
+            // Python's defaults: RFC 5280 to the letter, and neither SHA-1 nor short keys.
+            X509_STORE_CTX_set_flags(context, UInt(X509_V_FLAG_X509_STRICT))
+            X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(context), 2)
+        }
+        guard X509_verify_cert(context) == 1 else {
+            let code = Int(X509_STORE_CTX_get_error(context))
+            return ([certificate], String(cString: X509_verify_cert_error_string(code)))
+        }
+        let stack = X509_STORE_CTX_get0_chain(context)
+        let chain = (0..<OPENSSL_sk_num(stack)).map {
+            Certificate(owning: X509_dup(OpaquePointer(OPENSSL_sk_value(stack, $0))))
+        }
+        return (chain, nil)
     }
 }
 

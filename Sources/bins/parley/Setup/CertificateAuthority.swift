@@ -30,6 +30,9 @@ struct CertificateAuthority {
         (self.chain, self.key, certificate) = (chain, key, own)
     }
 
+    /// True if Parley has created it. Another CA may restrict the names that it certifies.
+    var isPrivate: Bool { certificate.subject.hasPrefix("CN=Parley CA ") }
+
     /// The certificate expires after `days`, or with the authority if that is sooner.
     func issue(
         to name: String, hosts: [HostName], key: PrivateKey, days: Int = defaultDays

@@ -13,6 +13,9 @@ import LiveNet
 ///
 /// `[node.crt]` and `[ca.crt]` follow.
 struct NodeBundle {
+    /// With these, a node listens on IPv6 as well as IPv4.
+    static let ipv6Settings = ["BIND": "[::]", "WEBSOCKET_HOST": "::", "XMLRPC_HOST": "::"]
+
     let node: String
     let host: HostName
     let settings: [String: String]

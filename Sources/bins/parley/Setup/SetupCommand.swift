@@ -5,11 +5,12 @@ import LiveNet
 enum SetupCommand {
     static let usage = """
         usage: parley cluster init HOST HOST HOST [options]
-               parley cluster install BUNDLE [--skip-address-check]
+               parley cluster install BUNDLE [--update-settings] [--replace-key] [--skip-address-check]
                parley cluster renew [options]
 
         init       write a bundle for each server, and operator.env for you. The cluster requires
-                   tokens and TLS. Run it again to add or replace a host; the keys are kept
+                   tokens and TLS. Run it again to add, replace or drop a host; the keys are kept.
+                   Hosts are numbered from 1: 3=HOST sets a number, and - skips one
         install    as root on a server: install its bundle (- for standard input) and start the
                    node with systemd. If it is already installed, update only the certificate
         renew      put new certificates into the bundles, which you then install again
@@ -22,6 +23,14 @@ enum SetupCommand {
                            issuers, in PEM
           --ca-key FILE    that CA's key, which is not copied. Without it, provide DIR/tls/node1.crt,
                            DIR/tls/node1.key and so on
+          --new-addresses  init: the cluster in DIR has moved to these hosts
+          --new-ca         renew: change to the CA of --ca-cert, or else to a new private one
+          --new-keys       renew: replace the cluster's key, the certificates' keys and a private CA,
+                           as after a theft. All tokens end, except those of identity providers
+          --update-settings
+                           install: also take the bundle's addresses and other settings, and restart
+                           the node if they differ
+          --replace-key    install: the same, although this machine has another key. The data is kept
           --skip-address-check
                            install although HOST is not an address of this machine, as behind NAT
         """
@@ -40,64 +49,52 @@ enum SetupCommand {
     }
 
     private static func writeBundles(_ arguments: inout Arguments, isRenewal: Bool) throws {
-        var directory = ClusterDirectory(isRenewal: isRenewal)
-        while let argument = arguments.next() {
-            switch argument {
-            case "--dir": directory.path = try path(&arguments, of: argument)
-            case "--name":
-                directory.names += try arguments.list(of: argument).map { try HostName($0) }
-            case "--days": directory.days = try arguments.number(of: argument, in: 1...36_500)
-            case "--ca-cert": directory.authorityFile = try path(&arguments, of: argument)
-            case "--ca-key": directory.authorityKeyFile = try path(&arguments, of: argument)
-            case _ where isRenewal || argument.hasPrefix("-"): throw UsageError.unknown(argument)
-            default:
-                var list = Arguments([argument])
-                directory.hosts += try list.list(of: "HOST").map { try HostName($0) }
-            }
-        }
+        let options = try SetupOptions(&arguments, isRenewal: isRenewal)
+        let directory = try ClusterDirectory(options)
         let bundles = try directory.update()
         if bundles.count < 3 {
             Output.error("parley: with fewer than three servers, the cluster stops if one fails")
         }
-        let expiry = bundles.map(\.identity.certificate.expiryDate).min() ?? ""
+        let expiry = bundles.map { $0.identity.expiryDate(trusting: $0.authorities) }.min() ?? ""
+        let updates = directory.changesServers || options.hasNewAddresses
+        let option = options.hasNewKeys ? "--replace-key " : updates ? "--update-settings " : ""
         let commands = bundles.map {
-            "  ssh root@\($0.host.text) parley cluster install - <\(directory.file(of: $0).shellQuoted)"
+            "  ssh root@\($0.host.text) parley cluster install \(option)- <\(directory.file(of: $0).shellQuoted)"
         }
         Output.line(
             """
-            The bundles are in \(directory.path). Keep it safe: its keys give full access to the cluster.
+            The bundles are in \(options.path). Keep it safe: its keys give full access to the cluster.
             The certificates are valid until \(expiry); parley cluster renew issues new ones.
 
             Install each bundle on its server:
             \(commands.joined(separator: "\n"))
 
             Then check the cluster:
-              . \("\(directory.path)/operator.env".shellQuoted)
+              . \("\(options.path)/operator.env".shellQuoted)
               parley doctor
             """)
+        let warnings = bundles.flatMap {
+            $0.identity.warnings(for: $0.host, trusting: $0.authorities)
+        }
+        for warning in Set(warnings).sorted() { Output.error(warning) }
     }
 
     private static func install(_ arguments: inout Arguments) throws {
         var file: String?
-        var checksAddress = true
+        var options = BundleInstaller.Options()
         while let argument = arguments.next() {
-            if argument == "--skip-address-check" {
-                checksAddress = false
-            } else if file == nil, argument == "-" || !argument.hasPrefix("-") {
+            switch argument {
+            case "--skip-address-check": options.checksAddress = false
+            case "--update-settings": options.updatesSettings = true
+            case "--replace-key": (options.replacesKey, options.updatesSettings) = (true, true)
+            case _ where file == nil && (argument == "-" || !argument.hasPrefix("-")):
                 file = argument
-            } else {
-                throw UsageError.unknown(argument)
+            default: throw UsageError.unknown(argument)
             }
         }
         guard let file else { throw UsageError("install expects a bundle, such as node1.bundle") }
         let bundle = try NodeBundle(
             parsing: Files.text(of: file), from: file == "-" ? "the input" : file)
-        try BundleInstaller(bundle: bundle, checksAddress: checksAddress).run()
-    }
-
-    private static func path(_ arguments: inout Arguments, of option: String) throws -> String {
-        let path = SettingValue.path(try arguments.value(of: option))
-        guard !path.isEmpty else { throw UsageError("\(option) is empty") }
-        return path
+        try BundleInstaller(bundle: bundle, options: options).run()
     }
 }

@@ -68,6 +68,14 @@ enum SetupFiles {
         try BackupFiles.syncDirectory(of: path)
     }
 
+    /// Copies a file, if it exists, to the first free name of `PATH.old1`, `PATH.old2` and so on.
+    static func keepCopy(of path: String) throws {
+        guard exists(path) else { return }
+        var number = 1
+        while exists("\(path).old\(number)") { number += 1 }
+        try write(Files.text(of: path), to: "\(path).old\(number)")
+    }
+
     /// Holds a lock on the file until the process exits.
     static func lock(_ path: String, against commands: String) throws {
         let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)

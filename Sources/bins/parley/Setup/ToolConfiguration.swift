@@ -1,0 +1,122 @@
+import CBuild
+import Console
+import LiveNet
+
+/// Writes the files with which the backup timer, Prometheus and nginx reach a cluster.
+struct ToolConfiguration {
+    /// The operator's directory.
+    let path: String
+    let bundles: [NodeBundle]
+
+    private static let header =
+        "# parley cluster init and renew replace this file, so edit a copy.\n"
+
+    /// The file is never replaced, because it has the repository's password.
+    func writeBackup() throws {
+        guard !SetupFiles.exists("\(path)/backup.env") else { return }
+        try SetupFiles.write(
+            """
+            # Secret. Copy it to /etc/parley on the server that runs parley-backup.timer.
+            # The nodes' addresses, the CA and the key come from parley.env there.
+            RESTIC_REPOSITORY=/var/backups/parley
+            RESTIC_PASSWORD=\(hexString(randomBytes(32)))
+            BACKUP_KEEP="--keep-within 30d"
+
+            """, to: "\(path)/backup.env")
+    }
+
+    func writePrometheus() throws {
+        let targets = bundles.map { "\"\($0.host.endpoint(8000))\"" }.joined(separator: ", ")
+        let settings = """
+            global:
+              scrape_interval: 15s
+
+            # Alerts notify nobody until you add an Alertmanager.
+            rule_files: [alerts.yml]
+
+            scrape_configs:
+              - job_name: parley
+                scheme: https
+                tls_config:
+                  ca_file: parley-ca.crt
+                # parley access token --user prometheus --read 'node*:' --for 365d >parley.token
+                authorization:
+                  credentials_file: parley.token
+                static_configs:
+                  - targets: [\(targets)]
+
+            """
+        try write(
+            ["prometheus.yml": settings, "alerts.yml": String(cString: template_alerts())],
+            into: "prometheus")
+    }
+
+    /// - Parameter identity: What nginx presents to clients; nil if the operator must provide it.
+    func writeNginx(serving hosts: [HostName], with identity: ServerIdentity?) throws {
+        let shared = ([CertificateStore.sharedName] + hosts).first { name in
+            !name.isAddress && bundles.allSatisfy { $0.identity.certificate.covers(name) }
+        }
+        guard let shared else {
+            return Output.line(
+                "The files for nginx are not written: they need a DNS name that all certificates have (--name)."
+            )
+        }
+        let tls = String(cString: template_nginx_tls()).split(separator: "\n\n").dropFirst()
+            .joined(separator: "\n\n").replacing("/etc/nginx/", with: "conf.d/")
+        let toNodes = """
+
+            # The connections to the nodes.
+            proxy_ssl_protocols TLSv1.3;
+            proxy_ssl_verify on;
+            proxy_ssl_verify_depth 5;
+            proxy_ssl_trusted_certificate conf.d/parley-ca.crt;
+            proxy_ssl_name \(shared.text);
+
+            """
+        try write(
+            ["parley.conf": nginxRoutes(serving: hosts), "parley-tls.server": tls + toNodes],
+            into: "nginx")
+        guard let identity else { return }
+        try SetupFiles.write(identity.key.pem, to: "\(path)/nginx/parley.key")
+        try SetupFiles.write(identity.chainPEM, to: "\(path)/nginx/parley.crt", mode: 0o644)
+    }
+
+    /// The template's lines for its first node are repeated for each of ours.
+    private func nginxRoutes(serving hosts: [HostName]) -> String {
+        let ports: [(example: String, real: UInt16)] = [
+            ("192.168.1.10:8081", 8080), ("192.168.1.10:8001", 8000),
+        ]
+        let lines = String(cString: template_nginx())
+            .split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+            .flatMap { line -> [String] in
+                guard line.contains("server 192.168.1.") else { return [line] }
+                guard let port = ports.first(where: { line.contains($0.example) }) else {
+                    return []
+                }
+                return bundles.map {
+                    line.replacing(port.example, with: $0.host.endpoint(port.real).description)
+                }
+            }
+        return lines.joined(separator: "\n")
+            .replacing(", with the addresses of your nodes", with: ", with the files beside it")
+            .replacing("proxy_pass http:", with: "proxy_pass https:")
+            // Without that file, nginx must not start: it would not verify the nodes.
+            .replacing("parley-*.server", with: "parley-tls.server")
+            .replacing("chat.example.com", with: hosts.map(\.text).joined(separator: " "))
+    }
+
+    private func write(_ files: [String: String], into name: String) throws {
+        let directory = "\(path)/\(name)"
+        try SetupFiles.makeDirectory(directory)
+        for (file, text) in files {
+            // The operator may keep files of their own under these names.
+            if (try? Files.text(of: "\(directory)/\(file)"))?.hasPrefix(Self.header) == false {
+                try SetupFiles.keepCopy(of: "\(directory)/\(file)")
+            }
+            try SetupFiles.write(Self.header + text, to: "\(directory)/\(file)")
+        }
+        try SetupFiles.write(
+            bundles[0].authorities.map(\.pem).joined(), to: "\(directory)/parley-ca.crt",
+            mode: 0o644)
+    }
+}
