@@ -131,7 +131,7 @@ def test_healthy_jobs_keep_their_attempts_and_lost_ones_become_dead_letters(node
 
 
 def test_only_operators_list_and_verify_blocks(tmp_path: Path) -> None:
-    with Cluster(tmp_path, ACCESS="closed") as nodes:
+    with Cluster(tmp_path, ACCESS="closed", **SETTINGS) as nodes:
 
         def exit_code(action: str, *scopes: str) -> int:
             environment = nodes.environment | {"PARLEY_ACCESS": nodes.token(*scopes)}
@@ -142,3 +142,13 @@ def test_only_operators_list_and_verify_blocks(tmp_path: Path) -> None:
         assert exit_code("list", "--read", "node*:") == 0
         assert exit_code("verify", "--read", "node*:") == 1
         assert exit_code("verify", "--write", "node*:") == 0
+
+        private = {"room_name": "merger", "creator_id": "ann", "private": True, "users": ["ann"]}
+        nodes.call("POST", "/rooms", private)
+        room = Room(nodes, "merger", 400)
+        wait_for_packs(nodes, room, *NODES)
+        flip(nodes, room.marker(3), *NODES)
+        assert "of room merger" in failure(nodes, "blocks", "verify")
+        nodes.access = nodes.token("--read", "node*:", "--read", "room*:")
+        listed = failure(nodes, "blocks", "list", "--json")
+        assert room.id in listed and "merger" not in listed

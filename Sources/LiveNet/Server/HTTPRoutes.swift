@@ -29,7 +29,7 @@ extension LiveNode {
             }
             do throws(HTTPProblem) {
                 let fields = try RouteRequest(request, to: route.declaration)
-                completion(.respond(route.answer(self, request, fields)))
+                completion(.respond(route.answer(self, request, fields, access)))
             } catch {
                 completion(.refuse(error))
             }
@@ -62,7 +62,7 @@ extension LiveNode {
 
     private struct Route {
         let declaration: HTTPRoute
-        let answer: (LiveNode, HTTPRequest, RouteRequest) -> HTTPResponse
+        let answer: (LiveNode, HTTPRequest, RouteRequest, Access?) -> HTTPResponse
 
         func matches(to path: [String]) -> Bool {
             declaration === NodeRoutes.file
@@ -71,23 +71,24 @@ extension LiveNode {
     }
 
     nonisolated(unsafe) private static let routes = [
-        Route(declaration: NodeRoutes.confirmBackup) { node, _, _ in node.confirmBackup() },
-        Route(declaration: NodeRoutes.greeting) { node, request, _ in node.greeting(request) },
-        Route(declaration: NodeRoutes.health) { node, _, _ in node.health() },
-        Route(declaration: NodeRoutes.ready) { node, _, _ in node.ready() },
-        Route(declaration: NodeRoutes.cluster) { node, request, _ in node.cluster(request) },
-        Route(declaration: NodeRoutes.create) { node, _, _ in node.create() },
-        Route(declaration: NodeRoutes.transfer) { node, _, fields in
+        Route(declaration: NodeRoutes.confirmBackup) { node, _, _, _ in node.confirmBackup() },
+        Route(declaration: NodeRoutes.greeting) { node, request, _, _ in node.greeting(request) },
+        Route(declaration: NodeRoutes.health) { node, _, _, _ in node.health() },
+        Route(declaration: NodeRoutes.ready) { node, _, _, _ in node.ready() },
+        Route(declaration: NodeRoutes.cluster) { node, request, _, _ in node.cluster(request) },
+        Route(declaration: NodeRoutes.create) { node, _, _, _ in node.create() },
+        Route(declaration: NodeRoutes.transfer) { node, _, fields, _ in
             node.transfer(to: fields[NodeRoutes.successor])
         },
-        Route(declaration: BlockRoutes.list) { node, _, _ in node.blockReport() },
-        Route(declaration: BlockRoutes.verify) { node, _, _ in node.verifyBlocks() },
-        Route(declaration: BlockRoutes.giveUp) { node, _, fields in
+        Route(declaration: BlockRoutes.list) { node, _, _, access in node.blockReport(for: access)
+        },
+        Route(declaration: BlockRoutes.verify) { node, _, _, _ in node.verifyBlocks() },
+        Route(declaration: BlockRoutes.giveUp) { node, _, fields, _ in
             node.giveUpBlock(named: fields[BlockRoutes.name])
         },
-        Route(declaration: NodeRoutes.metrics) { node, request, _ in node.metrics(request) },
-        Route(declaration: NodeRoutes.description) { node, _, _ in node.description() },
-        Route(declaration: NodeRoutes.file) { node, request, _ in node.file(request) },
+        Route(declaration: NodeRoutes.metrics) { node, request, _, _ in node.metrics(request) },
+        Route(declaration: NodeRoutes.description) { node, _, _, _ in node.description() },
+        Route(declaration: NodeRoutes.file) { node, request, _, _ in node.file(request) },
     ]
 
     private static let openAPI = Array(

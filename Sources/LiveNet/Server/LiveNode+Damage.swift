@@ -48,7 +48,7 @@ enum BlockRoutes {
 }
 
 extension LiveNode {
-    func blockReport() -> HTTPResponse {
+    func blockReport(for access: Access?) -> HTTPResponse {
         let (core, stored) = (node.core, storage.blockCount)
         return .json { writer in
             writer.field("node", "\(settings.node)")
@@ -59,10 +59,21 @@ extension LiveNode {
             writer.field("stalled_entry", core.stalledEntry?.rawValue)
             writer.field("blocks", objects: core.damagedBlocks(limit: BlockRoutes.maxCount)) {
                 $0.field("name", "\($1.name)")
-                $0.fields(of: core.state.contents(of: $1.loss))
+                $0.fields(of: contents(of: $1.loss, for: access))
                 $0.field("possible_holders", $1.possibleHolders.map(\.description))
             }
         }
+    }
+
+    /// Hides the name of a private room that is not in the caller's lists.
+    private func contents(of loss: BlockLoss, for access: Access?) -> LostContents {
+        let contents = node.state.contents(of: loss)
+        let authorizer = RoomAuthorizer(access, mode: settings.access, isCaughtUp: true)
+        guard case .messages(let id, _, let first, let last) = contents,
+            let room = node.state.room(id), room.isPrivate,
+            !authorizer.visibility(as: nil).includes(room, for: access?.user)
+        else { return contents }
+        return .messages(room: id, name: "[private]", first: first, last: last)
     }
 
     func verifyBlocks() -> HTTPResponse {
