@@ -209,7 +209,8 @@ export class Channel {
         status, refused: status !== 504, keepNode, retryAfter: keepNode ? 1 : 0,
       });
     }
-    return refusal({ status, node: this.node, json: { ...answer, detail } });
+    return this.#client.nodes.clockError(this, detail) ??
+      refusal({ status, node: this.node, json: { ...answer, detail } });
   }
 
   /** @param {string} text */

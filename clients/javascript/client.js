@@ -1,11 +1,11 @@
 // Shared by all services: node selection, the token, and retries until the timeout.
 
-import { checkOptions, toJSON } from "./arguments.js";
+import { checkOptions, toJSON, warnOnce } from "./arguments.js";
 import { Batcher } from "./batcher.js";
 import {
   AttemptError, describe, OutcomeUnknown, ParleyError, refusal, Unavailable,
 } from "./errors.js";
-import { Nodes } from "./nodes.js";
+import { isExposed, Nodes } from "./nodes.js";
 import { getEnv, nodeProcess } from "./platform.js";
 import { build, isBytes } from "./request.js";
 import { decode, foreignError, isFromNode, retryableError } from "./responses.js";
@@ -77,6 +77,11 @@ export class Client {
     this.timeout = checkSeconds("timeout", timeout);
     this.token = new Token(token, () => this.platform());
     this.#ca = ca;
+    // A browser marks such a page as insecure by itself.
+    const exposed = nodeProcess && this.nodes.list.find(isExposed);
+    if (exposed && (token ?? getEnv("PARLEY_ACCESS"))) {
+      warnOnce(this.log, `The token is sent unencrypted to ${exposed}. Use TLS, and https://.`);
+    }
   }
 
   platform() {
@@ -167,7 +172,8 @@ export class Client {
       throw foreignError(incoming, hasWaited(attempt, sentAt));
     }
     if (answer.status < 300 || expected.includes(answer.status)) return answer;
-    throw retryableError(answer) ?? refusal(answer);
+    throw retryableError(answer) ?? this.nodes.clockError(attempt, answer.json?.detail) ??
+      refusal(answer);
   }
 
   /**

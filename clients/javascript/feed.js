@@ -261,7 +261,7 @@ function onFailure(subscription, error) {
   if (isUnauthorized(error)) return channel.close();
   if (!(error instanceof AttemptError) || !error.status || error.keepNode) return;
   const reason = new AttemptError(error.message);
-  if (!error.refused) return channel.close(reason);
+  if (!error.refused || error.status === 401) return channel.close(reason);
   // The cause may concern this room only, such as an outage of the cluster that hosts it.
   subscription.end(reason);
   channel.closeIfLeaderless();

@@ -2,6 +2,7 @@
 
 import { kindOf } from "./arguments.js";
 import { AttemptError, describe } from "./errors.js";
+import { getEnv } from "./platform.js";
 import { now } from "./time.js";
 
 /** @typedef {import("./platform.js").Target} Target */
@@ -14,6 +15,8 @@ export class Nodes {
   #order = [];
   /** @type {Map<string, HostName>} Keyed by node, except for nodes given as IP addresses. */
   #names = new Map();
+  /** @type {Set<string>} The nodes whose clocks have seemed wrong. */
+  #skewed = new Set();
   #shuffles;
 
   /**
@@ -33,7 +36,7 @@ export class Nodes {
     }
     const texts = joined.split(/[\s,;]+/).filter(Boolean);
     if (texts.length === 0) throw new TypeError("The list of nodes is empty.");
-    this.list = Object.freeze([...new Set(texts.map(parseAddress))]);
+    this.list = Object.freeze([...new Set(texts.map(withScheme))]);
     this.#order = [];
     for (const node of this.list) {
       const count = this.#order.length;
@@ -61,6 +64,19 @@ export class Nodes {
    */
   addressesOf(node, { resolve }) {
     return resolve && this.#names.get(node)?.choose(resolve);
+  }
+
+  /**
+   * Returns an error that fails over if a node calls the token expired or not yet valid, and this
+   * machine's clock disagrees. If all clocks seem wrong, ours is.
+   * @param {Target} target
+   * @param {unknown} refusal
+   */
+  clockError({ node, addresses }, refusal) {
+    const found = /^the token (expired at|is valid from) (\S+); here it is /.exec(String(refusal));
+    if (!found || (Date.parse(found[2]) > Date.now()) !== (found[1] === "expired at")) return;
+    if (this.#skewed.add(`${node} ${addresses?.[0]}`).size >= this.count) return;
+    return new AttemptError(String(refusal), { status: 401, refused: true });
   }
 
   /**
@@ -142,10 +158,38 @@ class HostName {
   }
 }
 
-/** @param {string} text */
-function parseAddress(text) {
+/**
+ * True if others on the network can read the requests to this node.
+ * @param {string} node
+ */
+export function isExposed(node) {
+  const { protocol, hostname } = new URL(node);
+  return protocol === "http:" && !/^(localhost|\[::1?\]|127\.[\d.]+|0\.0\.0\.0)$/.test(hostname);
+}
+
+/**
+ * An address without a scheme uses TLS if the environment says that its node does.
+ * @param {string} text
+ */
+function withScheme(text) {
+  const [plain, secure] = [parseAddress(text, "http"), parseAddress(text, "https")];
+  const isListed = getEnv("PARLEY_HTTP_NODES")?.split(/[\s,;]+/).some((listed) => {
+    try {
+      return new URL(listed).origin === new URL(secure).origin;
+    } catch {
+      return false;
+    }
+  });
+  const isRequired = getEnv("TLS_REQUIRED") === "1" && isExposed(plain);
   // A page served over https may not use plain http.
-  const scheme = globalThis.location?.protocol === "https:" ? "https" : "http";
+  return isListed || isRequired || globalThis.location?.protocol === "https:" ? secure : plain;
+}
+
+/**
+ * @param {string} text
+ * @param {string} scheme Used if it has none.
+ */
+function parseAddress(text, scheme) {
   let url;
   try {
     url = new URL(text.includes("://") ? text : `${scheme}://${text}`);

@@ -1,7 +1,8 @@
 """Controls a driver: a small program that makes the calls of one library on command.
 
 A driver gets its options as one JSON argument: `timeout`, and optionally `tokens`, which its token
-function returns one by one, the last one repeatedly. Everything else comes from PARLEY_* variables.
+function returns one by one, the last one repeatedly, or else `addresses`. Everything else comes
+from PARLEY_* variables.
 It reads one JSON command per line, such as `{"do": "get", "key": "a"}`, and prints
 `{"ok": VALUE}` or `{"error": KIND, "status": ..., "detail": ...}`. It creates its client in the
 first command. drivers/driver.py shows the commands.

@@ -1,5 +1,6 @@
 """Parses node addresses."""
 
+import contextlib
 import ipaddress
 import os
 import re
@@ -8,6 +9,8 @@ from typing import NamedTuple
 from urllib.parse import quote, urlsplit
 
 _LOCAL_NODES = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003"
+_LOOPBACK = re.compile(r"localhost|::1?|127\.[\d.]+|0\.0\.0\.0")
+_WORD = re.compile(r"[^\s,;]+")
 _IS_ENCRYPTED = {"http": False, "ws": False, "https": True, "wss": True}
 
 
@@ -27,6 +30,11 @@ class Address(NamedTuple):
         return True
 
     @property
+    def is_exposed(self) -> bool:
+        """True if others on the network can read the requests."""
+        return not self.is_encrypted and not _LOOPBACK.fullmatch(self.host)
+
+    @property
     def authority(self) -> str:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
@@ -38,10 +46,23 @@ def parse_addresses(nodes: str | Iterable[str] | None) -> list[Address]:
     """Parses addresses separated by commas, semicolons or whitespace."""
     if nodes is None:
         nodes = os.environ.get("PARLEY_HTTP_NODES", "").strip() or _LOCAL_NODES
-    words = re.findall(r"[^\s,;]+", nodes if isinstance(nodes, str) else ",".join(nodes))
+    words = _WORD.findall(nodes if isinstance(nodes, str) else ",".join(nodes))
     if not words:
         raise ValueError("Specify at least one node, such as 127.0.0.1:8001.")
-    return list(dict.fromkeys(map(_parse, words)))
+    return list(dict.fromkeys(map(_with_scheme, words)))
+
+
+def _with_scheme(word: str) -> Address:
+    """An address without a scheme uses TLS if the environment says that its node does."""
+    address = _parse(word)
+    if "://" in word:
+        return address
+    uses_tls = address.is_exposed and os.environ.get("TLS_REQUIRED", "").strip() == "1"
+    for other in _WORD.findall(os.environ.get("PARLEY_HTTP_NODES", "")):
+        with contextlib.suppress(ValueError):
+            listed = _parse(other)
+            uses_tls |= listed.is_encrypted and listed.authority == address.authority
+    return address._replace(is_encrypted=uses_tls)
 
 
 def _parse(word: str) -> Address:

@@ -93,6 +93,8 @@ class Core:
             token = Redirection.current_token
         self._settings = Settings(addresses, token_source(token), timeout, tls, batching)
         self._clusters: _Clusters = {}
+        if self._settings.token and (exposed := [each for each in addresses if each.is_exposed]):
+            warn_once(f"The token is sent unencrypted to {exposed[0]}. Use TLS, and https://.")
 
     @property
     def cluster(self) -> Cluster:

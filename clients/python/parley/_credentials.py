@@ -5,6 +5,7 @@ import os
 import re
 import ssl
 from collections.abc import Callable
+from datetime import UTC, datetime
 from pathlib import Path
 
 from ._errors import ParleyError
@@ -31,6 +32,15 @@ def clean_token(token: object, source: str) -> str:
 def _unquoted(text: str) -> str:
     text = text.strip()
     return text[1:-1].strip() if len(text) > 1 and text[0] == text[-1] in "\"'" else text
+
+
+def is_clock_error(refusal: str) -> bool:
+    """True if a node calls a token expired or not yet valid, and this machine's clock disagrees."""
+    found = re.match(r"the token (expired at|is valid from) (\S+); here it is ", refusal)
+    if not found:
+        return False
+    # Times in UTC sort as strings.
+    return (found[2] > datetime.now(UTC).isoformat()) == (found[1] == "expired at")
 
 
 class TokenFile:

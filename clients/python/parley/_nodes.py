@@ -9,6 +9,8 @@ import ssl
 import time
 
 from ._addresses import Address
+from ._credentials import is_clock_error
+from ._errors import AttemptError
 from ._http import IdleConnections, Node
 from ._threads import unpatched
 
@@ -25,6 +27,7 @@ class Nodes:
         random.SystemRandom().shuffle(self.all)
         self.current = self.all[0]
         self._tls = tls
+        self._skewed: set[Node] = set()
         self._lookups: dict[Address, asyncio.Task[None]] = {}
         self._looked_up: dict[Address, float] = {}
 
@@ -40,6 +43,13 @@ class Nodes:
             index = self.all.index(node) if node in self.all else -1
             self.current = self.all[(index + 1) % len(self.all)]
         self.refresh(node)
+
+    def check_clock(self, node: Node, refusal: str) -> None:
+        """Raises `AttemptError` if the node's clock is wrong. If all seem wrong, ours is."""
+        if is_clock_error(refusal):
+            self._skewed = {node, *self._skewed.intersection(self.all)}
+            if not self._skewed.issuperset(self.all):
+                raise AttemptError(refusal, status=401)
 
     def refresh(self, node: Node) -> None:
         """Resolves a failing node's name again, because the node may have moved."""

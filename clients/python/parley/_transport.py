@@ -274,6 +274,8 @@ class Transport:
             # The refreshed token may itself have expired during a long poll.
             is_final = stale is not None and not has_waited
             if answer.status != 401 or is_final or not self.can_refresh_token:
+                if answer.status == 401:
+                    self.nodes.check_clock(node, str(answer.problem.get("detail")))
                 return raise_if_retryable(answer, request, has_waited)
             stale, begun = token, None
 

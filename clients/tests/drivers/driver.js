@@ -10,7 +10,7 @@ import { Parley, PermanentError } from "../../javascript/index.js";
 
 const KINDS = ["Unavailable", "OutcomeUnknown", "Conflict", "Locked", "LeaseLost", "Full"];
 
-const { timeout, tokens } = JSON.parse(process.argv[2]);
+const { timeout, tokens, addresses } = JSON.parse(process.argv[2]);
 const token = tokens && (() => (tokens.length > 1 ? tokens.shift() : tokens[0]));
 /** @type {import("../../javascript/index.js").Room} */
 let room;
@@ -205,7 +205,7 @@ let client;
 for await (const line of createInterface({ input: process.stdin })) {
   const command = JSON.parse(line);
   try {
-    client ??= new Parley(undefined, { timeout, token });
+    client ??= new Parley(addresses, { timeout, token });
     print({ ok: await commands[command.do](client, command) ?? null });
   } catch (error) {
     const { name, status = null, message } = /** @type {Json} */ (error);

@@ -29,7 +29,7 @@ streams: list[Signals] = []
 @functools.cache
 def client() -> Parley:
     if not (tokens := options.get("tokens")):
-        return Parley(timeout=options["timeout"])
+        return Parley(options.get("addresses"), timeout=options["timeout"])
     endless = itertools.chain(tokens, itertools.repeat(tokens[-1]))
     return Parley(timeout=options["timeout"], token=lambda: next(endless))
 

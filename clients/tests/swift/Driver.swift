@@ -27,7 +27,9 @@ func emit(_ line: JSON) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)
 
 private func makeClient(_ options: JSON) -> Parley {
     let timeout = options["timeout"].double ?? 30
-    guard let tokens = options["tokens"].array else { return Parley(timeout: timeout) }
+    guard let tokens = options["tokens"].array else {
+        return Parley(options["addresses"].string, timeout: timeout)
+    }
     let calls = Mutex(0)
     return Parley(
         token: {

@@ -68,7 +68,12 @@ final class ChatChannel {
             } catch {
                 retry.status =
                     (error as? ParleyError)?.status ?? (error as? ConnectionError)?.status
-                let cause = temporaryCause(of: error)
+                var cause = temporaryCause(of: error)
+                if let node, let detail = (error as? ParleyError)?.detail,
+                    cluster.hasWrongClock(node, detail)
+                {
+                    cause = detail
+                }
                 let keepsLink = retry.status == 429 || channel?.keepsLink(after: error) == true
                 if retry.status == 401 || cause != nil && !keepsLink { channel?.closeLink() }
                 channel?.release()

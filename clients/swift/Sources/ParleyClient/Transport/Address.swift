@@ -2,7 +2,7 @@ import Foundation
 
 /// Where a node listens.
 struct Address: Sendable, Hashable {
-    let isEncrypted: Bool
+    private(set) var isEncrypted: Bool
     /// A host name or an IP address. IPv6 addresses are in brackets.
     let host: String
     /// The host, and the port unless the scheme implies it.
@@ -14,11 +14,31 @@ struct Address: Sendable, Hashable {
 
     var isNumeric: Bool { host.contains(":") || host.allSatisfy { $0.isNumber || $0 == "." } }
 
-    /// Parses addresses separated by commas, semicolons or whitespace.
+    /// True if others on the network can read the requests.
+    var isExposed: Bool {
+        let isLocal = ["localhost", "[::1]", "[::]", "0.0.0.0"].contains(host.lowercased())
+        return !isEncrypted && !isLocal && !(isNumeric && host.hasPrefix("127."))
+    }
+
+    /// Parses addresses separated by commas, semicolons or whitespace. One without a scheme uses
+    /// TLS if the environment says that its node does.
     static func list(_ text: String) throws -> [Address] {
-        let words = text.split { $0 == "," || $0 == ";" || $0.isWhitespace }
-        guard !words.isEmpty else { throw ParleyError("The list of nodes is empty.") }
-        return try words.map { try Address(String($0)) }
+        func words(_ text: String?) -> [String] {
+            (text ?? "").split { $0 == "," || $0 == ";" || $0.isWhitespace }.map(String.init)
+        }
+        guard !words(text).isEmpty else { throw ParleyError("The list of nodes is empty.") }
+        let environment = ProcessInfo.processInfo.environment
+        let listed = words(environment["PARLEY_HTTP_NODES"]).compactMap { try? Address($0) }
+            .filter(\.isEncrypted)
+            .map { ($0.authority == $0.host ? "\($0.host):443" : $0.authority).lowercased() }
+        let requiresTLS = words(environment["TLS_REQUIRED"]) == ["1"]
+        return try words(text).map { word in
+            var address = try Address(word)
+            guard !word.contains("://") else { return address }
+            address.isEncrypted =
+                listed.contains(address.authority.lowercased()) || requiresTLS && address.isExposed
+            return address
+        }
     }
 
     private init(_ text: String) throws {

@@ -30,7 +30,11 @@ final class Cluster {
     ) {
         self.nodes = Result {
             guard timeout > 0 else { throw ParleyError("The timeout must be greater than 0.") }
-            return NodeList(try Address.list(nodes), caFile: caFile, timeout: timeout)
+            let addresses = try Address.list(nodes)
+            if !token.isEmpty, let exposed = addresses.first(where: \.isExposed) {
+                log("The token is sent unencrypted to \(exposed.url). Use TLS, and https://.")
+            }
+            return NodeList(addresses, caFile: caFile, timeout: timeout)
         }
         (self.token, self.timeout, self.isBatching, self.log) = (token, timeout, isBatching, log)
     }
@@ -92,7 +96,9 @@ final class Cluster {
                     mayRenewToken = false
                     continue
                 }
-                guard answer.isTemporary else {
+                let isSkewed = answer.status == 401 && hasWrongClock(node, answer.problem.detail)
+                if isSkewed, !answer.isForeign { mayBeDone = false }
+                guard answer.isTemporary || isSkewed else {
                     node.lastFailure = nil
                     return answer
                 }
@@ -159,6 +165,18 @@ final class Cluster {
 
     func currentNode(until deadline: Double) async throws -> Node {
         try await nodes.get().current(until: deadline)
+    }
+
+    /// True if the node calls a token expired or not yet valid, and this machine's clock disagrees.
+    /// If all clocks seem wrong, ours is.
+    func hasWrongClock(_ node: Node, _ refusal: String) -> Bool {
+        guard let end = refusal.range(of: "; here it is ")?.lowerBound,
+            let time = refusal[..<end].split(separator: " ").last,
+            // Times in UTC sort as strings.
+            (time > Date().ISO8601Format()) == refusal.hasPrefix("the token expired")
+        else { return false }
+        node.isSkewed = true
+        return (try? allNodes())?.contains { !$0.isSkewed } == true
     }
 
     func failOver(from node: Node) { try? nodes.get().failOver(from: node) }

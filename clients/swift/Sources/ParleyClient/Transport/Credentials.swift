@@ -17,6 +17,8 @@ enum TokenSource: Sendable {
         self = .function { try file.read() }
     }
 
+    var isEmpty: Bool { if case .text("", _) = self { true } else { false } }
+
     /// True if fetching again may return a different token.
     var isRenewable: Bool { if case .function = self { true } else { false } }
 }

@@ -29,6 +29,8 @@ final class Node {
     private var probe: Task<Void, any Error>?
     /// Nil if the last attempt succeeded.
     var lastFailure: String?
+    /// Its clock has seemed wrong.
+    var isSkewed = false
     /// Reads have their own bulks, so that they never wait for a disk.
     private(set) lazy var reads = Batcher(self)
     private(set) lazy var changes = Batcher(self)
