@@ -9,7 +9,7 @@ import pytest
 from test_isolation import Caller
 from test_work import operation
 
-from cluster import NODES, PROGRAMS, Cluster, until
+from cluster import NODES, PROGRAMS, Cluster, served, until
 from test_history import SETTINGS, Room, settled, wait_for_packs
 
 
@@ -66,3 +66,28 @@ def test_a_source_that_skips_events_is_reported(nodes: Cluster) -> None:
     until(lambda: nodes.call("GET", "/queue/bot/sources/a%22b")["jobs"] == 4, "the gap job")
     assert "parley_source_skipping{" in metrics(nodes)
     assert f"parley_source_skipped_total{{{labels}}} 7\n" in metrics(nodes)
+
+
+def test_a_cluster_is_full_only_once_a_new_caller_is_refused(tmp_path: Path) -> None:
+    def fill(nodes: Cluster, user: str) -> int:
+        """Returns how many values the user could write."""
+        caller, count = Caller(nodes, 1, nodes.token("--user", user, "--write", "cache*:")), 0
+
+        def write(size: int) -> int:
+            path, body = f"/cache/{user}{count}", {"data": "x" * size}
+            return served(path, lambda: caller.request("POST", path, body))[0]
+
+        for size in (20_000, 2_000, 1):
+            while write(size) == 200:
+                count += 1
+        return count
+
+    with Cluster(tmp_path, ACCESS="closed", STATE_LIMIT="1M") as nodes:
+        fill(nodes, "ann")
+        report = doctor(nodes)
+        assert "the cluster is full" not in report
+        assert "run: parley access revoke parley/ann\n" in report
+        assert not all(fill(nodes, f"user{number}-") for number in range(200))
+        assert "bad      the cluster is full: node1" in doctor(nodes)
+        nodes.call("DELETE", "/cache/ann0")
+        assert "parley_storage_full 0\n" in metrics(nodes)

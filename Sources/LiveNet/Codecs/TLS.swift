@@ -129,12 +129,25 @@ public final class TLSContext {
                 throw TLSError("cannot read the CA certificates in \(file)")
             }
         } else {
-            SSL_CTX_set_default_verify_paths(context.raw)
-            if let systemAuthorities {
-                SSL_CTX_load_verify_locations(context.raw, systemAuthorities, nil)
-            }
+            context.addSystemAuthorities()
         }
         return context
+    }
+
+    package func addSystemAuthorities() {
+        SSL_CTX_set_default_verify_paths(raw)
+        if let file = Self.systemAuthorities { SSL_CTX_load_verify_locations(raw, file, nil) }
+        ERR_clear_error()
+    }
+
+    /// Makes a client reject what Python 3.13 does: violations of RFC 5280, and weak keys. Like a
+    /// browser, it also ignores a host name in the subject.
+    package func verifyStrictly(at time: WallTime) {
+        let parameters = SSL_CTX_get0_param(raw)
+        X509_VERIFY_PARAM_set_time(parameters, Int(time.milliseconds / 1_000))
+        X509_VERIFY_PARAM_set_flags(parameters, UInt(X509_V_FLAG_X509_STRICT))
+        X509_VERIFY_PARAM_set_hostflags(parameters, UInt32(X509_CHECK_FLAG_NEVER_CHECK_SUBJECT))
+        SSL_CTX_set_security_level(raw, 2)
     }
 }
 

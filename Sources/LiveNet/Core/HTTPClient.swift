@@ -5,7 +5,7 @@ import Glibc
 public struct HTTPClient {
     public let endpoint: Endpoint
     /// The CAs used to verify the server's certificate; nil for a connection without TLS.
-    public let trust: TLSContext?
+    public package(set) var trust: TLSContext?
     /// The path under which a proxy exposes the server, without a trailing slash; usually empty.
     public let prefix: String
     /// Pins the client to one IP address of the host; nil to use the first that accepts.

@@ -54,6 +54,9 @@ extension LiveNode {
             Metric(
                 "state_limit_bytes", settings.limits.stateBytes,
                 "The state size at which writes are refused."),
+            Metric(
+                "storage_full", isStorageFull ? 1 : 0,
+                "1 while even small writes of every caller are refused for lack of space."),
             Metric("ready", node.isReady ? 1 : 0, "1 while the node serves."),
             Metric("raft_term", node.raft.term.rawValue, "The current Raft term."),
             Metric("raft_is_leader", node.raft.role == .leader ? 1 : 0, "1 on the leader."),

@@ -7,15 +7,14 @@ import TerminalClient
 /// The options of `parley chat`.
 struct ChatOptions {
     var urls: [WebSocketURL] = []
+    /// The nodes that were given with `ws://` or `http://`, which rules out TLS.
+    var plaintextURLs: [WebSocketURL] = []
     var chat = ChatApp.Settings(nodes: "", user: "", seed: randomNumber())
     var timeout = Interval.seconds(10)
     var isPlain = false
     /// True if lines that start with a slash are commands: the input is a terminal, or `--commands`
     /// was given.
     var allowsCommands: Bool
-
-    /// The nodes that `parley up` starts.
-    private static let localNodes = "127.0.0.1:8081,127.0.0.1:8082,127.0.0.1:8083"
 
     static let usage = """
         usage: parley chat [options]
@@ -25,7 +24,7 @@ struct ChatOptions {
 
           --node ADDR      a node, such as 127.0.0.1:8081. List all nodes, with commas or by
                            repeating the option. Default: PARLEY_NODES, or the three nodes of
-                           parley up (127.0.0.1:8081 to 8083)
+                           parley up (127.0.0.1:8081 to 8083), or those of the other commands
           --url URL        same as --node
           --user NAME      your name. Default: PARLEY_USER, or a form with your login name
           --room NAME      join this room immediately
@@ -85,7 +84,9 @@ struct ChatOptions {
         if urls.isEmpty {
             // An empty variable counts as unset.
             let configured = environment("PARLEY_NODES") ?? ""
-            try addNodes(configured.isEmpty ? Self.localNodes : configured, of: "PARLEY_NODES")
+            try addNodes(
+                configured.isEmpty ? ClusterLocator.defaultChatNodes() : configured,
+                of: "PARLEY_NODES")
         }
         chat.nodes = urls.map(\.address).joined(separator: ",")
         if chat.user.isEmpty, let name = environment("PARLEY_USER"), !name.isEmpty {
@@ -111,6 +112,7 @@ struct ChatOptions {
                 throw UsageError("\(option): \(text) is not an address such as 127.0.0.1:8081")
             }
             urls.append(url)
+            if text.contains("://"), !url.isEncrypted { plaintextURLs.append(url) }
         }
         if urls.isEmpty { throw UsageError("\(option) lists no nodes") }
     }

@@ -3,7 +3,6 @@ import EdgeCodecs
 import Glibc
 import LiveNet
 import Protocols
-import TerminalClient
 
 /// The access token that `parley` sends with every request.
 ///
@@ -16,36 +15,71 @@ struct ClientToken {
 
     /// The lifetime of a locally signed token.
     private static let lifetime = Interval.seconds(300)
+    /// The most that a node's clock can add to it, in milliseconds. A day covers a wrong time zone.
+    private static let maxClockOffset: Int64 = 86_400_000
+
+    // Only the main thread sends requests.
+    private nonisolated(unsafe) static var clockOffset: Int64 = 0
+    private nonisolated(unsafe) static var discoveredHosts: [String] = []
+    private nonisolated(unsafe) static var hasWarned = false
 
     static let usage = """
         Each command sends the first token that it finds:
           1. PARLEY_ACCESS: a token, or a file as /PATH or @PATH
           2. the file ~/.config/parley/access
           3. a token signed with the CLUSTER_KEY from the environment, CONFIG_FILE, .parley/key (parley up) or
-             /etc/parley/parley.env; sent only to this machine and the nodes in PEERS and PARLEY_HTTP_NODES
+             /etc/parley/parley.env; sent only to this machine, the nodes in PEERS and PARLEY_HTTP_NODES,
+             and over TLS to the members that those name
         """
 
     /// The token to send to `host`, if any. A locally signed token allows everything, so it goes
     /// only to this machine and to the cluster's own nodes.
     static func find(for host: String) throws(UsageError) -> ClientToken? {
-        if let configured = variable("PARLEY_ACCESS").map(SettingValue.trimmed) {
+        if let configured = ClusterLocator.variable("PARLEY_ACCESS").map(SettingValue.trimmed) {
             guard configured.hasPrefix("/") || configured.hasPrefix("@") else {
                 return try ClientToken(configured, from: "PARLEY_ACCESS")
             }
             return try ClientToken(
                 file: configured.hasPrefix("@") ? String(configured.dropFirst()) : configured)
         }
-        if let home = variable("HOME") {
+        if let home = ClusterLocator.variable("HOME") {
             let path = home + "/.config/parley/access"
             if access(path, F_OK) == 0 { return try ClientToken(file: path) }
         }
-        guard let (key, hosts) = try cluster(), hosts.contains(host) else { return nil }
-        let expiry = WallTime(milliseconds: WallTime.now.milliseconds + lifetime.milliseconds)
+        guard let (key, hosts) = try cluster(), hosts.contains(host.lowercased()) else {
+            return nil
+        }
+        let expiry = WallTime(
+            milliseconds: WallTime.now.milliseconds + lifetime.milliseconds + clockOffset)
         let token = AccessKeys.token(
             issuer: "parley", user: operatorName, write: [Scope("*")!], issued: .now,
             expires: expiry,
             cluster: key)
         return try ClientToken(token, from: "the CLUSTER_KEY of this machine")
+    }
+
+    /// Makes locally signed tokens last long enough for a node whose clock is ahead. Returns true
+    /// if that changes them.
+    @discardableResult
+    static func adapt(to clock: ClockRefusal) -> Bool {
+        guard clock.offset > clockOffset + Access.leeway.milliseconds,
+            clock.offset <= maxClockOffset
+        else { return false }
+        clockOffset = clock.offset
+        return true
+    }
+
+    /// Counts a host as one of the cluster's, if `source` is one.
+    static func addMember(_ host: String, namedBy source: String) {
+        guard (try? cluster())?.hosts.contains(source.lowercased()) == true else { return }
+        discoveredHosts.append(host.lowercased())
+    }
+
+    /// Call it when a token is sent. Returns a warning the first time that others could read one.
+    static func warning(forSendingTo server: HTTPClient) -> String? {
+        guard server.isExposed, !exchange(&hasWarned, with: true) else { return nil }
+        return
+            "warning: the token is sent unencrypted to \(server.endpoint); use TLS, and an address with https://"
     }
 
     private init(file path: String) throws(UsageError) {
@@ -62,11 +96,11 @@ struct ClientToken {
     /// `login@host`, which identifies the operator in the nodes' logs. The host name keeps it
     /// distinct from ordinary users: revoking ann's token must not lock her out as an
     /// administrator.
-    private static var operatorName: String {
+    static var operatorName: String {
         var host = [CChar](repeating: 0, count: 256)
         gethostname(&host, host.count - 1)
         let user = getpwuid(getuid()).map { String(cString: $0.pointee.pw_name) }
-        let login = variable("SUDO_USER") ?? user ?? "user\(getuid())"
+        let login = ClusterLocator.variable("SUDO_USER") ?? user ?? "user\(getuid())"
         return "\(login)@\(host.withUnsafeBufferPointer { String(cString: $0.baseAddress!) })"
     }
 
@@ -78,11 +112,8 @@ struct ClientToken {
             _ environment: [String: String]
         ) throws(SettingError) -> (key: EncryptionKey, hosts: Set<String>)? {
             guard let key = try NodeSettings.clusterKey(in: environment) else { return nil }
-            let configured = NodeAddresses.list(NodeClient.environmentNodes ?? "")
-                .compactMap { NodeAddresses.http($0).flatMap { Endpoint($0.authority) } }
-            let members = (try? NodeSettings.peers(in: environment)) ?? []
             let loopback = ["127.0.0.1", "::1", "localhost"]
-            return (key, Set((configured + members).map(\.host) + loopback))
+            return (key, Set(ClusterLocator.hosts(in: environment) + discoveredHosts + loopback))
         }
         let environment = Setting.environment
         do {
@@ -95,21 +126,11 @@ struct ClientToken {
         }
         var sources: [[String: String]] = []
         if let key = try? Files.text(of: ".parley/key") { sources.append(["CLUSTER_KEY": key]) }
-        if let serverVariables { sources.append(serverVariables) }
+        sources.append(ClusterLocator.serverVariables)
         for source in sources {
             if let cluster = try? credentials(source) { return cluster }
         }
         return nil
-    }
-
-    /// The settings of the nodes on this machine; nil if the file is missing or unreadable.
-    static var serverVariables: [String: String]? {
-        try? EnvironmentFile(path: "/etc/parley/parley.env").variables
-    }
-
-    /// An environment variable. An empty one counts as unset.
-    private static func variable(_ name: String) -> String? {
-        getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 }
 
@@ -122,6 +143,8 @@ struct AccessRefusal: Error, CustomStringConvertible {
 
     let response: HTTPResponse
     let description: String
+
+    var clock: ClockRefusal? { response.status.code == 401 ? ClockRefusal(response.detail) : nil }
 
     /// Returns nil unless the response is an authentication or authorization failure.
     init?(_ response: HTTPResponse, to token: ClientToken?) {
@@ -144,10 +167,16 @@ extension HTTPClient {
         within timeout: Interval
     ) throws -> HTTPResponse {
         let token = try ClientToken.find(for: endpoint.host)
-        var headers = headers
-        if let token { headers.append("Authorization", "Bearer \(token.text)") }
-        let response = try request(method, path, headers, body, within: timeout)
-        if let refusal = AccessRefusal(response, to: token) { throw refusal }
-        return response
+        var fields = headers
+        if let token {
+            fields.append("Authorization", "Bearer \(token.text)")
+            if let text = ClientToken.warning(forSendingTo: self) {
+                Output.error("parley: \(text)")
+            }
+        }
+        let response = try request(method, path, fields, body, within: timeout)
+        guard let refusal = AccessRefusal(response, to: token) else { return response }
+        guard let clock = refusal.clock, ClientToken.adapt(to: clock) else { throw refusal }
+        return try requestWithToken(method, path, headers, body, within: timeout)
     }
 }

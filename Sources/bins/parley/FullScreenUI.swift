@@ -26,7 +26,9 @@ final class FullScreenUI {
         self.screen = screen
         app = ChatApp(options.chat, size: screen.size)
         timer = Timer(loop: loop)
-        link = NodeLink(loop: loop) { [unowned self] in feed(.link($0)) }
+        link = NodeLink(loop: loop, plaintextURLs: options.plaintextURLs) { [unowned self] in
+            feed(.link($0))
+        }
     }
 
     /// Runs until the user quits, restores the terminal and returns the exit code.

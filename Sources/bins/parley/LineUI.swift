@@ -35,7 +35,9 @@ final class LineUI {
             nodes: options.urls, user: options.chat.user, retryPolicy: .time(options.timeout),
             seed: options.chat.seed)
         timer = Timer(loop: loop)
-        link = NodeLink(loop: loop) { [unowned self] in feed($0) }
+        link = NodeLink(loop: loop, plaintextURLs: options.plaintextURLs) { [unowned self] in
+            feed($0)
+        }
     }
 
     /// Runs until the input ends or the user types `/quit`, then exits the process.

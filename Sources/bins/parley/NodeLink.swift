@@ -8,8 +8,11 @@ final class NodeLink: WebSocketClientHandler {
     private let loop: Loop
     private let reader = JSONReader(maximumBytes: 16 << 20)
     private var client: WebSocketClient?
-    /// The host of the latest connection.
-    private var host = ""
+    private let plaintextURLs: [WebSocketURL]
+    /// The node of the latest connection.
+    private var server = HTTPClient(Endpoint(host: "", port: 0))
+    /// The nodes that have refused a token because of their clocks, since one last accepted it.
+    private var skewedNodes: Set<String> = []
     /// The IP addresses tried for each authority, most recent last. A host name may resolve to
     /// several nodes; the next connection goes to the least recently used one.
     private var usedAddresses: [String: [String]] = [:]
@@ -37,8 +40,10 @@ final class NodeLink: WebSocketClientHandler {
     private static let maxUsedAddresses = 256
 
     /// Does not connect yet. `onInput` is called on the loop, possibly from within `perform`.
-    init(loop: Loop, onInput: @escaping (ChatSession.Input) -> Void) {
+    init(loop: Loop, plaintextURLs: [WebSocketURL], onInput: @escaping (ChatSession.Input) -> Void)
+    {
         self.loop = loop
+        self.plaintextURLs = plaintextURLs
         self.onInput = onInput
         renewalTimer = Timer(loop: loop)
     }
@@ -68,13 +73,15 @@ final class NodeLink: WebSocketClientHandler {
     }
 
     private func connect(to url: WebSocketURL) {
-        host = url.host
         let previous = exchange(&client, with: nil)
         previous?.abandon("connecting to another node")
         (hasOpened, isActive, needsRenewal, sentToken) = (false, true, false, nil)
         do {
-            let trust = try TLSTrust.context(
-                host: url.host, port: url.port, isRequested: url.isEncrypted)
+            let endpoint = Endpoint(host: url.host, port: url.port)
+            let hasScheme = url.isEncrypted || plaintextURLs.contains(url)
+            let trust = try ClusterLocator.trust(
+                for: endpoint, isEncrypted: hasScheme ? url.isEncrypted : nil)
+            server = HTTPClient(endpoint, trust: trust)
             client = WebSocketClient(
                 loop: loop, url: url, timeoutMilliseconds: Self.connectTimeoutMilliseconds,
                 trust: trust,
@@ -100,7 +107,7 @@ final class NodeLink: WebSocketClientHandler {
     /// Sends the token, if there is one. The node processes it before any later request.
     private func authenticate() {
         do {
-            guard let token = try ClientToken.find(for: host) else { return }
+            guard let token = try ClientToken.find(for: server.endpoint.host) else { return }
             let message = JSONWriter.object {
                 $0.field("type", "authenticate")
                 $0.key("data")
@@ -111,6 +118,7 @@ final class NodeLink: WebSocketClientHandler {
             isAuthenticating = true
             sentToken = token.text
             client?.send(text: message)
+            if let text = ClientToken.warning(forSendingTo: server) { onInput(.unreadable(text)) }
         } catch {
             onInput(.unreadable(error.message))
             if needsRenewal { renew(after: Self.renewalRetrySeconds) }
@@ -124,7 +132,8 @@ final class NodeLink: WebSocketClientHandler {
     /// The node requires a different token. If the token has changed since it was sent, reconnects
     /// once with the new one.
     private func onUnauthenticated(_ reason: String) {
-        guard !isRetryingToken, let sentToken, let token = try? ClientToken.find(for: host),
+        guard !isRetryingToken, let sentToken,
+            let token = try? ClientToken.find(for: server.endpoint.host),
             token.text != sentToken
         else { return onInput(.noAccess(reason: reason)) }
         isRetryingToken = true
@@ -139,6 +148,7 @@ final class NodeLink: WebSocketClientHandler {
         case "authenticated":
             refusal = nil
             isRetryingToken = false
+            skewedNodes = []
             // A node with open access reports no expiry.
             if let secondsLeft = reader.double("data", "expires_in") {
                 needsRenewal = true
@@ -150,6 +160,12 @@ final class NodeLink: WebSocketClientHandler {
             if needsRenewal { renew(after: Self.renewalRetrySeconds) }
             // A node with open access also sends this error, but keeps serving.
             refusal = "the node refuses the token: \(reason)"
+            if let clock = ClockRefusal(reason), clock.isSkewed,
+                skewedNodes.insert(server.url).inserted
+            {
+                ClientToken.adapt(to: clock)
+                client?.abandon(reason)
+            }
         // An older node does not know this message and needs no token.
         case "error": break
         default: return false

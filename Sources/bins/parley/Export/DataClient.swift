@@ -175,6 +175,7 @@ final class DataClient {
         _ method: String, _ path: String, _ headers: HTTPFields = [:], _ body: [UInt8] = []
     ) throws -> [UInt8]? {
         var deadline: Instant?
+        var refusers: Set<String> = []
         while true {
             if candidates.isEmpty {
                 candidates = try options.addresses().flatMap { server in
@@ -199,6 +200,10 @@ final class DataClient {
                 }
             } catch let failure as HTTPClient.Failure {
                 reason = failure.reason
+            } catch let refusal as AccessRefusal where refusal.clock != nil {
+                // Only this node's clock may be wrong, so try the others once.
+                guard refusers.insert("\(node.address)").inserted else { throw refusal }
+                reason = refusal.description
             }
             candidates.removeFirst()
             if candidates.isEmpty {

@@ -144,7 +144,7 @@ enum AccessCommand {
             // Ignore errors: CONFIG_FILE may belong to another program.
             let configured = (try? NodeSettings.providers(in: environment)) ?? []
             guard configured.isEmpty else { return configured }
-            return try NodeSettings.providers(in: ClientToken.serverVariables ?? [:])
+            return try NodeSettings.providers(in: ClusterLocator.serverVariables)
         } catch { throw UsageError("\(error)") }
     }
 

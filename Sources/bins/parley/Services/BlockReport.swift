@@ -51,14 +51,16 @@ struct BlockReport {
             let lost = blocks.filter(\.possibleHolders.isEmpty)
             report.bad(
                 "unrecoverable blocks at \(node): \(examples(lost, of: unrecoverable))",
-                "No member has a good copy. Restore a backup, or accept the loss: parley blocks give-up --accept-loss"
+                "No member has a good copy. Restore a backup, or accept the loss: "
+                    + report.command("parley blocks give-up --accept-loss")
             )
         }
         if damaged > unrecoverable {
             let others = blocks.filter { !$0.possibleHolders.isEmpty }
             report.warn(
                 "damaged blocks at \(node): \(examples(others, of: damaged - unrecoverable))",
-                "It repairs them once it reaches a member with a copy. Check its disk, and run parley blocks verify."
+                "It repairs them once it reaches a member with a copy. Check its disk, and run: "
+                    + report.command("parley blocks verify")
             )
         }
         if let stalledEntry {

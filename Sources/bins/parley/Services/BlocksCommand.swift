@@ -12,7 +12,7 @@ enum BlocksCommand {
                parley blocks give-up [--accept-loss]
 
         Nodes store old chat history and job backlogs in blocks, and repair a damaged block from
-        another member. These commands act on every node that --node lists.
+        another member. These commands act on all members, or on those that --node lists.
 
         list       show the damage that the nodes have found so far
         verify     read all blocks now, show the progress, and wait for the repairs
@@ -37,7 +37,7 @@ enum BlocksCommand {
             return true
         }
         var nodes: [NodeClient] = []
-        let addresses = try all.eachNode()
+        let addresses = try all.nodes.isEmpty ? members(all) : all.eachNode()
         for address in addresses {
             var node = all
             // A refused token is an error even with --json.
@@ -47,6 +47,8 @@ enum BlocksCommand {
                 nodes.append(node)
             } catch HTTPClient.Failure.unavailable(let reason) {
                 Output.error("parley: \(reason)")
+            } catch let refusal as AccessRefusal where refusal.clock?.isSkewed == true {
+                Output.error("parley: \(address.address): \(refusal)")
             }
         }
         guard !nodes.isEmpty else { return 3 }
@@ -63,6 +65,15 @@ enum BlocksCommand {
                 "parley: nothing was done; add --accept-loss to lose what is unrecoverable")
         }
         return nodes.count == addresses.count && reports.allSatisfy { $0.damaged == 0 } ? 0 : 1
+    }
+
+    private static func members(_ nodes: NodeClient) throws -> [HTTPClient] {
+        let survey = try MemberSurvey(nodes)
+        for name in survey.unasked {
+            Output.error(
+                "parley: warning: could not ask \(Output.sanitized(name)) about its blocks")
+        }
+        return survey.answers.map(\.server) + survey.failures.map(\.server)
     }
 
     private static func report(of node: NodeClient) throws -> BlockReport {

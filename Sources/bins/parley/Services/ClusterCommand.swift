@@ -175,11 +175,11 @@ enum ClusterCommand {
     private static func addingOtherMembers(
         _ nodes: NodeClient, besides name: String, _ members: MembershipView
     ) throws -> NodeClient {
-        guard members.responders == [name] else { return nodes }
-        let others = try addresses(nodes).filter { $0.name != name }.map(\.address)
+        guard Set(members.responders) == [name] else { return nodes }
         var all = nodes
         all.nodes = try nodes.addresses()
-        all.nodes += try NodeClient.endpoints(others.joined(separator: ","), of: "PEERS")
+        all.nodes += try MemberSurvey(nodes, mayExposeToken: true).answers
+            .filter { $0.report.name != name }.map(\.server)
         return all
     }
 

@@ -32,63 +32,33 @@ struct ClusterDiagnostics {
 
     init(_ report: DoctorCommand.Report) { self.report = report }
 
-    mutating func run(_ servers: [HTTPClient]) {
-        for server in servers { checkNode(server) }
+    mutating func run(_ survey: MemberSurvey) {
+        for answer in survey.answers { checkNode(answer) }
+        report.diagnoseConnections(survey)
         guard !nodes.isEmpty else { return }
         checkDisks()
         checkAccess()
         checkQuorum()
         checkLinks()
         checkDifferences()
+        checkClocks()
         timeZones.finish(report)
     }
 
     // MARK: Per-node checks
 
-    private func wallMilliseconds() -> Int64 {
-        var now = timespec()
-        clock_gettime(CLOCK_REALTIME, &now)
-        return Int64(now.tv_sec) * 1_000 + Int64(now.tv_nsec) / 1_000_000
-    }
-
-    private mutating func checkNode(_ server: HTTPClient) {
-        let address = "\(server.address)"
-        let node: Node
-        do {
-            let before = wallMilliseconds()
-            let response = try server.requestWithToken("GET", "/cluster", within: .seconds(2))
-            let after = wallMilliseconds()
-            let report = try NodeReport(response)
-            let clockOffset = (report.number("time") ?? after) - (before + after) / 2
-            // With `watch`, a node only logs what it would refuse. Older nodes omit the field.
-            let isOpen = ["open", "watch"].contains(report.text("access"))
-            node = Node(
-                address: address, report: report, clockOffset: clockOffset,
-                isOpenToOthers: isOpen && isReachable(server.endpoint))
-            timeZones.add(node.name, response)
-        } catch let failure as HTTPClient.Failure where failure.reason.hasPrefix("TLS failed (") {
-            return report.bad(
-                "the certificate of \(address) is not accepted: \(failure.reason)",
-                failure.reason.contains("expired")
-                    ? DoctorCommand.Report.renewal
-                    : "PARLEY_CA must name its authority, and the certificate this host.")
-        } catch let refusal as AccessRefusal where refusal.response.detail.contains("TLS") {
-            return report.bad("\(address): \(refusal)", "")
-        } catch let refusal as AccessRefusal {
-            report.bad(
-                "\(address): \(refusal)",
-                "On one of the cluster's servers, create a token for PARLEY_ACCESS: parley access token --user doctor --read 'node*:' --for 1h"
-            )
-            return
-        } catch {
-            report.bad(
-                "no response from \(address): \((error as? HTTPClient.Failure)?.reason ?? "\(error)")",
-                "Check that the node is running, and read the last line of its log. If it is running, a firewall "
-                    + "may be blocking this machine.")
-            return
-        }
+    private mutating func checkNode(_ answer: MemberSurvey.Answer) {
+        let (server, address) = (answer.server, "\(answer.server.address)")
+        // With `watch`, a node only logs what it would refuse. Older nodes omit the field.
+        let isOpen = ["open", "watch"].contains(answer.report.text("access"))
+        let node = Node(
+            address: address, report: answer.report, clockOffset: answer.clockOffset,
+            isOpenToOthers: isOpen && isReachable(server.endpoint))
+        timeZones.add(node.name, answer.response)
         nodes.append(node)
-        guard let ready = try? server.request("GET", "/ready", within: .seconds(2)) else { return }
+        guard let ready = try? server.request("GET", "/ready", within: .seconds(2)) else {
+            return report.warn("could not ask \(node.name) whether it is ready", "Try again.")
+        }
         if ready.status == .ok {
             report.ok("\(node.name) at \(address) is ready as \(node.report.role)")
         } else {
@@ -97,10 +67,12 @@ struct ClusterDiagnostics {
         let reader = JSONReader()
         guard let metrics = try? server.requestWithToken("GET", "/metrics", within: .seconds(2)),
             (try? reader.parse(metrics.body)) != nil
-        else { return }
+        else { return report.warn("could not ask \(node.name) for its metrics", "Try again.") }
         let (count, seconds) = syncTotals(reader)
         disks.append((node.name, server, count, seconds))
         checkMetrics(node.name, reader)
+        report.checkCertificate(
+            of: server, expiry: reader.int64("certificate_expiry_timestamp_seconds") ?? 0)
         // All nodes have the same sources.
         if node.report.role == "leader" { report.warnAboutSources(reader) }
         guard let damaged = reader.int64("damaged_blocks"), damaged > 0 else { return }
@@ -108,7 +80,9 @@ struct ClusterDiagnostics {
             try BlockReport(server.requestWithToken("GET", "/blocks", within: .seconds(5)))
                 .diagnose(into: report)
         } catch {
-            report.warn("damaged blocks at \(node.name): \(damaged)", "Run parley blocks list.")
+            report.warn(
+                "damaged blocks at \(node.name): \(damaged)",
+                "Run: " + report.command("parley blocks list"))
         }
     }
 
@@ -172,6 +146,12 @@ struct ClusterDiagnostics {
             report.ok(
                 "\(name) has \(size >> 20) MB of state in memory, and \(stored >> 20) MB on disk")
         }
+        // Older nodes lack the metric.
+        if metrics.int64("storage_full") == 1 || size >= limit {
+            report.bad(
+                "the cluster is full: \(name) refuses even small writes of every caller",
+                Self.remedies[size >= Reserve.start(limit: Int(limit)) ? "state" : "disk"] ?? "")
+        }
         let exhausted = checkPools(name, metrics)
         if size > limit / 5 * 4, !exhausted.contains("state") {
             report.warn(
@@ -201,11 +181,16 @@ struct ClusterDiagnostics {
             else { return true }
             exhausted.append(pool)
             let caller = metrics.string("caller")
+            var remedy = Self.remedies[pool] ?? ""
+            // Operators must not lock themselves out.
+            if let caller, !["parley", "parley/\(ClientToken.operatorName)"].contains(caller) {
+                remedy += " To block that caller, run: "
+                remedy += report.command("parley access revoke \(caller.shellQuoted)")
+            }
             report.warn(
                 "the pool \(pool) is \(Int(min(used / limit, 1) * 100)) % full at \(node)"
                     + (caller.map { "; \($0) holds the most" } ?? ""),
-                (Self.remedies[pool] ?? "")
-                    + (caller == nil ? "" : " To block a caller, run: parley access revoke CALLER"))
+                remedy)
             return true
         }
         return exhausted
@@ -214,7 +199,7 @@ struct ClusterDiagnostics {
     private static let remedies = [
         "state": "Delete data, or raise STATE_LIMIT on all nodes.",
         "disk":
-            "This includes space for the log and the next snapshot. Free space on the disk of DATA_DIR, "
+            "The log and the next snapshot need space too. Free space on the disk of DATA_DIR, "
             + "enlarge it, or delete data or images. Writes resume by themselves.",
         "idempotency_keys": "Keys expire after ten minutes. The current libraries need only a few.",
         "waiting_requests": "Reduce the number of waiting requests, or spread them over the nodes.",
@@ -244,15 +229,17 @@ struct ClusterDiagnostics {
         if reachable.count < majority {
             report.bad(
                 "\(reachable.count) of \(members.count) members are up: writes are unavailable",
-                "Start \(unreachable). If their data is lost for good, stop the other nodes and restore a new cluster "
-                    + "from a surviving data directory: parley restore DIR --data-dir NEW_DIR")
+                "Start \(unreachable). If their data is lost for good, make a new cluster from \(mostRecent.name)'s directory "
+                    + "with parley restore. docs/Cluster.md has the commands, under 'Go on from the only survivor'."
+            )
         } else if reachable.count < members.count {
             report.warn(
                 "\(reachable.count) of \(members.count) members are up"
                     + (reachable.count == majority
                         ? ": one more failure would make writes unavailable" : ""),
                 "Start \(unreachable) or, if it is permanently lost, run: "
-                    + absent.map { "parley cluster remove \($0)" }.joined(separator: " && ")
+                    + absent.map { report.command("parley cluster remove \($0)") }.joined(
+                        separator: " && ")
             )
         } else if members.count == 1 {
             report.warn(
@@ -267,7 +254,9 @@ struct ClusterDiagnostics {
             )
         }
         for name in mostRecent.report.names("newcomers") {
-            report.warn("\(name) asks to join", NodeID(name: name)?.joinCommand ?? "")
+            report.warn(
+                "\(name) asks to join",
+                NodeID(name: name).map { report.command($0.joinCommand) } ?? "")
         }
     }
 
@@ -285,6 +274,19 @@ struct ClusterDiagnostics {
         }
     }
 
+    private func checkClocks() {
+        let offsets = nodes.map(\.clockOffset).sorted()
+        // Of two in the middle, the one that is closer to this machine's counts.
+        let (lower, upper) = (offsets[(offsets.count - 1) / 2], offsets[offsets.count / 2])
+        let median = abs(lower) < abs(upper) ? lower : upper
+        for node in nodes where abs(node.clockOffset - median) > 1_000 {
+            report.warnAboutClock(of: node.name, node.clockOffset - median, "the other nodes")
+        }
+        if abs(median) > Access.leeway.milliseconds {
+            report.warnAboutClock(of: "this machine", -median, "the cluster")
+        }
+    }
+
     private func checkDifferences() {
         let clusters = Set(nodes.map(\.cluster).filter { !$0.isEmpty })
         if clusters.count > 1 {
@@ -298,13 +300,6 @@ struct ClusterDiagnostics {
             report.warn(
                 "the nodes disagree about the leader: \(leaders.joined(separator: ", "))",
                 "This is normal for a second after an election. If it persists, check the links.")
-        }
-        let offsets = nodes.map(\.clockOffset)
-        if let first = offsets.min(), let last = offsets.max(), last - first > 1_000 {
-            report.warn(
-                "the clocks of the nodes differ by \((last - first) / 1_000) s",
-                "Nothing breaks, but message timestamps jump: run chrony or systemd-timesyncd on all machines."
-            )
         }
         let clusterVersion = nodes.compactMap { $0.report.number("cluster_version") }.max() ?? 0
         if let oldest = nodes.map(\.newest).min(),

@@ -10,9 +10,10 @@ enum DoctorCommand {
         usage: parley doctor [--node ADDR] [--json]
                parley doctor --here [--settings FILE] [--flag value ...]
 
-        Checks all nodes: whether each is ready, which is the leader, whether they reach each other,
-        whether a limit is near, and whether their versions differ. Each line that is not ok says
-        what to do.
+        Checks all members, also those that --node leaves out: whether each is ready, which is the
+        leader, whether they reach each other, whether strict clients accept their certificates,
+        whether a limit is near, and whether their clocks or versions differ. Each line that is not
+        ok says what to do. Exits with 1 if a line is bad.
 
         With --here, checks this machine for a node started with the same environment and flags:
         settings, ports, other members, keys and disk. Run it before the first start.
@@ -43,7 +44,9 @@ enum DoctorCommand {
             let nodes = try NodeClient(&arguments)
             report.isJSON = nodes.isJSON
             var diagnostics = ClusterDiagnostics(report)
-            diagnostics.run(try nodes.eachNode())
+            let survey = try MemberSurvey(nodes)
+            if !nodes.nodes.isEmpty { report.urls = Set(survey.answers.map(\.server.url)).sorted() }
+            diagnostics.run(survey)
         }
         return report.finish()
     }
@@ -51,16 +54,25 @@ enum DoctorCommand {
     /// Collects the findings. Unless the output is JSON, prints each one as it is added.
     final class Report {
         var isJSON = false
+        /// The nodes that a recommended command must name; none if it finds them by itself.
+        var urls: [String] = []
         private var findings: [(level: Level, message: String, remedy: String)] = []
 
         static let renewal =
-            "Replace the files TLS_CERT and TLS_KEY, which the node then reloads. If you installed it from a bundle, run: parley cluster renew"
+            "Replace the files TLS_CERT and TLS_KEY, which the node then reloads. If you installed it from a bundle, run parley cluster renew beside the directory parley-cluster, and install the bundles again."
+        static let replacement =
+            "Replace the certificate or its CA. If you installed it from a bundle, run parley cluster renew --new-ca, install the bundles again, and give all clients the new ca.crt."
 
         enum Level: String {
             case ok
             /// A problem that does not affect users yet.
             case warning
             case bad
+        }
+
+        /// A command line that reaches the cluster under examination.
+        func command(_ line: String) -> String {
+            urls.isEmpty ? line : "\(line) --node \(urls.joined(separator: ",").shellQuoted)"
         }
 
         func ok(_ message: String) { add(.ok, message, "") }

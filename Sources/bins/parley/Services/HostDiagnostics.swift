@@ -20,6 +20,7 @@ struct HostDiagnostics {
             if let expiry = try settings.loadCertificate()?.expiry {
                 report.ok("the certificate matches its key")
                 if expiry.isNear { report.warnAboutCertificate(of: "\(settings.node)", expiry) }
+                if !expiry.isPast { checkChain(settings, variables) }
             }
         } catch {
             report.bad(
@@ -35,6 +36,23 @@ struct HostDiagnostics {
         checkMembers(settings)
         checkDisk(settings.dataDirectory)
         checkSystem()
+    }
+
+    /// Only if the settings say which CA the clients trust, as those of a bundle do.
+    private func checkChain(_ settings: NodeSettings, _ variables: [String: String]) {
+        guard let (file, key) = settings.certificate, let path = variables["PARLEY_CA"],
+            let authorities = try? Certificate.all(in: path),
+            let identity = try? ServerIdentity(
+                key: PrivateKey(file: key), chain: Certificate.all(in: file), from: file)
+        else { return }
+        let own = settings.members.first { $0.id == settings.node }?.endpoint.host
+        let hosts = ClusterLocator.listed(in: variables["PARLEY_HTTP_NODES"]).map(\.endpoint.host)
+            .filter { $0 == own }.compactMap { try? HostName($0) }
+        if let cause = identity.problem(for: hosts, trusting: authorities, isStrict: true) {
+            report.bad(
+                "strict clients reject the certificate of \(settings.node): \(cause)",
+                DoctorCommand.Report.replacement)
+        }
     }
 
     private func checkProviders(_ settings: NodeSettings) {

@@ -86,7 +86,7 @@ enum ImagesCommand {
             throw UsageError("\(error)")
         }
         let list = peers.map(\.description).joined(separator: ",")
-        nodes.nodes = try NodeClient.endpoints(list, of: "PEERS")
+        nodes.nodes = try ClusterLocator.clients(list, of: "PEERS")
     }
 
     private static func prompt(_ nodes: NodeClient) -> Int32 {

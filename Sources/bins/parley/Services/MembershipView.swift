@@ -27,14 +27,19 @@ struct MembershipView {
         let deadline = NodeClient.now + nodes.timeout
         var reports: [NodeReport] = []
         while true {
+            var clockRefusal: AccessRefusal?
             reports = try nodes.eachNode().compactMap { server -> NodeReport? in
                 let timeout = min(nodes.timeout, .seconds(2))
                 do {
                     let response = try server.requestWithToken(
                         "GET", "/cluster", within: timeout)
                     return response.status == .ok ? try? NodeReport(response) : nil
+                } catch let refusal as AccessRefusal where refusal.clock != nil {
+                    clockRefusal = refusal
+                    return nil
                 } catch is HTTPClient.Failure { return nil }
             }
+            if reports.isEmpty, let clockRefusal { throw clockRefusal }
             guard reports.isEmpty, NodeClient.now < deadline else { break }
             usleep(200_000)
         }

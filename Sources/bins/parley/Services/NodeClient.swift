@@ -3,7 +3,6 @@ import EdgeCodecs
 import Glibc
 import LiveNet
 import Protocols
-import TerminalClient
 
 /// An HTTP client for a cluster. Tries the nodes in turn until one responds.
 struct NodeClient {
@@ -17,35 +16,15 @@ struct NodeClient {
     /// The version that a value must have; 0 if it must not exist.
     var version: Int?
 
-    /// The nodes that `parley up` starts. If none of them is listening, the default address of an
-    /// installed node.
-    private static let localNodes: String = {
-        func isListening(_ address: String) -> Bool {
-            guard let endpoint = Endpoint(address) else { return false }
-            return (try? HTTPClient(endpoint).checkConnection(within: .seconds(1))) != nil
-        }
-        let nodes = ["127.0.0.1:8001", "127.0.0.1:8002", "127.0.0.1:8003"]
-        if nodes.contains(where: isListening) { return nodes.joined(separator: ",") }
-        // Other programs use this port too.
-        let server = "127.0.0.1:8000"
-        let response = Endpoint(server).flatMap {
-            try? HTTPClient($0).request("GET", "/cluster", within: .seconds(1))
-        }
-        // Send no token until it is known to be a node. A node that requires one answers 401.
-        let requiresToken =
-            response?.status.code == 401
-            && response?.fields["content-type"] == "application/problem+json"
-        let isNode = requiresToken || response.flatMap { try? NodeReport($0) }?.name != nil
-        return isNode ? server : (nodes + [server]).joined(separator: ",")
-    }()
-
     static let usage = """
           --node ADDR      a node, such as 127.0.0.1:8001 or https://parley.example.org:8001,
                            optionally with a path prefix; separate several with commas. Every
-                           address of a host name is tried. HTTPS certificates are verified
-                           against PARLEY_CA if it is set, or else the system's authorities.
+                           address of a host name is tried. Without a scheme, TLS is used if
+                           PARLEY_HTTP_NODES lists the address with https://, or if TLS_REQUIRED
+                           is set. Certificates are verified against PARLEY_CA, or else the
+                           system's authorities. A server has these in /etc/parley/parley.env.
                            Default: PARLEY_HTTP_NODES, or the nodes of parley up (127.0.0.1:8001
-                           to 8003), or 127.0.0.1:8000 if a node listens only there
+                           to 8003), or 127.0.0.1:8000 and then the nodes in that file
           --timeout TIME   how long to retry while no node is available (default 10s)
           --json           print the node's response verbatim
 
@@ -64,7 +43,7 @@ struct NodeClient {
             if try parseArgument(argument, &arguments) { continue }
             switch argument {
             case "--node":
-                let named = try Self.endpoints(arguments.value(of: argument), of: argument)
+                let named = try ClusterLocator.clients(arguments.value(of: argument), of: argument)
                 guard !named.isEmpty else { throw UsageError("--node lists no nodes") }
                 nodes += named
             case "--timeout": timeout = try arguments.duration(of: argument)
@@ -74,38 +53,20 @@ struct NodeClient {
         }
     }
 
-    static func endpoints(
-        _ list: String, of option: String
-    ) throws(UsageError) -> [HTTPClient] {
-        var found: [HTTPClient] = []
-        for text in NodeAddresses.list(list) {
-            guard let address = NodeAddresses.http(text), let endpoint = Endpoint(address.authority)
-            else {
-                throw UsageError("\(option): \(text) is not an address such as 127.0.0.1:8001")
-            }
-            let isPlain = address.isEncrypted == false
-            let trust =
-                isPlain
-                ? nil
-                : try TLSTrust.context(
-                    host: endpoint.host, port: endpoint.port,
-                    isRequested: address.isEncrypted == true)
-            found.append(HTTPClient(endpoint, trust: trust, prefix: address.prefix))
-        }
-        return found
-    }
+    static var environmentNodes: String? { ClusterLocator.variable("PARLEY_HTTP_NODES") }
 
-    /// PARLEY_HTTP_NODES. An empty variable counts as unset.
-    static var environmentNodes: String? {
-        getenv("PARLEY_HTTP_NODES").map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
-    }
-
-    /// The nodes from `--node`, else from the environment, else the local defaults.
-    func addresses() throws(UsageError) -> [HTTPClient] {
+    /// The nodes from `--node`, or else `ClusterLocator.defaultNodes`.
+    func locate() throws(UsageError) -> (first: [HTTPClient], fallback: [HTTPClient]) {
         // Report an invalid token file as a usage error, not as an unreachable cluster.
         _ = try ClientToken.find(for: "127.0.0.1")
-        guard nodes.isEmpty else { return nodes }
-        return try Self.endpoints(Self.environmentNodes ?? Self.localNodes, of: "PARLEY_HTTP_NODES")
+        guard nodes.isEmpty else { return (nodes, []) }
+        return try ClusterLocator.defaultNodes()
+    }
+
+    /// All nodes, in the order in which to try them.
+    func addresses() throws(UsageError) -> [HTTPClient] {
+        let (first, fallback) = try locate()
+        return first + fallback
     }
 
     /// Like `addresses`, but with a client for each of the nodes that a name stands for.
@@ -146,6 +107,8 @@ struct NodeClient {
         let deadline = Self.now + timeout
         var errors = servers.map { "\($0.endpoint): there is no such host" }
         while true {
+            var clockRefusal: AccessRefusal?
+            var isAnyUnavailable = false
             for (index, server) in servers.enumerated() {
                 let nodes = server.eachAddress()
                 var causes: [String] = []
@@ -163,12 +126,22 @@ struct NodeClient {
                         return try exchange(
                             with: node, method, path, body, within: remaining, maxWait: maxWait)
                     } catch HTTPClient.Failure.unavailable(let reason) {
+                        isAnyUnavailable = true
                         if !causes.contains(reason) { causes.append(reason) }
                         errors[index] = "\(node.endpoint): \(causes.joined(separator: "; "))"
+                    } catch let refusal as AccessRefusal where refusal.clock != nil {
+                        // A node whose clock agrees with ours is the better judge.
+                        if clockRefusal?.clock?.isSkewed != false { clockRefusal = refusal }
                     } catch let refusal as AccessRefusal where isJSON {
                         return .answered(refusal.response)
                     }
                 }
+            }
+            if let clockRefusal,
+                !isAnyUnavailable || clockRefusal.clock?.isSkewed == false || Self.now >= deadline
+            {
+                guard isJSON else { throw clockRefusal }
+                return .answered(clockRefusal.response)
             }
             guard Self.now < deadline else {
                 throw HTTPClient.Failure.unavailable(errors.joined(separator: "; "))

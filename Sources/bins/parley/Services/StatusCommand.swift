@@ -25,7 +25,8 @@ enum StatusCommand {
         var bodies: [String] = []
         var areAllReady = true
         var refusal: AccessRefusal?
-        for node in try nodes.eachNode() {
+        // On a server, scripts take the exit code for the readiness of its own node.
+        for node in try nodes.locate().first.flatMap({ $0.eachServer() }) {
             let timeout = min(nodes.timeout, .seconds(2))
             let response: HTTPResponse
             let report: NodeReport
