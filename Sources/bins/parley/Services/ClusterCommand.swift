@@ -176,10 +176,16 @@ enum ClusterCommand {
         _ nodes: NodeClient, besides name: String, _ members: MembershipView
     ) throws -> NodeClient {
         guard Set(members.responders) == [name] else { return nodes }
+        var others: [HTTPClient] = []
+        let deadline = NodeClient.now + nodes.timeout
+        // During an election, the node cannot list the members' addresses.
+        while others.isEmpty, members.reachable.count > 1, NodeClient.now < deadline {
+            others = try MemberSurvey(nodes, mayExposeToken: true).answers
+                .filter { $0.report.name != name }.map(\.server)
+            if others.isEmpty { usleep(200_000) }
+        }
         var all = nodes
-        all.nodes = try nodes.addresses()
-        all.nodes += try MemberSurvey(nodes, mayExposeToken: true).answers
-            .filter { $0.report.name != name }.map(\.server)
+        all.nodes = try nodes.addresses() + others
         return all
     }
 
