@@ -178,7 +178,8 @@ def test_new_addresses_keep_the_key_and_the_ca() -> None:
 def test_new_keys_replace_every_key_and_keep_copies() -> None:
     run(INIT)
     keys = {name: text for name, text in files().items() if name.endswith(".key")}
-    assert "--replace-key" in run("parley cluster renew --new-keys")
+    run("parley cluster init 10.0.0.1 10.0.0.2")
+    assert "--replace-key" in run(f"parley cluster renew --new-keys; {INIT}")
     verify(1, "-verify_ip 10.0.0.1")
     assert not keys.items() & files().items()
     assert all(files()[f"{name}.old1"] == keys[name] for name in ["cluster.key", "ca.key"])

@@ -62,6 +62,12 @@ struct ClusterDirectory {
         let proxy = store.authority == nil ? nil : try store.identity(of: "nginx", proxyHosts)
 
         if options.hasNewKeys {
+            // Otherwise a later server at the address of the stolen one would get its key.
+            for name in Files.names(in: "\(path)/tls") where name.hasSuffix(".key") {
+                let node = String(name.dropLast(4))
+                let isListed = bundles.contains { $0.node == node }
+                if NodeBundle.isNodeName(node), !isListed { unlink("\(path)/tls/\(name)") }
+            }
             try SetupFiles.keepCopy(of: keyFile)
             try SetupFiles.write(key + "\n", to: keyFile)
         }
