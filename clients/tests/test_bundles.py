@@ -185,6 +185,34 @@ def test_new_keys_replace_every_key_and_keep_copies() -> None:
     assert all(files()[f"{name}.old1"] == keys[name] for name in ["cluster.key", "ca.key"])
 
 
+def test_new_keys_retire_a_private_ca_whose_key_is_elsewhere() -> None:
+    run(f"{INIT}; mv parley-cluster/tls/ca.key .")
+    before = files()
+    assert "leave out" in run("parley cluster renew --new-keys --ca-key ca.key", code=2)
+    run("parley cluster renew --new-keys")
+    assert all(files()[name] != before[name] for name in ["ca.crt", "node1.key"])
+
+
+def test_new_keys_keep_the_users_ca_and_name_the_keys_that_stay() -> None:
+    make_authority("own")
+    run(f"{INIT} --ca-cert own.crt --ca-key own.key")
+    assert "node3.key is kept" in run("parley cluster renew --new-keys")
+    run("cp own.key parley-cluster/tls/ca.key; parley cluster renew --new-keys")
+    verify(1, "-verify_ip 10.0.0.1", "own.crt")
+
+
+def test_a_ca_keeps_its_key_if_only_its_certificate_is_named_again() -> None:
+    run(f"{INIT}; parley cluster renew --new-ca --ca-cert parley-cluster/ca.crt")
+    run("parley cluster renew")
+
+
+def test_the_users_key_for_nginx_is_not_lost() -> None:
+    make_authority("parley")
+    run(f"{INIT}; cp parley.* parley-cluster/nginx; {INIT}; parley cluster renew")
+    copies = [text for name, text in files().items() if name.startswith("parley.key.old")]
+    assert copies == [Path("parley.key").read_text()]
+
+
 def test_a_new_ca_is_used_only_once_all_its_certificates_are_there() -> None:
     run(f"{INIT}; {INIT} --dir issuer; cp issuer/tls/node[12].* parley-cluster/tls")
     before, change = files(), "parley cluster renew --new-ca --ca-cert issuer/ca.crt"

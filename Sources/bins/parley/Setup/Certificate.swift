@@ -69,6 +69,7 @@ final class Certificate {
 
     var pem: String { written { PEM_write_bio_X509($0, raw) } }
     var subject: String { written { X509_NAME_print($0, X509_get_subject_name(raw), 0) } }
+    var isPrivateCA: Bool { subject.hasPrefix("CN=Parley CA ") }
     var isSelfSigned: Bool { X509_self_signed(raw, 0) == 1 }
 
     /// The last day of its validity, such as 2030-01-31.

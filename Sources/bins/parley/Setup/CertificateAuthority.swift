@@ -31,7 +31,7 @@ struct CertificateAuthority {
     }
 
     /// True if Parley has created it. Another CA may restrict the names that it certifies.
-    var isPrivate: Bool { certificate.subject.hasPrefix("CN=Parley CA ") }
+    var isPrivate: Bool { certificate.isPrivateCA }
 
     /// The certificate expires after `days`, or with the authority if that is sooner.
     func issue(

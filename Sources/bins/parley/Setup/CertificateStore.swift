@@ -24,7 +24,15 @@ struct CertificateStore {
         self.options = options
         (stored, storedKey) = ("\(options.path)/ca.crt", "\(options.path)/tls/ca.key")
         // The private CA cannot revoke the certificate of a stolen key.
-        replacesAuthority = options.hasNewCA || options.hasNewKeys && SetupFiles.exists(storedKey)
+        let isRetired =
+            try options.hasNewKeys && Certificate.all(in: stored).allSatisfy(\.isPrivateCA)
+        replacesAuthority = options.hasNewCA || isRetired
+        if isRetired, !options.hasNewCA, (options.authorityFile ?? options.authorityKeyFile) != nil
+        {
+            throw UsageError(
+                "--new-keys replaces the private CA: leave out --ca-cert and --ca-key, or add --new-ca"
+            )
+        }
         if options.authorityFile == nil, replacesAuthority || !SetupFiles.exists(stored) {
             try createAuthority()
         } else {
@@ -83,6 +91,12 @@ struct CertificateStore {
         } else if let old = key, SetupFiles.exists(file) {
             let present = try ServerIdentity(key: old, chain: Certificate.all(in: file), from: file)
             guard let reason = present.problem(for: hosts, trusting: trusted) else {
+                let bundle = try? Files.text(of: "\(options.path)/\(name).bundle")
+                if options.hasNewKeys, bundle?.contains(old.pem) == true {
+                    Output.error(
+                        "parley: warning: without --ca-key, \(keyFile) is kept. If it was stolen, replace it and its "
+                            + "certificate, and run this again")
+                }
                 return present
             }
             problem = reason
@@ -106,7 +120,9 @@ struct CertificateStore {
     func save() throws {
         if replacesAuthority {
             for file in [stored, storedKey] { try SetupFiles.keepCopy(of: file) }
-            unlink(storedKey)
+            // A CA may get a new certificate for the same key.
+            let key = try? PrivateKey(file: storedKey)
+            if !trusted.contains(where: { key.map($0.matches) == true }) { unlink(storedKey) }
         }
         for (path, text) in unsaved {
             let isKey = path.hasSuffix(".key")

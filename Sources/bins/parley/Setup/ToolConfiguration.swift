@@ -77,8 +77,13 @@ struct ToolConfiguration {
             ["parley.conf": nginxRoutes(serving: hosts), "parley-tls.server": tls + toNodes],
             into: "nginx")
         guard let identity else { return }
-        try SetupFiles.write(identity.key.pem, to: "\(path)/nginx/parley.key")
-        try SetupFiles.write(identity.chainPEM, to: "\(path)/nginx/parley.crt", mode: 0o644)
+        let (key, chain) = ("\(path)/nginx/parley.key", "\(path)/nginx/parley.crt")
+        // The operator may have provided them.
+        if (try? Certificate.all(in: chain))?.first?.subject != identity.certificate.subject {
+            for file in [key, chain] { try SetupFiles.keepCopy(of: file) }
+        }
+        try SetupFiles.write(identity.key.pem, to: key)
+        try SetupFiles.write(identity.chainPEM, to: chain, mode: 0o644)
     }
 
     /// The template's lines for its first node are repeated for each of ours.
