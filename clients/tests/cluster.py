@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import itertools
 import json
 import os
 import secrets
@@ -240,10 +241,10 @@ class Cluster:
 
 
 class Proxy:
-    """A TCP proxy for one node, at `url`, that drops responses on request."""
+    """A TCP proxy at `url` that uses its nodes in turn, and drops responses on request."""
 
-    def __init__(self, node_url: str) -> None:
-        self._node = ("127.0.0.1", int(node_url.rpartition(":")[2]))
+    def __init__(self, *node_urls: str) -> None:
+        self._ports = itertools.cycle([int(url.rpartition(":")[2]) for url in node_urls])
         self._listener = socket.create_server(("127.0.0.1", 0))
         self._clients: set[socket.socket] = set()
         self._losses: list[tuple[bytes, bool]] = []
@@ -285,7 +286,7 @@ class Proxy:
     def _forward_requests(self, client: socket.socket) -> None:
         with client, socket.socket() as node:
             with contextlib.suppress(OSError):
-                node.connect(self._node)
+                node.connect(("127.0.0.1", next(self._ports)))
                 threading.Thread(
                     target=self._forward_responses, args=[node, client], daemon=True
                 ).start()

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import NODES, PROGRAMS, Cluster, until
+from cluster import NODES, PROGRAMS, Cluster, Proxy, until
 from driving import Start, hosts
 
 WARNING = "token is sent unencrypted"
@@ -31,6 +31,7 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         nodes.kill(1)
         nodes.settings |= {"LD_PRELOAD": str(library), "FAKETIME": "+2h"}
         nodes.settings["FAKETIME_DONT_FAKE_MONOTONIC"] = "1"
+        nodes.settings["PUBLIC_URLS"] = f"http://nodes.test:{nodes.port(2)}"
         nodes.start(1)
         until(lambda: len(nodes.call("GET", "/cluster")["connected"]) == 2, "the links")
         yield nodes
@@ -131,6 +132,27 @@ def test_one_address_leads_to_all_members(nodes: Cluster) -> None:
     assert verified(f"--node {url}")[0] == ["node2"]
     names, warnings = verified(PARLEY_ACCESS=nodes.token("--write", "node:node2"))
     assert names == ["node2"] and "could not ask node3" in warnings
+
+
+def test_the_members_behind_a_load_balancer_are_asked_directly(nodes: Cluster) -> None:
+    def report() -> str:
+        text = parley(nodes, "doctor", PARLEY_HTTP_NODES=balancer.url).stdout
+        return text if text.count(" is ready as ") == len(NODES) else ""
+
+    with Proxy(nodes.url(2), nodes.url(3)) as balancer:
+        assert balancer.url.removeprefix("http://") not in until(report, "all members")
+
+
+def test_a_member_that_is_found_gets_no_plain_token_if_the_cluster_has_tls(
+    nodes: Cluster, tmp_path: Path
+) -> None:
+    def warns(**variables: str) -> bool:
+        variables |= hosts(tmp_path, "127.0.0.1")
+        return WARNING in parley(nodes, f"doctor --node {nodes.url(1)}", **variables).stderr
+
+    until(lambda: warns(PARLEY_HTTP_NODES="nodes.test:1"), "node2 at its public address")
+    assert not warns(PARLEY_HTTP_NODES="nodes.test:1", TLS_CERT="cert")
+    assert not warns(PARLEY_HTTP_NODES="https://nodes.test:1")
 
 
 def test_the_doctor_names_the_clock_and_is_a_strict_client(nodes: Cluster) -> None:

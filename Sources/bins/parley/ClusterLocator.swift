@@ -144,6 +144,12 @@ enum ClusterLocator {
         return isRemote && (isOtherPort || requiresTLS)
     }
 
+    /// True if the settings show that the cluster has certificates, even if it accepts plaintext.
+    static var offersTLS: Bool {
+        (variable("TLS_CERT") ?? serverVariables["TLS_CERT"])?.isEmpty == false
+            || listed(in: variable("PARLEY_HTTP_NODES") ?? serverNodes).contains { $0.isEncrypted }
+    }
+
     private static let requiresTLS = [Setting.environment, serverVariables].contains {
         NodeSettings.requiresTLS(in: $0)
     }

@@ -8,6 +8,7 @@ extension DoctorCommand.Report {
         for (server, error) in survey.failures {
             diagnose(error, at: "\(server.address)", haveAllAnswered: isComplete)
         }
+        for balancer in survey.balancers { checkCertificate(of: balancer.server, expiry: .max) }
         // The check of the quorum names those that are down.
         for name in survey.unasked where survey.isConnected(name) {
             warn(

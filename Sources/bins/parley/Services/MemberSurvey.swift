@@ -24,6 +24,15 @@ struct MemberSurvey {
             clockOffset = (report.number("time") ?? middle) - middle
         }
 
+        /// This misses a balancer that keeps each client at one node.
+        fileprivate func isFromBalancer() -> Bool {
+            for _ in 0..<8 {
+                guard let name = MemberSurvey.name(at: server) else { return false }
+                if name != report.name { return true }
+            }
+            return false
+        }
+
         fileprivate var applied: Int64 { report.number("applied_index") ?? 0 }
     }
 
@@ -32,6 +41,9 @@ struct MemberSurvey {
     private(set) var failures: [(server: HTTPClient, error: any Error)] = []
     /// The members and learners that have not answered at any address.
     private(set) var unasked: [String] = []
+    /// The known addresses at which several nodes answer. They are among `answers` only if no
+    /// member is found at an address of its own.
+    private(set) var balancers: [Answer] = []
 
     /// - Parameter mayExposeToken: Allows plaintext to a host that only the cluster has named, even
     ///   if the token has not left this machine so far.
@@ -43,7 +55,18 @@ struct MemberSurvey {
         for server in first.flatMap({ $0.eachServer() }) { ask(server, ignoring: names) }
         guard let source = answers.max(by: { $0.applied < $1.applied }) else { return }
         let members = source.report.names("members") + source.report.names("learners")
-        let missing = members.filter { name in !answers.contains { $0.report.name == name } }
+        func hasAnswered(_ name: String) -> Bool { answers.contains { $0.report.name == name } }
+        if !members.allSatisfy(hasAnswered) {
+            let known = exchange(&answers, with: [])
+            for answer in known {
+                if answer.isFromBalancer() {
+                    balancers.append(answer)
+                } else {
+                    answers.append(answer)
+                }
+            }
+        }
+        let missing = members.filter { !hasAnswered($0) }
         guard !missing.isEmpty || !fallback.isEmpty && !failures.isEmpty else { return }
         let peers = Self.peers(from: source.server).filter { members.contains($0.key) }
         for name in missing {
@@ -55,6 +78,7 @@ struct MemberSurvey {
             }
             if let found { answers.append(found) } else { unasked.append(name) }
         }
+        if answers.isEmpty { swap(&answers, &balancers) }
         // A server's settings may still list a machine that was removed or replaced.
         guard !fallback.isEmpty, unasked.isEmpty, !peers.isEmpty else { return }
         failures.removeAll { failure in
@@ -63,9 +87,11 @@ struct MemberSurvey {
         }
     }
 
-    /// True if a node that has answered has a link to this one.
+    /// True if a node that has answered is this one, or has a link to it.
     func isConnected(_ name: String) -> Bool {
-        answers.contains { $0.report.names("connected").contains(name) }
+        (answers + balancers).contains {
+            $0.report.name == name || $0.report.names("connected").contains(name)
+        }
     }
 
     private mutating func ask(_ server: HTTPClient, ignoring names: [String] = []) {
@@ -101,25 +127,31 @@ struct MemberSurvey {
         }.filter { seen.insert($0.url).inserted && ($0.trust != nil || source.server.trust == nil) }
     }
 
-    /// A source on this machine may be a tunnel to a cluster that requires TLS.
+    /// A source on this machine may belong to a cluster whose other clients use TLS.
     private static func isSafe(_ server: HTTPClient, _ source: Answer) -> Bool {
         let host = server.endpoint.host.lowercased()
         let settings = [Setting.environment, ClusterLocator.serverVariables]
         return !server.isExposed || source.server.isExposed
             || settings.flatMap(ClusterLocator.hosts).contains(host)
+                && !ClusterLocator.offersTLS
             || (try? ClientToken.find(for: host)) == nil
     }
 
     /// The address is a guess, so it gets no token until it has answered with the member's name.
     private static func answer(of name: String, at server: HTTPClient, _ source: Answer) -> Answer?
     {
-        guard let health = try? server.request("GET", "/health", within: .seconds(1)),
-            (try? NodeReport(health))?.name == name
-        else { return nil }
+        guard Self.name(at: server) == name else { return nil }
         if server.trust != nil, !source.server.isExposed {
             ClientToken.addMember(server.endpoint.host, namedBy: source.server.endpoint.host)
         }
-        let answer = try? Answer(from: server)
-        return answer?.report.cluster == source.report.cluster ? answer : nil
+        guard let answer = try? Answer(from: server),
+            answer.report.cluster == source.report.cluster,
+            !answer.isFromBalancer()
+        else { return nil }
+        return answer
+    }
+
+    private static func name(at server: HTTPClient) -> String? {
+        try? NodeReport(server.request("GET", "/health", within: .seconds(1))).name
     }
 }
