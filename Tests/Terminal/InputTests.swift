@@ -76,6 +76,7 @@ struct InputTests {
         #expect(prefixes == ["", "", "/b", "/b/c"])
         #expect(NodeAddresses.webSocket("a:1") == WebSocketURL("ws://a:1"))
         #expect(NodeAddresses.webSocket("ftp://a:1") == nil)
+        #expect(NodeAddresses.plaintext(in: "ws://a:1, b:2, wss://c:3") == [nodeA])
     }
 
     @Test("a prompt line is split into words as in a shell")

@@ -112,8 +112,8 @@ struct ChatOptions {
                 throw UsageError("\(option): \(text) is not an address such as 127.0.0.1:8081")
             }
             urls.append(url)
-            if text.contains("://"), !url.isEncrypted { plaintextURLs.append(url) }
         }
+        plaintextURLs += NodeAddresses.plaintext(in: list)
         if urls.isEmpty { throw UsageError("\(option) lists no nodes") }
     }
 

@@ -75,7 +75,11 @@ final class FullScreenUI {
             app.step(queue.removeFirst(), at: loop.now, into: &effects)
             for effect in effects {
                 switch effect {
-                case .link(let effect): link.perform(effect)
+                case .link(let effect):
+                    link.plaintextURLs += app.plaintextURLs.filter {
+                        !link.plaintextURLs.contains($0)
+                    }
+                    link.perform(effect)
                 case .quit(let code): exitCode = exitCode ?? code
                 }
             }

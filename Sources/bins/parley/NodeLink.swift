@@ -8,7 +8,7 @@ final class NodeLink: WebSocketClientHandler {
     private let loop: Loop
     private let reader = JSONReader(maximumBytes: 16 << 20)
     private var client: WebSocketClient?
-    private let plaintextURLs: [WebSocketURL]
+    var plaintextURLs: [WebSocketURL]
     /// The node of the latest connection.
     private var server = HTTPClient(Endpoint(host: "", port: 0))
     /// The nodes that have refused a token because of their clocks, since one last accepted it.

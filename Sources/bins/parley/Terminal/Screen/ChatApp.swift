@@ -108,6 +108,9 @@ public struct ChatApp: Equatable, Sendable {
 
     // MARK: - The session
 
+    /// The nodes for which the form rules out TLS.
+    package var plaintextURLs: [WebSocketURL] { NodeAddresses.plaintext(in: form.nodes.text) }
+
     /// Starts a session with the values in the form.
     mutating func connect() {
         guard session == nil, let (nodes, user) = form.check() else { return }

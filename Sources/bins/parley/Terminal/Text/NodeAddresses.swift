@@ -19,6 +19,11 @@ public enum NodeAddresses {
         return WebSocketURL("\(webSocketScheme)://\(rest)\(isPrefix ? "/" : "")")
     }
 
+    /// The addresses in a list that have `ws://` or `http://`, which rules out TLS.
+    package static func plaintext(in text: String) -> [WebSocketURL] {
+        list(text).filter { split($0) != nil }.compactMap(webSocket).filter { !$0.isEncrypted }
+    }
+
     /// The address of a node for an HTTP client.
     public struct HTTPAddress: Equatable, Sendable {
         /// The host and the port.
