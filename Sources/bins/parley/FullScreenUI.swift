@@ -26,7 +26,9 @@ final class FullScreenUI {
         self.screen = screen
         app = ChatApp(options.chat, size: screen.size)
         timer = Timer(loop: loop)
-        link = NodeLink(loop: loop) { [unowned self] in feed(.link($0)) }
+        link = NodeLink(loop: loop, plaintextURLs: options.plaintextURLs) { [unowned self] in
+            feed(.link($0))
+        }
     }
 
     /// Runs until the user quits, restores the terminal and returns the exit code.
@@ -73,7 +75,11 @@ final class FullScreenUI {
             app.step(queue.removeFirst(), at: loop.now, into: &effects)
             for effect in effects {
                 switch effect {
-                case .link(let effect): link.perform(effect)
+                case .link(let effect):
+                    link.plaintextURLs += app.plaintextURLs.filter {
+                        !link.plaintextURLs.contains($0)
+                    }
+                    link.perform(effect)
                 case .quit(let code): exitCode = exitCode ?? code
                 }
             }

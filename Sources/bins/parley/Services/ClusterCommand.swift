@@ -175,11 +175,17 @@ enum ClusterCommand {
     private static func addingOtherMembers(
         _ nodes: NodeClient, besides name: String, _ members: MembershipView
     ) throws -> NodeClient {
-        guard members.responders == [name] else { return nodes }
-        let others = try addresses(nodes).filter { $0.name != name }.map(\.address)
+        guard Set(members.responders) == [name] else { return nodes }
+        var others: [HTTPClient] = []
+        let deadline = NodeClient.now + nodes.timeout
+        // During an election, the node cannot list the members' addresses.
+        while others.isEmpty, members.reachable.count > 1, NodeClient.now < deadline {
+            others = try MemberSurvey(nodes, mayExposeToken: true).answers
+                .filter { $0.report.name != name }.map(\.server)
+            if others.isEmpty { usleep(200_000) }
+        }
         var all = nodes
-        all.nodes = try nodes.addresses()
-        all.nodes += try NodeClient.endpoints(others.joined(separator: ","), of: "PEERS")
+        all.nodes = try nodes.addresses() + others
         return all
     }
 
