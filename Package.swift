@@ -193,7 +193,7 @@ let modules: [Target] = [
     live("Console", "bins/Console", uses: "ParleyKernel CBuild"),
     // The state and screen of `parley chat`.
     live("TerminalClient", "bins/parley/Terminal", uses: "EdgeCodecs"),
-    program("parley", uses: "LiveNet TerminalClient Console CNcurses COpenSSL", exclude: ["Terminal"]),
+    program("parley", uses: "LiveNet TerminalClient Console CBuild CNcurses COpenSSL", exclude: ["Terminal"]),
     program("parley-node", uses: "LiveNet Console"),
     program("parley-sim", uses: "SimCodecs SimFuzzers Console CReport"),
     program("parley-bench", uses: "SimNet LiveNet Console"),
@@ -252,6 +252,7 @@ let modules: [Target] = [
     // The commit for --version.
     .plugin(name: "WriteCommit", capability: .buildTool()),
     .target(name: "CCommit", path: "Sources/bins/CCommit", plugins: ["WriteCommit"]),
+    // The version's commit, and the files that `parley cluster init` adapts.
     c("CBuild", "Sources/bins/CBuild", uses: "CCommit"),
 
     // The client library. clients/swift/Package.swift declares it too, for its own archive.

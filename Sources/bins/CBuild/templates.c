@@ -1,4 +1,4 @@
-#include "templates.h"
+#include "build.h"
 
 // #embed is a C23 feature, but Clang supports it in every C mode.
 #pragma clang diagnostic ignored "-Wc23-extensions"

@@ -9,3 +9,8 @@ const char *build_commit(void);
 
 /// The version that the programs and the client libraries share, from the file VERSION.
 const char *build_version(void);
+
+/// The files of deployment/ that `parley cluster init` adapts to a cluster.
+const char *template_nginx(void);
+const char *template_nginx_tls(void);
+const char *template_alerts(void);
