@@ -24,7 +24,9 @@ extension World {
             let hasLostDisk = hosts.indices.contains {
                 hosts[$0].isDamaged || hosts[$0].isWiped || environment.hosts[$0].status == .lost
             }
-            return hasLostQuorum && (hasLostDisk || hasUntimelyRemoval)
+            // An operator may keep such a member even after its host has joined under a new ID.
+            let hasLostVoter = !voters.ids.allSatisfy(hosts.map(\.id).contains)
+            return hasLostQuorum && (hasLostDisk || hasLostVoter || hasUntimelyRemoval)
         case .serving(let client):
             // Its service needs an upgrade of members that never return.
             guard case let core = coreHosts, core.count < hosts.count, let host = core.first else {

@@ -149,7 +149,13 @@ extension World {
         let isLate =
             progress.stalledTime(at: Instant(nanoseconds: now)) > options.stallPeriod / 8
             && coreHosts.allSatisfy { hosts[$0].storage.inspection.remainingWork.isEmpty }
-        if isOperatorAddingSpace, percentNeeded(host) > (isLate ? 30 : Self.fittingPercent) {
+        // Deleting does not help a disk that the data has outgrown, since the log still has that data.
+        let isOutgrown =
+            nodes[host].raft.log.start.index < hosts[host].outgrownBelow
+            && environment.hosts[host].disk.freeBytes == 0
+        if isOperatorAddingSpace,
+            isOutgrown || percentNeeded(host) > (isLate ? 30 : Self.fittingPercent)
+        {
             enlargeDisk(host)
         }
         measure(host, .periodic)
