@@ -275,6 +275,12 @@ def test_install_fails_if_clients_do_not_get_its_certificate(fresh: Network) -> 
     assert "running and ready" in fresh.run(f"{update} <parley-cluster/node1.bundle")
 
 
+def test_install_accepts_a_node_behind_a_local_proxy(fresh: Network) -> None:
+    bind = "echo BIND=127.0.0.1 >/etc/parley/node1.env; systemctl stop parley@node1"
+    fresh.run(on(1, bind))
+    assert "is running" in fresh.run(install(1, "parley-cluster/node1.bundle"))
+
+
 def test_names_may_have_only_ipv6_addresses(empty: Network) -> None:
     for node in NODES:
         address = f"ip address add fd00::{node}/64 dev eth0 nodad"

@@ -10,8 +10,8 @@ struct NodeProbe {
     /// Uses the address that clients know, unless that is forwarded to another one here.
     init(_ settings: NodeSettings, host: HostName) {
         let bound = settings.http ?? settings.tcp ?? host.endpoint(8000)
-        let isSpecific = !bound.connectable.isLoopback
-        endpoint = host.isLocal && !isSpecific ? host.endpoint(bound.port) : bound.connectable
+        let isWildcard = bound != bound.connectable
+        endpoint = host.isLocal && isWildcard ? host.endpoint(bound.port) : bound.connectable
     }
 
     /// Polls until there is no problem. Returns the last one if the time runs out.
