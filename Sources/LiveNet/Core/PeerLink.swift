@@ -9,6 +9,9 @@ final class PeerLink: StreamHandler {
     var usesTLS: Bool { channel.usesTLS }
     /// The remote address and port.
     let address: String
+    var host: String { Endpoint(address)?.host ?? address }
+    /// See `DuplicatePeers`. Older releases send none.
+    private(set) var process: [UInt8]?
     let openedAt: Instant
     private(set) var lastReceivedAt: Instant
     /// A newer link has replaced this one.
@@ -45,11 +48,14 @@ final class PeerLink: StreamHandler {
         address = stream.peerAddress ?? "unknown"
         openedAt = links.loop.now
         lastReceivedAt = openedAt
+        var words = [SecureChannel.tls]
+        if links.settings.hints != nil {
+            words += [AddressHints.offer, links.duplicates.localWord]
+        }
         channel = SecureChannel(
             role: role, key: links.settings.key, node: links.settings.node,
             random: randomBytes(32),
-            payload: SecureChannel.tls
-                + (links.settings.hints == nil ? [] : [UInt8(ascii: " ")] + AddressHints.offer),
+            payload: Array(words.joined(separator: [UInt8(ascii: " ")])),
             maximumFrame: PeerLinks.maximumMessageBytes)
     }
 
@@ -144,7 +150,7 @@ final class PeerLink: StreamHandler {
         do {
             let events = try channel.receive(bytes, into: &response)
             if !response.isEmpty { stream.write(response) }
-            for event in events where closeReason == nil { try on(event) }
+            for event in events where closeReason == nil && !isReplaced { try on(event) }
         } catch let error as SecureChannelError {
             let reason = error.description(keyName: links.settings.keyName)
             // Finish this side of the handshake, so that the peer can diagnose the failure too.
@@ -159,10 +165,10 @@ final class PeerLink: StreamHandler {
 
     private func on(_ event: SecureChannelEvent) throws {
         switch event {
-        case .established(let node, let words):
-            carriesHints =
-                links.settings.hints != nil
-                && words.split(separator: UInt8(ascii: " ")).contains(AddressHints.offer[...])
+        case .established(let node, let payload):
+            let words = payload.split(separator: UInt8(ascii: " ")).map(Array.init)
+            carriesHints = links.settings.hints != nil && words.contains(AddressHints.offer)
+            process = words.first { $0.starts(with: DuplicatePeers.prefix) }
             peer = node
             links.onEstablished(self, with: node)
         case .frame(let payload) where carriesHints && payload.first == AddressHints.marker:

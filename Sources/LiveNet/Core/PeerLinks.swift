@@ -47,6 +47,8 @@ package final class PeerLinks {
     /// Links whose handshake is not complete.
     private var handshaking: [PeerLink] = []
     private var keepAliveAt: Instant
+    private var isClosed = false
+    package private(set) var duplicates = DuplicatePeers()
     private var prng = Prng(seed: randomNumber())
 
     /// How often a keep-alive is sent over each link.
@@ -112,6 +114,7 @@ package final class PeerLinks {
     /// dialing alternates between the two: the peer may have moved, or may not know how others
     /// reach it. The `removed` node numbers are no longer dialed; such a node dials if it returns.
     package func updateAddresses(_ advertised: [PeerAddress], removed: [UInt32] = []) {
+        guard !isClosed else { return }
         let localNumber = settings.node.number
         for number in removed { dialing[NodeID(number)] = nil }
         let all = (settings.members + advertised).filter { !removed.contains($0.id.number) }
@@ -196,6 +199,7 @@ package final class PeerLinks {
     }
 
     private func begin(_ link: PeerLink, leftover: [UInt8] = []) {
+        guard !isClosed else { return link.replace() }
         handshaking.append(link)
         link.start(leftover: leftover)
     }
@@ -231,6 +235,10 @@ package final class PeerLinks {
             return
         }
         if let old = established[peer] {
+            guard duplicates.admits(link, beside: old, of: peer, at: loop.now) else {
+                logDuplicates()
+                return link.replace()
+            }
             // Both nodes have dialed. The link opened by the node with the lower number wins.
             let isFromHigherNode =
                 (link.role == .initiator) == (peer.number < settings.node.number)
@@ -245,10 +253,26 @@ package final class PeerLinks {
             $0.isReported = false
         }
         log.info(
-            "link up", ["peer": "\(peer)", "tls": .text(link.usesTLS ? "yes" : "no")])
+            "link up",
+            [
+                "peer": "\(peer)", "tls": .text(link.usesTLS ? "yes" : "no"),
+                "host": .text(link.host),
+            ])
         owner.linkUp(peer)
         let frame = [AddressHints.marker] + hints.text.utf8
         for link in established.values where link.carriesHints { link.send(frame) }
+    }
+
+    private func logDuplicates() {
+        for found in duplicates.recent(at: loop.now)
+        where refusalLimiter.admit("duplicate \(found.node)", loop.now) != nil {
+            log.error(
+                "two nodes run under the same name: shut the copy down",
+                [
+                    "peer": "\(found.node)", "linked": .text(found.linked),
+                    "refused": .text(found.refused),
+                ])
+        }
     }
 
     /// Where the current links lead.
@@ -300,7 +324,9 @@ package final class PeerLinks {
         if let peer = link.expected ?? link.peer { retry(NodeID(peer.number), reason) }
     }
 
+    /// Closes all links, and opens no more.
     package func close() {
+        isClosed = true
         dialing = [:]
         for link in established.values + handshaking { link.replace() }
         established = [:]

@@ -147,7 +147,7 @@ extension LiveNode {
             ?? "\(node.raft.role.name) of \(node.members.count) members, \(clients.count) clients"
     }
 
-    private func text(of reason: NotReady) -> String {
+    func text(of reason: NotReady) -> String {
         switch reason {
         case .draining: "This node is being stopped."
         case .waitingForMembers(let missing):
@@ -176,11 +176,19 @@ extension LiveNode {
         case .notAdded:
             "\(settings.node) is not a member yet. On another node, run: \(settings.node.joinCommand)"
         case .noLeader: "There is no leader: a majority of the members must reach each other."
-        case .noSession:
-            isStaleDirectory
-                ? "\(settings.dataDirectory) is an older copy of this node's directory, or another copy of it is running. "
-                    + "Stop this node, start it with an empty directory, and replace its old membership."
-                : "This node has no session with the leader yet."
+        case .noSession: "This node has no session with the leader yet."
+        case .checkingPeers:
+            "This restored node is checking that no peer belongs to a live cluster."
+        case .secondCluster(let peers):
+            "This node was restored from a backup, but another cluster is live on "
+                + "\(peers.map(\.description).joined(separator: ", ")). To rejoin that cluster, start "
+                + "this node with an empty data directory, and run: \(replaceCommand). To go back to "
+                + "the backup instead, stop all other nodes, and restart this one."
+        case .outdatedCopy:
+            "\(settings.dataDirectory) is an outdated copy: the cluster has since seen another "
+                + "\(settings.node) with the same identity. If that one still exists, shut this one "
+                + "down for good. Otherwise start this node with an empty data directory, and run: "
+                + replaceCommand
         }
     }
 
@@ -194,12 +202,7 @@ extension LiveNode {
         }
     }
 
-    /// True if the cluster knows a later boot of this directory.
-    private var isStaleDirectory: Bool {
-        guard let session = node.state.sessions.nodes[settings.node] else { return false }
-        return session.incarnation == node.configuration.incarnation
-            && session.boot > node.configuration.boot
-    }
+    private var replaceCommand: String { "parley cluster replace node\(settings.node.number)" }
 
     private func cluster(_ request: HTTPRequest) -> HTTPResponse {
         .json { writer in
@@ -231,6 +234,11 @@ extension LiveNode {
                 $0.field("count", Int64($1.count))
             }
             writer.field("connected", strings: node.connectedMembers.map(\.description))
+            writer.field("duplicates", objects: links.duplicates.recent(at: loop.now)) {
+                $0.field("node", "\($1.node)")
+                $0.field("linked", $1.linked)
+                $0.field("refused", $1.refused)
+            }
             writer.field("commit_index", Int64(node.raft.commitIndex.rawValue))
             writer.field("applied_index", Int64(node.state.applied.index.rawValue))
             writer.field("durable_index", Int64(node.raft.durableIndex.rawValue))

@@ -35,6 +35,11 @@ extension LiveNode {
             .entriesLost, .snapshotTaken, .snapshotInstalled, .repaired, .diskStalled,
             .diskRecovered, .blockDamaged, .blockUnrecoverable, .blockRepaired:
             writeStorageNote(note)
+        case .secondCluster(let peer):
+            log.error("not serving", ["why": .text(text(of: NotReady.secondCluster([peer])))])
+        case .outdatedCopy:
+            log.error("not serving", ["why": .text(text(of: NotReady.outdatedCopy))])
+            links.close()
         case .slowClientDropped(let connection, let bytes):
             log.warning(
                 "slow client dropped with 1013",

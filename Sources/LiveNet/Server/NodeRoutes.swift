@@ -93,6 +93,13 @@ enum NodeRoutes {
             ]),
             "The nodes that lack copies of images."),
         "connected": .strings("The nodes to which this one has a link."),
+        "duplicates": .array(
+            .object([
+                "node": .string("The name of a node."),
+                "linked": .string("The host to which this node has a link."),
+                "refused": .string("Another host that connects under that name."),
+            ]),
+            "The peers that run twice, such as a virtual machine and its clone."),
         "commit_index": .integer("The last log entry that it knows to be committed."),
         "applied_index": .integer("The last entry that it has applied."),
         "durable_index": .integer("The last entry on its disk."),

@@ -35,6 +35,8 @@ package struct Maintenance: Equatable, Sendable {
     package var lastTransferRequest: UInt64 = 0
     /// The commit point one period ago, in this leader's term. A learner that has it has caught up.
     var committedBefore = SnapshotPoint.zero
+    /// The change of the voters that this leader makes once the next voters have responded.
+    package var voterChange: VoterChange?
     /// What blocks the membership change that this leader is making.
     package var memberObstacle: MemberObstacle?
     /// The number of the node's last request that announces a member.
@@ -45,6 +47,13 @@ package struct Maintenance: Equatable, Sendable {
     var expiryAt: Instant?
     /// When to resume deferred work.
     private(set) var resumeAt: Instant?
+
+    package struct VoterChange: Equatable, Sendable {
+        let voters: [NodeID]
+        /// When the change became possible, and the commit index then. That includes its request.
+        let since: Instant
+        let index: LogIndex
+    }
 
     struct PendingUpgrade: Equatable, Sendable {
         let version: UInt32
@@ -98,7 +107,7 @@ extension NodeCore {
 
     /// Opens the node's session, or renews it after a third of its lifetime without a command.
     package mutating func maintainSession() {
-        guard raft.leader != nil else { return }
+        guard raft.leader != nil, splitBrain.obstacle == nil else { return }
         guard session != nil else {
             if let requested = maintenance.sessionRequestedAt,
                 now - requested < configuration.limits.proposalRetry
@@ -107,6 +116,9 @@ extension NodeCore {
             }
             maintenance.sessionRequestedAt = now
             maintenance.firstSessionRequestedAt = maintenance.firstSessionRequestedAt ?? now
+            if splitBrain.committedBeforeSession == nil {
+                splitBrain.committedBeforeSession = max(raft.commitIndex, raft.leaderCommit)
+            }
             let command = Command(
                 session: SessionID(0), sequence: 0, acknowledgedBelow: 0,
                 operation: .openNodeSession(

@@ -61,6 +61,8 @@ extension NodeCore {
     /// Takes the next step toward the desired membership, if one is possible now.
     mutating func changeMembers() {
         let caughtUp = maintenance.committedBefore
+        let planned = caughtUp.term == raft.term ? maintenance.voterChange : nil
+        maintenance.voterChange = nil
         maintenance.committedBefore =
             raft.canChangeMembers
             ? SnapshotPoint(index: raft.commitIndex, term: raft.term) : .zero
@@ -84,11 +86,38 @@ extension NodeCore {
         switch nextMembers(desiredMembers, caughtUp) {
         case .unchanged: break
         case .change(let next):
+            guard next.members == state.members || confirm(next.members.map(\.id), planned) else {
+                return
+            }
             if next.members.count > state.members.count { mark(.learnerPromoted) }
             stepRaft(.changeMembers(next))
         case .transferLeadership: transferLeadership(to: nil)
         case .wait(let obstacle): maintenance.memberObstacle = obstacle
         }
+    }
+
+    /// True once a majority of the next voters has responded since the change became possible.
+    ///
+    /// A member that has just failed still counts as reachable. If the next voters needed it, they
+    /// could not even undo the change.
+    private mutating func confirm(_ voters: [NodeID], _ planned: Maintenance.VoterChange?) -> Bool {
+        guard let planned, planned.voters == voters else {
+            maintenance.voterChange = .init(voters: voters, since: now, index: raft.commitIndex)
+            return false
+        }
+        let missing = voters.filter { voter in
+            guard let progress = raft.progress[voter] else { return voter != configuration.id }
+            return progress.match < planned.index || progress.lastContact <= planned.since
+                || !isReachable(voter)
+        }
+        if voters.count - missing.count > voters.count / 2 { return true }
+        maintenance.voterChange = planned
+        if let leaver = members.first(where: { !voters.contains($0) }) {
+            maintenance.memberObstacle = .majority(leaver: leaver, missing: missing)
+        } else {
+            maintenance.memberObstacle = voters.first { !members.contains($0) }.map { .learner($0) }
+        }
+        return false
     }
 
     private enum MemberStep {

@@ -10,6 +10,7 @@ public struct NodeCore: Equatable, Sendable {
     /// Why the node halted; nil while it runs.
     public internal(set) var halted: HaltReason?
     package var peering: Peering
+    package var splitBrain = SplitBrainGuard()
     /// The membership against which the accepted peers were last validated.
     private var validatedMembers: [Member] = []
     package var requests = Requests()
@@ -95,6 +96,7 @@ public struct NodeCore: Equatable, Sendable {
         maintenance = Maintenance(now, snapshotBytes: durable.snapshot?.size ?? 0)
         if founders.isEmpty, configuration.members.count == 1 { maintenance.mustBootstrap = true }
         if raft.condition.isIncomplete { beginFetchForState() }
+        beginPeerCheck(at: now)
     }
 
     public var wallTime: WallTime { wall.read(now) }
@@ -184,6 +186,8 @@ public struct NodeCore: Equatable, Sendable {
     // MARK: Peers
 
     package mutating func onHello(_ hello: PeerHello, from peer: NodeID) {
+        guard splitBrain.obstacle != .outdatedCopy else { return }
+        defer { if halted == nil { checkCluster(of: peer, hello) } }
         switch peering.handleHello(hello, from: peer, state, latestMembers: raft.latestMembers) {
         case .accepted:
             forgetRepairReplies(of: peer)

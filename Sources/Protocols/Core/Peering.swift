@@ -80,6 +80,11 @@ package struct Peering: Equatable, Sendable {
 
     package func accepts(_ peer: NodeID) -> Bool { accepted.contains(peer) }
 
+    /// True if this node and the sender belong to different clusters.
+    func isForeign(_ hello: PeerHello) -> Bool {
+        !founders.isEmpty && !hello.founders.isEmpty && hello.founders != founders
+    }
+
     /// Ignores the peer until its next hello.
     package mutating func forget(_ peer: NodeID) {
         hellos[peer] = nil
@@ -124,8 +129,8 @@ package struct Peering: Equatable, Sendable {
 
     /// True if this node is alone in its own cluster, while the peer's cluster has it under another
     /// incarnation. A node configured without peers bootstraps again when it loses its disk, and
-    /// two clusters would then serve clients. A node restored from a backup (nonzero epoch) is
-    /// meant to be alone.
+    /// two clusters would then serve clients. For a node restored from a backup (nonzero epoch),
+    /// see `SplitBrainGuard`.
     private func isSecondCluster(
         _ others: [Member], _ state: ReplicatedState, latestMembers: [Member]
     ) -> Bool {

@@ -14,6 +14,13 @@ public enum NotReady: Equatable, Sendable {
     case fetchingBlocks
     /// Its next entry needs a damaged block that no connected member has.
     case entryStalled
+    /// It was restored as a cluster of its own, and has not heard from all configured peers yet.
+    case checkingPeers
+    /// It was restored as a cluster of its own, but these peers belong to another live cluster.
+    case secondCluster([NodeID])
+    /// Another process has used a copy of its data directory, so it may have forgotten votes and
+    /// acknowledged entries.
+    case outdatedCopy
     /// No operator has added it to the cluster.
     case notAdded
     case noLeader
@@ -28,7 +35,7 @@ public enum NotReady: Equatable, Sendable {
     public var lasts: Bool {
         switch self {
         case .waitingForMembers, .diskStalled, .contradicted, .waitingForRepair, .notAdded,
-            .fetchingBlocks, .entryStalled:
+            .fetchingBlocks, .entryStalled, .checkingPeers, .secondCluster, .outdatedCopy:
             true
         case .draining, .noLeader, .noSession, .diskFull: false
         }

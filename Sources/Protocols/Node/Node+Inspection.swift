@@ -94,7 +94,9 @@ extension Node {
     }
 
     /// How stale the local state may be. Nil until the node first catches up.
-    public func copyAge(at now: Instant) -> Interval? { core.freshness.asOf.map { now - $0 } }
+    public func copyAge(at now: Instant) -> Interval? {
+        core.splitBrain.obstacle == nil ? core.freshness.asOf.map { now - $0 } : nil
+    }
 
     /// When the oldest pending request arrived; `nil` if there is none.
     ///

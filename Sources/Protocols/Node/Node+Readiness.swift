@@ -3,6 +3,7 @@ extension Node {
     @inline(__always)  // A call would copy the node.
     public var notReady: NotReady? {
         if core.maintenance.isDraining { return .draining }
+        if let obstacle = core.splitBrain.obstacle { return obstacle }
         if !missingMembers.isEmpty { return .waitingForMembers(missingMembers) }
         if core.maintenance.isDiskStalled { return .diskStalled }
         if raft.isContradicted { return .contradicted }

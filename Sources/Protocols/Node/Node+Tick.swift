@@ -22,6 +22,7 @@ extension Node {
         guard core.maintenance.isDue(core.now) else { return }
         core.admission.removeIdleCallers(core.now)
         core.recordRaftDemand()
+        core.checkForSplitBrain()
         releaseWaiters()
         core.maintainSession()
         core.announceMembers()

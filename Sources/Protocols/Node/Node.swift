@@ -85,6 +85,8 @@ public struct Node: Machine {
                 core.halt(.renamed(id))
             }
         case .peer(_, .removed): core.halt(.removed)
+        case .peer(let peer, .clusterStatus(let isLive)):
+            core.onClusterStatus(isLive: isLive, from: peer)
         case .peer(let peer, .snapshotRequest(let index)):
             if core.peering.accepts(peer) { core.onSnapshotRequest(after: index, from: peer) }
         case .peer(let peer, .applied(let index)):
@@ -244,7 +246,8 @@ public struct Node: Machine {
             if core.mayAwait(ticket) { onOutcome(outcome, ticket) }
         case .nodeSessionOpened(let node, let boot, let opened):
             let configuration = core.configuration
-            if node == configuration.id, boot == configuration.boot {
+            if node == configuration.id, !core.withdrawIfOutdatedCopy(), boot == configuration.boot
+            {
                 core.session = opened
                 core.calibrateClock()
                 reviewEarlyCommands()
@@ -333,8 +336,11 @@ public struct Node: Machine {
     mutating func handleReplacedState() {
         guard let replaced = core.replacedState.popLast() else { return }
         agents.onStateReplaced(from: replaced, &core)
-        let restored = core.state.openSession(
-            of: core.configuration.id, boot: core.configuration.boot)
+        let restored =
+            core.withdrawIfOutdatedCopy()
+            ? nil
+            : core.state.openSession(
+                of: core.configuration.id, boot: core.configuration.boot)
         if core.session != nil, core.session != restored { loseSession() }
         if core.session == nil, restored != nil { reviewEarlyCommands() }
         core.session = restored

@@ -111,6 +111,8 @@ public struct ClusterFeature: Sendable {
     public static let changeAuthors = Self(version: 21)
     /// A client can listen for the changes of an inbox. It reads the inbox at any member.
     public static let liveInboxes = Self(version: 21)
+    /// A node tells a peer of another cluster whether its own is live. Before, that is assumed.
+    public static let clusterStatus = Self(version: 22)
 }
 
 extension UInt32 {

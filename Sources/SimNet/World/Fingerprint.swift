@@ -137,6 +137,7 @@ extension Digest {
         case .snapshotRequest(let index): combine(index.rawValue << 8 | 94)
         case .applied(let index): combine(index.rawValue << 8 | 95)
         case .deliveries(_, let work): combine(Int(work))
+        case .clusterStatus(let isLive): combine(isLive ? 1 : 0)
         case .diskBudget(let budget): budget.digest(into: &self)
         case .repairRequest(let request): request.digest(into: &self)
         case .repairReply(let reply): reply.digest(into: &self)

@@ -38,9 +38,7 @@ extension World {
     /// Until every node has the first membership on disk, the core is all undamaged hosts, because
     /// the first start needs all members.
     private mutating func chooseCore() {
-        let undamaged = hosts.indices.filter {
-            !hosts[$0].isDamaged && !hosts[$0].isWiped && environment.hosts[$0].status != .lost
-        }
+        let undamaged = undamagedHosts
         // After removals, fewer hosts may be left.
         let majority = min(hosts.count / 2 + 1, undamaged.count)
         // A log with a damaged tail is soon repaired if all other members are available.
@@ -59,7 +57,12 @@ extension World {
             core += others.prefix(max(0, majority - core.count))
         }
         // During a membership change, a majority may need other voters.
-        if !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) {
+        let isChanging = undamaged.contains {
+            nodes[$0].raft.role == .leader
+                && (nodes[$0].core.maintenance.voterChange != nil
+                    || !isMajority(core, of: nodes[$0].raft.quorum.voters))
+        }
+        if isChanging || !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) {
             core = undamaged
         }
         // The only good copy of a block may be outside the core.
@@ -80,14 +83,22 @@ extension World {
             || !core.allSatisfy { isMajority(core, of: nodes[$0].raft.quorum.voters) }
     }
 
-    /// A leader counts a member as reachable for `electionUpper` after its last response. If node3 of
-    /// three falls silent when the core is chosen, node1 may still remove node2, and then needs node3.
-    private mutating func recordUntimelyRemoval() {
-        let start = max(options.duration - options.settling, .zero)
-        // The margin covers clock drift, responses in flight and the period of this check.
-        let end = start + options.raft.electionUpper + .milliseconds(100)
-        guard now <= end.nanoseconds, !environment.hosts.allSatisfy(\.isCore) else { return }
-        hasUntimelyRemoval = hasLostQuorum
+    /// A change of the voters may rely on a member outside the core that still responds. The faults
+    /// then stop for that one too.
+    private mutating func extendCoreIfNeeded() {
+        guard !environment.hosts.allSatisfy(\.isCore), hasLostQuorum else { return }
+        for host in undamagedHosts
+        where !environment.hosts[host].isCore && plan.finalPhase.condition(of: host) == .connected {
+            environment.hosts[host].isCore = true
+            clearFaults(host)
+            environment.quietCorePaths()
+        }
+    }
+
+    private var undamagedHosts: [Int] {
+        hosts.indices.filter {
+            !hosts[$0].isDamaged && !hosts[$0].isWiped && environment.hosts[$0].status != .lost
+        }
     }
 
     private func isMajority(_ core: [Int], of voters: [NodeID]) -> Bool {
@@ -134,7 +145,7 @@ extension World {
     /// Ends the run when the core has no work left, or makes no progress with it.
     mutating func checkConverged() {
         guard phase == .settling || phase == .leaving else { return }
-        if phase == .settling { recordUntimelyRemoval() }
+        if phase == .settling { extendCoreIfNeeded() }
         guard phase == .leaving || now >= options.duration.nanoseconds else {
             return push(.checkConverged, after: .milliseconds(20))
         }

@@ -152,6 +152,8 @@ extension World {
                 "contradiction",
                 "\(hosts[host].id) says that \(leader) lacks the committed entry "
                     + "\(index.rawValue)")
+        case .note(.outdatedCopy), .note(.secondCluster):
+            fail("halt", "\(hosts[host].id) withdraws without cause: \(effect)")
         case .note(.entriesLost(let last, let through)):
             guard through > hosts[host].restoredFrom ?? .zero, !nodes[host].raft.isInRepair else {
                 break
@@ -335,7 +337,7 @@ extension PeerMessage {
         case .raft, .images, .signal, .diskBudget, .deliveries, .blockRequest, .repairRequest,
             .repairReply,
             .blocks, .snapshotRequest,
-            .applied, .blocksUnavailable:
+            .applied, .blocksUnavailable, .clusterStatus:
             false
         }
     }

@@ -98,8 +98,6 @@ public struct World: Sendable {
 
     /// False from the first fault, transfer or change of members on.
     package var isCalm = true
-    /// A removal cost the core its majority before the leader could notice that the rest had failed.
-    var hasUntimelyRemoval = false
     var progress: ProgressChecker
     /// What the core has held at every poll since all clients left; nil before the first poll.
     var leftovers: [RemainingWork]?

@@ -55,7 +55,7 @@ struct NodeNet {
     var maxEffectsPerStep = 0
     private var received: [(node: UInt32, connection: ConnectionID, item: Received)] = []
     private var connections: UInt32 = 0
-    private var boots: [UInt64]
+    var boots: [UInt64]
     /// A node gets a new ID when its disk is replaced.
     private(set) var nodeIDs: [NodeID]
     private let configure: (inout NodeConfiguration) -> Void

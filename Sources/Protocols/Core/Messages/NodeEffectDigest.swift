@@ -119,6 +119,8 @@ extension Note: Writable {
         case .membersChanged(let members, let learners):
             writer.write(kind: 21, members, learners)
         case .asksToJoin(let member): writer.write(kind: 22, member)
+        case .secondCluster(let peer): writer.write(kind: 51, peer)
+        case .outdatedCopy: writer.write(kind: 52)
         case .accessRefused(let connection, let caller, let needs, let isRefused):
             writer.write(kind: 23, connection, caller, needs, isRefused)
         case .administered(let connection, let caller, let what):

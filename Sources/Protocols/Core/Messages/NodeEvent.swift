@@ -193,6 +193,10 @@ public enum Note: Equatable, Sendable {
     case membersChanged([NodeID], learners: [NodeID])
     /// A node asks to join; an operator has to add it.
     case asksToJoin(NodeID)
+    /// See `NotReady.secondCluster`.
+    case secondCluster(NodeID)
+    /// See `NotReady.outdatedCopy`. The driver must close its links, which the other copy may need.
+    case outdatedCopy
 }
 
 /// Why a peer's messages are ignored.
@@ -244,6 +248,8 @@ public enum PeerMessage: Equatable, Sendable {
     case assignID(NodeID)
     /// The receiver was removed from the cluster.
     case removed
+    /// For a receiver of another cluster: whether the sender's cluster can serve clients.
+    case clusterStatus(isLive: Bool)
     /// A chat signal for the receiver's clients, who must not get it before the receiver has
     /// applied the log up to `after`. Sent from cluster version 13 on.
     indirect case signal(Signal, after: LogIndex)

@@ -17,6 +17,7 @@ extension PeerMessage {
         case .raft(let message): message.write(to: &writer)
         case .images(let message): writer.write(kind: Kind.images.rawValue, message)
         case .assignID(let id): writer.write(kind: Kind.assignID.rawValue, id)
+        case .clusterStatus(let isLive): writer.write(kind: Kind.clusterStatus.rawValue, isLive)
         case .removed: writer.write(byte: Kind.removed.rawValue)
         case .signal(let signal, let index): writer.write(kind: Kind.signal.rawValue, signal, index)
         case .snapshotRequest(let index): writer.write(kind: Kind.snapshotRequest.rawValue, index)
@@ -43,6 +44,7 @@ extension PeerMessage {
         case .hello: self = .hello(try reader.read())
         case .images: self = .images(try reader.read())
         case .assignID: self = .assignID(try reader.read())
+        case .clusterStatus: self = .clusterStatus(isLive: try reader.read())
         case .removed: self = .removed
         case .signal: self = .signal(try reader.read(), after: try reader.read())
         case .snapshotRequest: self = .snapshotRequest(after: try reader.read())

@@ -21,6 +21,11 @@ struct MembershipWorkload: ServiceWorkload {
             rows = []
             return .member(newcomer.id, .add(replacing: old?.id))
         }
+        // The members outside the core have just failed, and the leader has not noticed yet.
+        if isQuiescing, current.count > 2, prng.chance(1, in: 3) {
+            rows = []
+            return .member(prng.pick(current).id, .remove)
+        }
         guard !isQuiescing, !current.isEmpty else { return Self.list }
         let row = current[prng.int(in: 0..<current.count)]
         switch prng.int(in: 0..<40) {

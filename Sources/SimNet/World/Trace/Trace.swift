@@ -122,6 +122,7 @@ package enum Trace {
         case .removed: "removed"
         case .signal(let signal, _): "signal \(signal.name)"
         case .deliveries(let caller, let work): "deliveries for \(caller): \(work)"
+        case .clusterStatus(let isLive): "its cluster is \(isLive ? "live" : "down")"
         case .diskBudget: "disk budget"
         case .snapshotRequest(let index): "wants a snapshot after \(index.rawValue)"
         case .applied(let index): "has applied \(index.rawValue)"

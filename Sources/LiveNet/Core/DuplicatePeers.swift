@@ -1,0 +1,43 @@
+/// Finds two processes that run as the same node, such as a virtual machine and its clone.
+///
+/// Each process puts a random word into its handshakes. A link with another word usually means that
+/// the peer has restarted. It is a duplicate if the established link stays alive.
+package struct DuplicatePeers {
+    package struct Sighting {
+        package let node: NodeID
+        /// The hosts of the established link and of the refused one.
+        package let linked, refused: String
+        fileprivate let process: [UInt8]
+        fileprivate let at: Instant
+        fileprivate let isConfirmed: Bool
+    }
+
+    static let prefix = Array("process=".utf8)
+    let localWord = prefix + String(randomNumber(), radix: 16).utf8
+    private var sightings = SortedMap<NodeID, Sighting>()
+
+    /// A link is alive if it has received its last keep-alive.
+    private static let aliveTime = Interval.milliseconds(1_500)
+    /// A refused node dials again much sooner.
+    private static let sightingLife = Interval.seconds(10)
+
+    /// False if `link` comes from another process, while `established` may still be alive.
+    mutating func admits(
+        _ link: PeerLink, beside established: PeerLink, of node: NodeID, at now: Instant
+    ) -> Bool {
+        guard let process = link.process, process != established.process ?? process,
+            now - established.lastReceivedAt < Self.aliveTime
+        else { return true }
+        let isConfirmed = sightings[node].map {
+            $0.process == process && ($0.isConfirmed || established.lastReceivedAt > $0.at)
+        }
+        sightings[node] = Sighting(
+            node: node, linked: established.host, refused: link.host, process: process, at: now,
+            isConfirmed: isConfirmed == true)
+        return false
+    }
+
+    package func recent(at now: Instant) -> [Sighting] {
+        sightings.values.filter { $0.isConfirmed && now - $0.at < Self.sightingLife }
+    }
+}

@@ -1,0 +1,107 @@
+/// Keeps a node from serving beside the cluster or the member that its data was copied from.
+///
+/// A backup that is restored on one server has a quorum of its own, so Raft does not stop it. A copy
+/// of a data directory has the right incarnation, so `Peering` does not.
+package struct SplitBrainGuard: Equatable, Sendable {
+    /// Nil if the node may serve.
+    package fileprivate(set) var obstacle: NotReady?
+    /// The numbers of the configured peers that have not answered since a restored node started.
+    fileprivate var unheard: [NodeID] = []
+    fileprivate var checkUntil = Instant.zero
+    /// The numbers of those that belong to another live cluster. Silence does not remove one, because
+    /// its cluster may go on behind a partition.
+    fileprivate var livePeers: [NodeID] = []
+    fileprivate var isOutdatedCopy = false
+    /// These entries were committed before this process first asked for a session.
+    var committedBeforeSession: LogIndex?
+
+    /// Long enough for either side to open a link.
+    fileprivate static let checkTime = Interval.seconds(3)
+
+    fileprivate mutating func updateObstacle() {
+        obstacle =
+            isOutdatedCopy
+            ? .outdatedCopy
+            : !livePeers.isEmpty
+                ? .secondCluster(livePeers) : unheard.isEmpty ? nil : .checkingPeers
+    }
+}
+
+extension NodeCore {
+    // MARK: A restored node
+
+    private var isRestoredAlone: Bool {
+        state.epoch > 0 && raft.quorum.voters == [configuration.id]
+    }
+
+    mutating func beginPeerCheck(at now: Instant) {
+        guard isRestoredAlone else { return }
+        splitBrain.unheard = peering.missing.map { NodeID($0.number) }
+        splitBrain.checkUntil = now + SplitBrainGuard.checkTime
+        splitBrain.updateObstacle()
+    }
+
+    mutating func checkCluster(of peer: NodeID, _ hello: PeerHello) {
+        if !peering.isForeign(hello) {
+            splitBrain.livePeers.removeAll { $0.number == peer.number }
+            onClusterStatus(isLive: false, from: peer)
+        } else if !hello.newestVersion.supports(.clusterStatus) {
+            onClusterStatus(isLive: true, from: peer)
+        } else {
+            sendClusterStatus()
+        }
+    }
+
+    package mutating func onClusterStatus(isLive: Bool, from peer: NodeID) {
+        let number = NodeID(peer.number)
+        splitBrain.unheard.removeAll { $0 == number }
+        if isLive, isRestoredAlone, !splitBrain.livePeers.contains(number),
+            configuration.members.contains(where: { $0.number == peer.number })
+        {
+            splitBrain.livePeers.append(number)
+            emit(.note(.secondCluster(peer)))
+        }
+        splitBrain.updateObstacle()
+    }
+
+    /// Call it periodically.
+    package mutating func checkForSplitBrain() {
+        if !splitBrain.unheard.isEmpty, now >= splitBrain.checkUntil {
+            splitBrain.unheard = []
+            splitBrain.updateObstacle()
+        }
+        sendClusterStatus()
+    }
+
+    private mutating func sendClusterStatus() {
+        for (peer, hello) in peering.hellos
+        where peering.isForeign(hello) && hello.newestVersion.supports(.clusterStatus) {
+            let voters = raft.quorum.voters
+            let connected = voters.count { $0 == configuration.id || peering.accepts($0) }
+            let hasQuorum = raft.leader != nil || connected > voters.count / 2
+            emit(.send(peer, .clusterStatus(isLive: hasQuorum && splitBrain.obstacle == nil)))
+        }
+    }
+
+    // MARK: A copied directory
+
+    /// Withdraws the node, and returns true, if the state has a session of this or a later boot that
+    /// another process has opened. Each copy of a directory counts its boots from the same number.
+    package mutating func withdrawIfOutdatedCopy() -> Bool {
+        guard !splitBrain.isOutdatedCopy else { return true }
+        guard let known = state.sessions.nodes[configuration.id],
+            known.incarnation == configuration.incarnation, known.boot >= configuration.boot
+        else { return false }
+        let openedAt =
+            known.session.map { LogIndex($0.rawValue % (1 << 40)) } ?? state.applied.index
+        guard
+            known.boot > configuration.boot
+                || openedAt <= splitBrain.committedBeforeSession ?? openedAt
+        else { return false }
+        splitBrain.isOutdatedCopy = true
+        splitBrain.updateObstacle()
+        for (peer, _) in peering.hellos { peering.forget(peer) }
+        emit(.note(.outdatedCopy))
+        return true
+    }
+}

@@ -1,0 +1,120 @@
+import Protocols
+import SimNet
+import Testing
+
+@testable import SimulationSupport
+
+@Suite("Mistakes during recovery")
+struct RecoveryMistakeTests {
+    private let acquire = ServiceMessage.lock(
+        "billing",
+        .acquire(AcquireOptions(owner: "", isShared: false, lease: .seconds(600), wait: .zero)))
+
+    private func error(at id: UInt32, _ net: inout NodeNet) -> RequestError? {
+        net.error(of: acquire, net.connectClient(id), at: id)
+    }
+
+    // MARK: A restored node
+
+    @Test(
+        "a node that is restored beside its live cluster never serves, even if the others fall silent",
+        arguments: [ClusterFeature.clusterStatus.version - 1, NodeConfiguration.newestVersion])
+    func restoredBesideCluster(peerVersion: UInt32) {
+        var net = NodeNet.newest {
+            if $0.id != node(1) { $0.versions = NodeConfiguration.oldestVersion...peerVersion }
+        }
+        net.isolate(1)
+        net.restore(net[1].state)
+        net.run(2_000, by: 20)
+        #expect(error(at: 1, &net) == .unavailable)
+        net.heal()
+        net.connect(1, 2)
+        net.run(2_000, by: 20)
+        #expect(net[1].notReady == .secondCluster([node(2)]))
+        net.isolate(1)
+        net.step(1, .peerDown(node(2)))
+        net.run(4_000, by: 20)
+        #expect([1, 2, 3].map { error(at: $0, &net) } == [.unavailable, nil, nil])
+        #expect(net[1].copyAge(at: net.now) == nil)
+    }
+
+    @Test(
+        "a restored node serves beside silent peers, and beside one without a quorum, until that has one"
+    )
+    func restoredBesideRemains() {
+        var net = NodeNet.newest()
+        for id in UInt32(1)...3 { net.isolate(id) }
+        net.step(2, .peerDown(node(3)))
+        net.restore(net[1].state)
+        net.run(4_000, by: 20)
+        #expect(error(at: 1, &net) == nil)
+        net.heal()
+        net.isolate(3)
+        net.connect(1, 2)
+        net.run(1_000, by: 20)
+        #expect(error(at: 1, &net) == nil)
+        net.heal()
+        net.connect(2, 3)
+        net.run(500, by: 20)
+        #expect(error(at: 1, &net) == .unavailable)
+    }
+
+    @Test("a restored node serves once the other members have been emptied")
+    func emptiedPeers() {
+        var net = NodeNet.newest()
+        net.restore(net[1].state)
+        #expect(net[1].notReady == .secondCluster([node(2), node(3)]))
+        net.cuts = [(2, 3), (3, 2)]
+        for id in UInt32(2)...3 { net.restart(id, incarnation: 900 + UInt64(id), isBlank: true) }
+        net.run(2_000, by: 20)
+        #expect(error(at: 1, &net) == nil)
+    }
+
+    // MARK: A copied directory
+
+    @Test(
+        "a copy of a member withdraws, and the original returns", arguments: [1, 2], [false, true])
+    func clone(laterBoots: Int, needsSnapshot: Bool) {
+        var net = NodeNet.newest {
+            if needsSnapshot { ($0.limits.snapshotLogBytes, $0.raft.trailingBytes) = (64, 0) }
+        }
+        let id = net.followers[0]
+        let slot = Int(id) - 1
+        let copy = (net.disks[slot], net.boots[slot])
+        for _ in 0..<laterBoots {
+            net.restart(id)
+            net.run(600, by: 20)
+        }
+        for _ in 0..<30 { #expect(error(at: id, &net) == nil) }
+        let original = (net.disks[slot], net.boots[slot])
+
+        (net.disks[slot], net.boots[slot]) = copy
+        net.restart(id)
+        net.run(2_000, by: 20)
+        #expect(net.marks.contains(.snapshotInstalled) == needsSnapshot)
+        #expect(net[id].notReady == .outdatedCopy && net[id].connectedMembers.isEmpty)
+        #expect(net.notes[slot].count { $0 == .outdatedCopy } == 1)
+
+        (net.disks[slot], net.boots[slot]) = original
+        net.restart(id)
+        net.run(2_000, by: 20)
+        #expect(error(at: id, &net) == nil)
+    }
+
+    // MARK: A removal
+
+    @Test("a removal waits for a member that failed just before it was requested")
+    func removalDuringFailure() {
+        var net = NodeNet.newest()
+        let (leader, failed, leaver) = (net.leader, net.followers[0], node(net.followers[1]))
+        net.isolate(failed)
+        #expect(
+            net.error(of: .member(leaver, .remove), net.connectClient(leader), at: leader) == nil)
+        net.run(3_000, by: 20)
+        #expect(net[leader].memberObstacle == .majority(leaver: leaver, missing: [node(failed)]))
+        #expect(error(at: leader, &net) == nil)
+        net.heal()
+        net.run(2_000, by: 20)
+        #expect(!net[leader].members.contains(leaver))
+    }
+}
