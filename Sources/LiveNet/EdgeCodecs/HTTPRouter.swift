@@ -199,7 +199,8 @@ public enum HTTPRouter {
         }
         let found = try ServiceRoutes.match(
             request, target, in: RouteRequest.Context(host.reader, at: host))
-        if let serviceRequest = found.request {
+        if var serviceRequest = found.request {
+            if let job = try QueueEdge.job(in: request.fields) { serviceRequest.job = job }
             guard serviceRequest.nodeRequest != nil else {
                 return .queryNode(.staleRead(serviceRequest))
             }

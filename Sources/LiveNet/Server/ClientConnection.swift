@@ -224,6 +224,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
         case .connected: connected()
         case .access(let access):
             server.send(.access(id, access, lasts: conversation.status.isOpen))
+        case .job(let job): server.send(.job(id, job))
         case .sendRequest(.images(.read(let image, let offset, let count))):
             slice = (image, offset, count)
             // Without a token the caller is unknown, so queue by image: an unreadable image then

@@ -40,6 +40,14 @@ extension LiveNode {
         case .outdatedCopy:
             log.error("not serving", ["why": .text(text(of: NotReady.outdatedCopy))])
             links.close()
+        case .workerBlocked(let queue, let limit):
+            explainer.refusals.blockedQueues[limit] = queue
+            logRateLimited(
+                .warning, "a worker waits for room",
+                [
+                    "queue": .text(queue), "limit": .text(limit.rawValue),
+                    "remedy": .text(limit.info.remedy),
+                ], count: "refused")
         case .slowClientDropped(let connection, let bytes):
             log.warning(
                 "slow client dropped with 1013",

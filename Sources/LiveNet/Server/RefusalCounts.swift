@@ -1,6 +1,8 @@
 /// How often each `Limit` has refused a request, for `/metrics`.
 struct RefusalCounts {
     private var counts: [Limit: (total: Int, lastAt: Instant)] = [:]
+    /// The queue whose worker each limit has refused last.
+    var blockedQueues: [Limit: String] = [:]
 
     mutating func count(_ limit: Limit, at now: Instant) {
         counts[limit] = ((counts[limit]?.total ?? 0) + 1, now)
@@ -10,6 +12,7 @@ struct RefusalCounts {
         let reached = Limit.allCases.compactMap { limit in counts[limit].map { (limit, $0) } }
         writer.field("refusals", objects: reached) { writer, item in
             writer.field("limit", item.0.rawValue)
+            if let queue = blockedQueues[item.0] { writer.field("queue", queue) }
             writer.field("total", item.1.total)
             writer.field("seconds_ago", (now - item.1.lastAt).milliseconds / 1_000)
         }

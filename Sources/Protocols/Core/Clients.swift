@@ -15,6 +15,8 @@ package struct Clients: Equatable, Sendable {
     package private(set) var table = OrderedMap<ConnectionID, Client>()
     /// The list requests in progress, by caller.
     private(set) var listLoads = CallerLoads()
+    /// See `NodeEvent.job`.
+    package private(set) var jobs = OrderedMap<ConnectionID, JobLease>()
 
     package var count: Int { table.count }
     /// All open connections, ascending.
@@ -41,10 +43,15 @@ package struct Clients: Equatable, Sendable {
         if pendingLists > 0 { adjustPendingLists(pendingLists, of: connection) }
     }
 
+    package mutating func setJob(_ job: JobLease?, of connection: ConnectionID) {
+        if isOpen(connection) { jobs[connection] = job }
+    }
+
     /// Returns false if the connection was not open.
     package mutating func close(_ connection: ConnectionID) -> Bool {
         let pendingLists = pendingLists(of: connection)
         if pendingLists > 0 { adjustPendingLists(-pendingLists, of: connection) }
+        jobs[connection] = nil
         return table.removeValue(forKey: connection) != nil
     }
 

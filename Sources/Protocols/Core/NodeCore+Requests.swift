@@ -16,7 +16,7 @@ extension NodeCore {
                 maxWait: info.maxWait, grants: isRetryable ? [] : info.grants,
                 claims: info.claims, work: info.work * state.members.count + info.deliveryWork,
                 rewriteBytes: info.changedBlocks.totalLength,
-                endsWait: endsWait,
+                payloadBlocks: info.payloadBlocks, retries: info.retries, endsWait: endsWait,
                 deadline: now + configuration.limits.requestTimeout))
         propose(number)
         return number

@@ -15,6 +15,7 @@ extension NodeCore {
     package mutating func resumeSnapshot() {
         guard let due = maintenance.snapshotAt, due <= now else { return }
         maintenance.snapshotAt = nil
+        if resumeMeasuring() { maintenance.snapshotAt = now + NodeCore.snapshotPause }
         if !restoration.isEmpty {
             mark(.restoredInParts)
             resumeRestoring()

@@ -38,6 +38,10 @@ public struct RequestInfo: Equatable, Sendable {
     package var changedBlocks: [BlockName] = []
     /// The size of those that its bulk has changed before.
     package var precedingRewriteBytes = 0
+    /// The blocks of jobs that must be read before it is proposed.
+    package var payloadBlocks: [UInt64] = []
+    /// How often the node has submitted it again, because it needed other blocks.
+    package var retries: UInt8 = 0
     /// The service messages: one, or all commands of a batch.
     package var messages: [ServiceMessage] = []
     /// Those that grant the client something, such as a lock.

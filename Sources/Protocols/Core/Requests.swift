@@ -3,7 +3,7 @@ public struct PendingCommand: Equatable, Sendable {
     /// The client that waits for the answer; nil for commands of the node or its agents.
     package var client: ConnectionID?
     package var operation: Operation
-    var caller: TextKey?
+    package var caller: TextKey?
     /// Set if the client numbers the request itself.
     package var numbering: RequestNumbering?
     /// How long its service may let it wait.
@@ -16,6 +16,9 @@ public struct PendingCommand: Equatable, Sendable {
     var work = 0
     /// The size of the stored blocks that it changes.
     var rewriteBytes = 0
+    /// See the properties of `RequestInfo`.
+    var payloadBlocks: [UInt64] = []
+    package var retries: UInt8 = 0
     /// It cancels a command that was waiting.
     package var endsWait = false
     package var deadline: Instant

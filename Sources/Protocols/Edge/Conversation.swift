@@ -21,6 +21,8 @@ public struct Conversation: Equatable, Sendable {
     private var isConnected = false
     /// The client's permissions, as last reported to the node.
     private var access: Access?
+    /// The node takes the requests for those of a job's handler.
+    private var hasJob = false
     /// The action that waits for the node's next answer.
     private var pendingAction: HTTPAction?
     private var rpcRequest: RPCRequest?
@@ -201,6 +203,7 @@ public struct Conversation: Equatable, Sendable {
             // Behind a proxy, earlier requests may have come from other callers. This client has no
             // token yet.
             access = nil
+            setJob(nil)
             if codec.requiresTokens { out.emit(.access(nil)) }
             return
         case .closed, .upgradePeer, .disconnect: disconnect()
@@ -282,7 +285,14 @@ public struct Conversation: Equatable, Sendable {
             connect()
             out.emit(.access(caller))
         }
+        setJob(action.job)
         run(action, codec)
+    }
+
+    private mutating func setJob(_ job: JobLease?) {
+        guard exchange(&hasJob, with: job != nil) || job != nil else { return }
+        connect()
+        out.emit(.job(job))
     }
 
     private mutating func run(_ action: HTTPAction, _ codec: any ConversationCodec) {

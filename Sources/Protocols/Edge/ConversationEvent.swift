@@ -26,6 +26,8 @@ public enum ConversationEffect: Equatable, Sendable {
     case connected
     /// Tell the node the client's new permissions.
     case access(Access?)
+    /// Tell the node whose handler makes the next requests.
+    indirect case job(JobLease?)
     /// Send this to the node, and deliver its reply as `answer`.
     indirect case sendRequest(ClientRequest)
     /// Run this query on the node for this caller, and deliver the result as `resolved`.

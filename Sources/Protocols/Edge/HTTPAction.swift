@@ -20,6 +20,13 @@ public enum HTTPAction: Equatable, Sendable {
     case backup
     /// Execute the calls of an XML-RPC request.
     indirect case call(RPCRequest)
+
+    var job: JobLease? {
+        switch self {
+        case .service(let request), .createImage(let request, _): request.job
+        default: nil
+        }
+    }
 }
 
 /// A query that a node answers locally, without contacting another member.
@@ -57,11 +64,12 @@ public struct ServiceRequest: Equatable, Sendable {
         let requiredTag: String?
         let unknownParameters: [String]
         let operations: [Result<ServiceRequest, HTTPProblem>]
+        var job: JobLease?
     }
 
     /// Boxed in a one-element array: a request is copied a dozen times, and each copy then retains
     /// one reference instead of ten.
-    private let fields: [Fields]
+    private var fields: [Fields]
 
     /// The command or query.
     public var message: ServiceMessage { fields[0].message }
@@ -81,6 +89,11 @@ public struct ServiceRequest: Equatable, Sendable {
     public var unknownParameters: [String] { fields[0].unknownParameters }
     /// The operations of a bulk, or why they are invalid; empty for other requests.
     public var operations: [Result<ServiceRequest, HTTPProblem>] { fields[0].operations }
+    /// The job whose handler makes the request.
+    public var job: JobLease? {
+        get { fields[0].job }
+        set { fields[0].job = newValue }
+    }
 
     public init(
         _ message: ServiceMessage, service: UInt8, keyedCommand: ServiceMessage? = nil,

@@ -92,7 +92,9 @@ extension Node {
         // oldest version, which every cluster supports.
         if info.since > core.state.effectiveVersion { return .error(.unavailable) }
         if let limit = core.admission.checkRequests(info, load) { return .limit(limit) }
-        if let limit = core.admission.checkSpace(info, load), !isAnswered(info.idempotencyKey) {
+        if let limit = core.admission.checkSpace(info, load), !isAnswered(info.idempotencyKey),
+            let limit = checkHeadroom(after: limit, info, load, from: connection)
+        {
             return .limit(limit)
         }
         if core.needsDamagedBlock(info) { return .limit(.damagedData) }

@@ -77,6 +77,7 @@ extension Node {
             preconditionFailure("adapting a request does not change its kind")
         }
         total.changedBlocks += candidate.info.changedBlocks
+        total.payloadBlocks += candidate.info.payloadBlocks
         total.deliveryWork += candidate.info.deliveryWork
         total.work = min(total.work + candidate.info.work, 2 * core.state.limits.workPerEntry)
         if candidate.info.growth != .none { total.size += candidate.info.size }

@@ -114,6 +114,7 @@ public struct Node: Machine {
         case .connected(let connection): onConnected(connection)
         case .access(let connection, let access, let lasts):
             onAccess(access, of: connection, lasts: lasts)
+        case .job(let connection, let lease): core.clients.setJob(lease, of: connection)
         case .request(let connection, let request):
             if !core.delay(request, from: connection) { onRequest(request, from: connection) }
         case .disconnected(let connection): onDisconnected(connection)
@@ -190,9 +191,12 @@ public struct Node: Machine {
             // Large entries, such as batches, use more of the budget.
             budget -= 1 + entry.payload.count >> 9
             core.maintenance.logBytes += entry.size
-            let version = core.state.clusterVersion
+            let (version, stateBytes) = (core.state.clusterVersion, core.state.byteCount)
             let isMetered = core.needsLedger(adding: entry.payload.count)
             var report = core.state.apply(entry, into: &effects, isMetered: isMetered)
+            core.admission.updateHeadroom(
+                report.stateChanges, stateBytesBefore: stateBytes, after: core.state.byteCount,
+                destination: \.headroomDestination)
             core.admission.updateLedger(report.stateChanges, isMetered: isMetered)
             if version == FirstVersion.number, core.state.clusterVersion != version {
                 // Version 1 refuses a current snapshot, whereas it would silently skip newer
@@ -276,6 +280,7 @@ public struct Node: Machine {
             guard outcome != .waiting, let pending = core.requests.removeWaiting(ticket) else {
                 return
             }
+            if retryIfUnread(pending, outcome) { return }
             // The node may have been partitioned for long, and another client may hold the lock by now.
             core.submitRead(
                 .deliver(LateAnswer(ticket: ticket, command: pending, outcome: outcome)))
@@ -296,6 +301,7 @@ public struct Node: Machine {
             return agents.onOutcome(outcome, of: number, &core)
         }
         if core.mayAnswer(pending, client) {
+            if retryIfUnread(pending, outcome) { return }
             let isDeferred = core.awaitsBlocks(
                 for: LateAnswer(ticket: ticket, command: pending, outcome: outcome))
             if !isDeferred { core.answer(pending, outcome, to: client) }

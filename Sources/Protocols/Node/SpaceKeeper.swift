@@ -6,8 +6,7 @@
 /// The cost of a measurement does not depend on the number of packs. It covers those that the node
 /// has changed, and a few others in rotation.
 package struct SpaceKeeper: Equatable, Sendable {
-    /// The last part of the ballast is only for a restart.
-    package static let startBytes = 128 << 10
+    package static let startBytes = DiskUsage.startBallast
     /// Allocating takes time on some file systems, during which the log waits.
     private static let maxGrowth = 32 << 20
     private static let packsPerRotation = 16

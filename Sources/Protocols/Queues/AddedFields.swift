@@ -3,10 +3,10 @@
 let addedFieldsMarker: UInt8 = 0x40
 
 extension ByteReader {
-    /// Consumes `addedFieldsMarker` if it comes next.
-    mutating func hasAddedFields() -> Bool {
+    /// Consumes the marker if it comes next.
+    mutating func hasAddedFields(_ marker: UInt8 = addedFieldsMarker) -> Bool {
         var ahead = self
-        guard (try? ahead.byte()) == addedFieldsMarker else { return false }
+        guard (try? ahead.byte()) == marker else { return false }
         self = ahead
         return true
     }
@@ -47,7 +47,7 @@ extension QueueCommand {
     public var withoutOptionalFields: QueueCommand {
         switch self {
         case .receive(var options):
-            options.isProvisional = false
+            (options.isProvisional, options.readBlocks) = (false, nil)
             return .receive(options)
         case .fail(let receipt, var failure):
             (failure.worker, failure.trace) = (nil, nil)

@@ -98,6 +98,8 @@ struct Queue: Equatable, Sendable {
             complete(receipt.message, &entry, &work)
             work.hasNewPayload = result != nil
             answer = .acknowledged
+        case .completeIfRoom(let receipt, let result):
+            return apply(.complete(receipt, result: result), &entry, &work)
         case .giveBack(let receipt, let delay):
             let failure = JobFailure(delay: delay > .zero ? delay : nil)
             return apply(.fail(receipt, failure), &entry, &work)
@@ -109,13 +111,10 @@ struct Queue: Equatable, Sendable {
             guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
             refund(receipt.message, delay: delay, entry)
             answer = .givenBack
-        case .extend(let receipt, let time):
+        case .extend(let receipt, let time), .report(let receipt, let time, _),
+            .extendBlocked(let receipt, let time):
             guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
-            extend(receipt, by: time, progress: nil, entry)
-            answer = .extended
-        case .report(let receipt, let time, let progress):
-            guard isCurrent(receipt) else { return refuse([receipt], &entry, &work) }
-            extend(receipt, by: time, progress: progress, entry)
+            extend(receipt, by: time, command, entry)
             answer = .extended
         case .revive:
             let numbers = nextDeadLetters(&entry)
@@ -191,6 +190,9 @@ struct Queue: Equatable, Sendable {
             options.isProvisional = false
             let found = takeMessages(options, for: entry.ticket, &entry, &work)
             if !found.isEmpty { return .done(.received(found)) }
+            if index.hasNext, control.throttle.allowance(at: entry.stamp) > 0 {
+                return .done(.unread)
+            }
         }
         guard options.wait > .zero else { return .done(.empty) }
         let consumer = Consumer(
@@ -213,6 +215,7 @@ struct Queue: Equatable, Sendable {
         var (bytes, reader) = (0, PayloadReader())
         while found.count < count, bytes < Queues.maxAnswerBytes, let number = index.next {
             if entry.stops(if: reader.cost(ofContent: bytes) >= Queues.maxAnswerBytes) { break }
+            if options.readBlocks != nil, entry.stops(if: isNextUnread(options)) { break }
             let receipt = QueueReceipt(message: number, delivery: entry.increment(&work.lastNumber))
             updateMessage(number) { message in
                 message.deliveries += 1
@@ -246,8 +249,8 @@ struct Queue: Equatable, Sendable {
         {
             removeConsumer(number)
             let found = takeMessages(consumer.options, for: consumer.ticket, &entry, &work)
-            work.deliveries -= found.count
-            entry.settle(consumer.ticket, QueueAnswer.received(found))
+            work.deliveries -= max(found.count, 1)
+            entry.settle(consumer.ticket, found.isEmpty ? QueueAnswer.unread : .received(found))
             if entry.stopsIfWorkIsSpent() { work.deliveries = 0 }
         }
     }
@@ -262,7 +265,7 @@ struct Queue: Equatable, Sendable {
     }
 
     private mutating func extend(
-        _ receipt: QueueReceipt, by time: Interval, progress: [UInt8]?,
+        _ receipt: QueueReceipt, by time: Interval, _ command: QueueCommand,
         _ entry: borrowing AppliedEntry
     ) {
         // The worker evidently has this message. Detach it from its ticket, so that it is not
@@ -273,7 +276,11 @@ struct Queue: Equatable, Sendable {
             // The handler starts only now, and gets its whole time limit.
             if message.isProvisional { message.startedAt = stamp }
             message.lease(receipt.delivery, to: ticket, until: end)
-            if let progress { message.details.progress = progress }
+            if case .report(_, _, let progress) = command { message.details.progress = progress }
+            if case .extendBlocked = command, message.deadline != nil {
+                message.details.blockedAt = stamp
+                message.state = .inFlight(receipt.delivery, ticket, until: end)
+            }
         }
     }
 

@@ -60,6 +60,8 @@ public enum QueueAnswer: Wire {
     case sourceDeleted
     /// The source stays, because the caller may not read all of its rooms as a moderator.
     case notModerator
+    /// Nothing was received, because the next job is not in `ReceiveOptions.readBlocks`.
+    case unread
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -94,6 +96,7 @@ public enum QueueAnswer: Wire {
         case .sources(let sources, let next): writer.write(kind: 28, sources, next)
         case .sourceDeleted: writer.write(byte: 29)
         case .notModerator: writer.write(byte: 30)
+        case .unread: writer.write(byte: 31)
         }
     }
 
@@ -130,6 +133,7 @@ public enum QueueAnswer: Wire {
         case 28: self = .sources(try reader.read(), next: try reader.read())
         case 29: self = .sourceDeleted
         case 30: self = .notModerator
+        case 31: self = .unread
         default: throw .malformed
         }
     }

@@ -55,6 +55,12 @@ public enum QueueCommand: Wire {
     case runSource(String, JobSource.Status)
     /// From the leader: sets `SourceTable.allowance`, for the sources of all queues.
     case allowSourceJobs(UInt64)
+    /// Like `complete`, but a node that has no room for the result refuses the request instead of
+    /// dropping the result. Nodes log it as `complete`.
+    case completeIfRoom(QueueReceipt, result: [UInt8])
+    /// Like `extend`, for a worker that waits for room. The job's time limit does not shorten this
+    /// lease, and counts from now for later ones.
+    case extendBlocked(QueueReceipt, Interval)
 
     /// The first byte of the commands from `complete` on.
     static let firstJobKind: UInt8 = 9
@@ -65,10 +71,12 @@ public enum QueueCommand: Wire {
     /// entirely, which gives the command that older cluster versions know.
     public var plain: QueueCommand {
         switch self {
-        case .complete(let receipt, _): return .acknowledge([receipt])
+        case .complete(let receipt, _), .completeIfRoom(let receipt, _):
+            return .acknowledge([receipt])
         case .fail(let receipt, let failure):
             return .giveBack(receipt, delay: failure.delay ?? .zero)
-        case .report(let receipt, let time, _): return .extend(receipt, time)
+        case .report(let receipt, let time, _), .extendBlocked(let receipt, let time):
+            return .extend(receipt, time)
         case .schedule(let id, var definition, _, _):
             definition.timing = definition.timing.withoutZoneRules
             return QueueCommand.schedule(id, definition).withoutOptionalFields
@@ -115,6 +123,10 @@ public enum QueueCommand: Wire {
         case .deleteSource(let id, let moderated): writer.write(kind: 22, id, moderated)
         case .runSource(let id, let status): writer.write(kind: 23, id, status)
         case .allowSourceJobs(let count): writer.write(kind: 24, count)
+        case .completeIfRoom(let receipt, let result):
+            writer.write(kind: 9, receipt)
+            writer.write(kind: addedFieldsMarker, result)
+        case .extendBlocked(let receipt, let time): writer.write(kind: 25, receipt, time)
         }
     }
 
@@ -129,7 +141,12 @@ public enum QueueCommand: Wire {
         case 6: self = .purge
         case 7: self = .purgeDead
         case 8: self = .refund(try reader.read(), delay: try reader.read())
-        case 9: self = .complete(try reader.read(), result: try reader.read())
+        case 9:
+            let receipt: QueueReceipt = try reader.read()
+            self =
+                reader.hasAddedFields()
+                ? .completeIfRoom(receipt, result: try reader.read())
+                : .complete(receipt, result: try reader.read())
         case 10: self = .fail(try reader.read(), try reader.read())
         case 11: self = .report(try reader.read(), try reader.read(), progress: try reader.read())
         case 12: self = .cancelJob(try reader.read())
@@ -151,6 +168,7 @@ public enum QueueCommand: Wire {
         case 22: self = .deleteSource(try reader.read(), moderated: try reader.read())
         case 23: self = .runSource(try reader.read(), try reader.read())
         case 24: self = .allowSourceJobs(try reader.read())
+        case 25: self = .extendBlocked(try reader.read(), try reader.read())
         default: throw .malformed
         }
     }
@@ -255,6 +273,12 @@ public struct ReceiveOptions: Wire {
     /// within `Queues.confirmationTimeout`, it is refunded. The worker's node may have died during
     /// the wait.
     public var isProvisional = false
+    /// For a final receive: the blocks that its node has read. It stops at a job in another block,
+    /// which may be damaged. The node that receives the request sets this; nil allows all blocks.
+    package var readBlocks: [UInt64]?
+
+    /// Takes the place of `isFinal`, which `readBlocks` implies.
+    private static let readBlocksMarker: UInt8 = 0x41
 
     /// Requests one message, without waiting.
     public init() {}
@@ -262,7 +286,8 @@ public struct ReceiveOptions: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: count, visibility, wait)
         if isProvisional { writer.write(byte: addedFieldsMarker) }
-        writer.write(isFinal)
+        guard let readBlocks else { return writer.write(isFinal) }
+        writer.write(kind: Self.readBlocksMarker, readBlocks)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
@@ -270,7 +295,8 @@ public struct ReceiveOptions: Wire {
         visibility = try reader.read()
         wait = try reader.read()
         isProvisional = reader.hasAddedFields()
-        isFinal = try reader.read()
+        if reader.hasAddedFields(Self.readBlocksMarker) { readBlocks = try [UInt64](from: &reader) }
+        isFinal = readBlocks == nil ? try reader.flag() : true
     }
 }
 

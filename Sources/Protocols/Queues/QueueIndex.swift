@@ -70,6 +70,14 @@ struct QueueIndex: Sendable {
         return first.position
     }
 
+    /// The first messages in line.
+    func next(_ count: Int) -> [UInt64] {
+        let turns =
+            fresh.prefix(count).map { ($0.key, $0.key.position) }
+            + other.turns.prefix(count).map { ($0.key, $0.value) }
+        return turns.sorted { $0.0 < $1.0 }.prefix(count).map(\.1)
+    }
+
     /// The first message or hold of a group.
     func first(of group: TextKey) -> UInt64? {
         var members = groups.elements(from: Pair(group, 0))

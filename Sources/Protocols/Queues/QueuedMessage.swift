@@ -126,7 +126,9 @@ struct QueuedMessage: Equatable, Sendable {
     /// When the latest delivery reaches the job's time limit; nil if there is none.
     var deadline: ClusterTime? {
         guard hasDetails, boxedDetails[0].options.timeLimit > .zero else { return nil }
-        return startedAt.map { $0 + boxedDetails[0].options.timeLimit }
+        return startedAt.map {
+            max($0, boxedDetails[0].blockedAt ?? $0) + boxedDetails[0].options.timeLimit
+        }
     }
 
     /// Hides the message until `end`, or until its time limit if that comes first.
@@ -249,6 +251,8 @@ struct JobDetails {
     var turn: UInt64?
     /// The job with the same name, or its hold, that must end before this one gets a turn.
     var predecessor: UInt64?
+    /// When a worker last reported that it waits for room. Only for a job with a time limit.
+    var blockedAt: ClusterTime?
     var finishedAt: ClusterTime?
     var progress: [UInt8]?
     var result: Payload?
@@ -281,8 +285,9 @@ extension JobDetails: Wire {
         options.write(to: &writer)
         if !name.isEmpty || at != nil { writer.write(kind: addedFieldsMarker, name, at) }
         if let predecessor { writer.write(kind: addedFieldsMarker, predecessor) }
-        writer.write(fields: origin, order, turn, finishedAt)
-        writer.write(fields: progress, result, isResultDropped, history)
+        writer.write(fields: origin, order, turn)
+        if let blockedAt { writer.write(kind: addedFieldsMarker, blockedAt) }
+        writer.write(fields: finishedAt, progress, result, isResultDropped, history)
     }
 
     init(from reader: inout ByteReader) throws(DecodeError) {
@@ -295,6 +300,7 @@ extension JobDetails: Wire {
         origin = try reader.read()
         order = try reader.read()
         turn = try reader.read()
+        if reader.hasAddedFields() { blockedAt = try ClusterTime(from: &reader) }
         finishedAt = try reader.read()
         progress = try reader.read()
         result = try reader.read()

@@ -14,8 +14,10 @@ extension Queues {
                 || (2...maxMessagesPerCommand).contains(receipts.count)
                     && Set(receipts).count == receipts.count
         case .giveBack(_, let delay), .refund(_, let delay): isTime(delay, maxJobDelay)
-        case .extend(_, let time): time > .zero && isTime(time, maxDelay)
+        case .extend(_, let time), .extendBlocked(_, let time):
+            time > .zero && isTime(time, maxDelay)
         case .complete(_, let result): (result?.count ?? 0) <= maxResultBytes
+        case .completeIfRoom(_, let result): result.count <= maxResultBytes
         case .fail(_, let failure):
             isTime(failure.delay ?? .zero, maxJobDelay)
                 && (failure.error?.utf8.count ?? 0) <= maxErrorBytes
@@ -45,7 +47,8 @@ extension Queues {
         switch command {
         case .send(let message): return JSONSyntax.isObject(message.body)
         case .receive(let options): return options.visibility >= minVisibility
-        case .extend(_, let time): return time >= minVisibility
+        case .extend(_, let time), .extendBlocked(_, let time): return time >= minVisibility
+        case .completeIfRoom(_, let result): return JSONSyntax.isValue(result)
         case .complete(_, let result): return result.map(JSONSyntax.isValue) ?? true
         case .report(_, let time, let progress):
             return time >= minVisibility && JSONSyntax.isValue(progress)
@@ -70,7 +73,7 @@ extension Queues {
             .retried, .settings, .schedule, .unscheduled, .ran, .replaced, .source, .sourceDeleted:
             true
         case .full, .empty, .stale, .state, .list, .dead, .job, .jobs, .notFound, .notDead,
-            .schedules, .tooMany, .tooFrequent, .sources, .notModerator:
+            .schedules, .tooMany, .tooFrequent, .sources, .notModerator, .unread:
             false
         }
     }
@@ -88,12 +91,13 @@ extension Queues {
             return count + CommandLimits.batchCount <= new.limit
         case .acknowledge(let receipts): return holds { receipts.allSatisfy($0.isCurrent) }
         case .giveBack(let receipt, _), .refund(let receipt, _), .extend(let receipt, _),
-            .complete(let receipt, _), .fail(let receipt, _), .report(let receipt, _, _):
+            .complete(let receipt, _), .fail(let receipt, _), .report(let receipt, _, _),
+            .completeIfRoom(let receipt, _), .extendBlocked(let receipt, _):
             return holds { $0.isCurrent(receipt) }
-        case .receive:
+        case .receive(let options):
             // The time is unknown here, so all recorded deliveries count against the rate.
             return holds {
-                $0.index.hasNext && $0.consumers.isEmpty
+                $0.index.hasNext && !$0.isNextUnread(options) && $0.consumers.isEmpty
                     && $0.control.throttle.allowance(at: .zero) > 0
             }
         case .cancelJob(let number): return holds { $0.message(number) != nil }
@@ -114,6 +118,9 @@ extension Queues {
         if command.hasAddedFields { traits.since = provisionalSince }
         if command.hasLargeLimit { traits.since = ClusterFeature.jobBlocks.version }
         if command.needsSourcesVersion { traits.since = sourcesSince }
+        if case .receive(let options) = command, options.readBlocks != nil {
+            traits.since = ClusterFeature.checkedReceives.version
+        }
         if case .putSource(_, let source, _, _) = command {
             traits.since = source.events.reduce(traits.since) { max($0, $1.feature.version) }
         }
@@ -128,7 +135,9 @@ extension Queues {
         case .acknowledge, .giveBack, .extend, .revive, .purge: CommandTraits(growsState: false)
         case .purgeDead: CommandTraits(growsState: false, since: purgeDeadSince)
         case .refund: CommandTraits(growsState: false, since: refundSince)
-        case .complete, .fail, .report:
+        case .extendBlocked:
+            CommandTraits(growsState: false, since: ClusterFeature.blockedJobs.version)
+        case .complete, .completeIfRoom, .fail, .report:
             CommandTraits(growsState: false, since: jobsSince, growsIfRoom: true)
         case .cancelJob, .retryJob, .unschedule: CommandTraits(growsState: false, since: jobsSince)
         // The grant is the place among the watchers, which ends with the client's connection.
@@ -145,7 +154,8 @@ extension Queues {
     /// received in the same entry would be gone before its answer is finalized.
     public static func entrySharing(of command: QueueCommand) -> EntrySharing {
         switch command {
-        case .send, .receive, .acknowledge, .giveBack, .extend, .refund, .complete, .fail, .report:
+        case .send, .receive, .acknowledge, .giveBack, .extend, .refund, .complete, .fail, .report,
+            .completeIfRoom, .extendBlocked:
             .always
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .unschedule, .awaitJob, .configure,
             .schedule, .runSchedule, .cancelNamed, .releaseJobs, .putSource, .deleteSource,
@@ -156,6 +166,10 @@ extension Queues {
 
     /// See `QueueCommand.plain`.
     public static func identity(of request: ServiceMessage) -> ServiceMessage {
+        if var options = request.finalReceive {
+            options.readBlocks = nil
+            return .queue(request.key, .receive(options))
+        }
         guard
             (request.body.first ?? 0) >= QueueCommand.firstJobKind
                 || NewMessage.hasAddedFields(inCommand: request.body),

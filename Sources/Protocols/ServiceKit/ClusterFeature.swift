@@ -113,6 +113,10 @@ public struct ClusterFeature: Sendable {
     public static let liveInboxes = Self(version: 21)
     /// A node tells a peer of another cluster whether its own is live. Before, that is assumed.
     public static let clusterStatus = Self(version: 22)
+    /// A worker can suspend a job's time limit. Before, the request only extends the lease.
+    public static let blockedJobs = Self(version: 22)
+    /// A final receive takes only jobs that its node has read. Before, it may lose damaged ones.
+    public static let checkedReceives = Self(version: 22)
 }
 
 extension UInt32 {

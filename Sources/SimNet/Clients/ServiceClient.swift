@@ -89,6 +89,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             && a.prng == b.prng && isEqual(a.workload)
     }
 
+    package var handledJob: JobLease? { workload.handledJob }
     package var usesChat: Bool { service == Chat.number }
 
     /// The cluster version that the client needs in order to make progress.

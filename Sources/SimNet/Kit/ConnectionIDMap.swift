@@ -32,6 +32,7 @@ package struct ConnectionIDMap: Sendable {
         case .request(let connection, let request): .request(toNode(connection, node), request)
         case .access(let connection, let access, let lasts):
             .access(toNode(connection, node), access, lasts: lasts)
+        case .job(let connection, let lease): .job(toNode(connection, node), lease)
         case .disconnected(let connection): .disconnected(toNode(connection, node))
         case .backlog(let connection, let bytes):
             .backlog(toNode(connection, node), bytes: bytes)

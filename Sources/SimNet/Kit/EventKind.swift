@@ -3,7 +3,7 @@ package enum EventKind: Int, CaseIterable, Sendable {
     case tick, peerUp, peerDown, peer, persisted, snapshotSaved, diskUsage, paused, connected
     case access, request, disconnected, backlog, imageFile, called, wallClock, drain, transfer
     case found, timeZone, entries, snapshotWritten, segmentClosed, blocks, compacted
-    case verifyBlocks, giveUpBlocks
+    case verifyBlocks, giveUpBlocks, job
 
     init(_ event: NodeEvent) {
         self =
@@ -18,6 +18,7 @@ package enum EventKind: Int, CaseIterable, Sendable {
             case .paused: .paused
             case .connected: .connected
             case .access: .access
+            case .job: .job
             case .request: .request
             case .disconnected: .disconnected
             case .backlog: .backlog

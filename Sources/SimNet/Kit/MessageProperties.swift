@@ -28,10 +28,11 @@ extension QueueCommand {
         case .receive(let options): options.wait == .zero
         case .acknowledge, .complete, .giveBack, .fail, .refund, .extend, .report, .revive, .purge,
             .purgeDead, .cancelJob, .retryJob, .unschedule, .cancelNamed, .releaseJobs,
-            .deleteSource:
+            .deleteSource, .extendBlocked:
             true
         case .configure(let change): !RequestRules.storesSettings(change)
-        case .send, .awaitJob, .schedule, .runSchedule, .putSource, .runSource, .allowSourceJobs:
+        case .send, .awaitJob, .schedule, .runSchedule, .putSource, .runSource, .allowSourceJobs,
+            .completeIfRoom:
             false
         }
     }

@@ -29,7 +29,9 @@ extension RequestRules {
             return (1...100).contains(receipts.count)
                 && receipts.indices.allSatisfy { !receipts[..<$0].contains(receipts[$0]) }
         case .giveBack(_, let delay), .refund(_, let delay): return jobDelays.contains(delay)
-        case .extend(_, let time): return visibilities.contains(time)
+        case .extend(_, let time), .extendBlocked(_, let time): return visibilities.contains(time)
+        case .completeIfRoom(let receipt, let result):
+            return isValid(.complete(receipt, result: result), name)
         case .complete(_, let result):
             return result.map { $0.count <= maxResultBytes && !malformedJSON.contains($0) } ?? true
         case .fail(_, let failure):

@@ -34,6 +34,8 @@ public protocol ServiceWorkload: Equatable, Sendable {
     var hasFollowUp: Bool { get }
     /// How many of its next requests do not depend on answers, and should travel together.
     var plannedCount: Int { get }
+    /// The job whose handler makes the current request.
+    var handledJob: JobLease? { get }
     /// Returns the next request. After faults have stopped, `isQuiescing` is true and requests
     /// follow each other without think time.
     mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage
@@ -51,6 +53,7 @@ extension ServiceWorkload {
     public var remainingOperations: Int { 0 }
     public var hasFollowUp: Bool { false }
     public var plannedCount: Int { 0 }
+    public var handledJob: JobLease? { nil }
 
     public mutating func foundClusterFull() {}
 

@@ -21,7 +21,7 @@ package struct FreshReadChecker: Checker {
         case .disconnected(let connection): pendingReads.remove(id, connection)
         case .request, .connected, .backlog, .tick, .peerUp, .peerDown, .peer, .persisted,
             .snapshotSaved, .wallClock, .drain, .transfer, .called, .imageFile, .found,
-            .verifyBlocks, .giveUpBlocks, .access,
+            .verifyBlocks, .giveUpBlocks, .access, .job,
             .diskUsage, .paused,
             .timeZone, .storage:
             break

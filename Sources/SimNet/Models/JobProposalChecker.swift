@@ -100,6 +100,13 @@ package struct JobProposalChecker: Checker {
                 "\(id) deletes source \(name) whatever its rooms")
         } else if !version.supports(.jobs) {
             allowed = [sent.plain]
+        } else if case .completeIfRoom(let receipt, let result) = sent {
+            allowed = [.complete(receipt, result: result)]
+        } else if case .extendBlocked = sent {
+            allowed = [version.supports(.blockedJobs) ? sent : sent.plain]
+        } else if case .receive(var options) = sent, version.supports(.checkedReceives) {
+            options.readBlocks = proposal.finalReceive?.readBlocks
+            allowed = [.receive(options)]
         } else {
             let room = Self.room(node)
             allowed = (room == false ? [] : [sent]) + (room == true ? [] : [sent.withoutPayload])

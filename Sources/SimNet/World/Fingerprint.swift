@@ -37,6 +37,7 @@ extension Digest {
         case .paused(let pause): pause.digest(into: &self)
         case .timeZone(let name, _): combine(name)
         case .storage(let result): result.digest(into: &self)
+        case .job(let connection, _): combine(94, connection)
         case .access(let connection, let access, let lasts):
             combine(95, connection)
             combine(access?.caller ?? "")

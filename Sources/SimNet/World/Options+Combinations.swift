@@ -44,6 +44,16 @@ extension Options {
         limits.snapshotPartBytes = max(limits.snapshotPartBytes, 512)
     }
 
+    /// Turns a few runs into those of a full cluster, whose limit no operator raises.
+    mutating func drawPipelines(from prng: inout Prng) {
+        guard mix == .swarm, !bytes, !disks.areSmall, !load.hasGreedyCaller,
+            load.lagPeriod + load.replacementAt == .zero, prng.chance(1, in: 25)
+        else { return }
+        (load.pipelines, limits.stateBytes) = (prng.int(in: 1..<4), prng.int(in: 24..<48) << 10)
+        (undersizedStateBytes, state.jobBlockBytes) = (0, Self.unreachedJobBlockBytes)
+        limits.snapshotPartBytes = max(limits.snapshotPartBytes, 512)
+    }
+
     var keysOutlastRun: Bool { state.idempotencyKeyLife > (duration + settling) * 2 }
 
     /// Queues and rooms have the most features, so they get the most runs.

@@ -58,6 +58,9 @@ public struct Load: Equatable, Sendable {
     package var backlogBytes = 0
     /// The size of the values that four further clients write as fast as they can; 0 for none.
     package var fillBytes = 0
+    /// How many clients fill `limits.stateBytes` with jobs whose handlers write. Unless this is 0, they
+    /// are the only clients.
+    package var pipelines = 0
 
     /// Some clients vanish without closing their connection, as a phone does when it changes
     /// networks. The node notices seconds later, when the client may already be back.
@@ -239,6 +242,7 @@ public struct Options: Equatable, Sendable {
         var capacities = Stream.capacities.prng(seed)
         options.drawDisks(from: &capacities)
         options.drawWork(from: &storage)
+        options.drawPipelines(from: &capacities)
         options.shorten()
         return options
     }
@@ -555,6 +559,7 @@ extension Options: CustomStringConvertible {
         add("rate", "short-history", "hot-spot", "sources", "combined", "lag")
         add("archive", "stream", "backlog-jobs", "fill", "replacement", "upgrades-from", "rollout")
         add("capacity", "large-disk", "page", "outage", "ends-full", "backups")
+        if load.pipelines > 0 { add("pipelines", "state-limit") }
         for fault in Fault.allCases where self[fault] > .zero {
             parts.append("\(fault)=\(self[fault].milliseconds)ms")
         }

@@ -1,5 +1,22 @@
 // The clients that store much: a long history, a bot's edited answers, a backlog of jobs, and values.
 extension Workload {
+    static func pipelines(
+        from first: Int, _ run: Options, _ nodes: [NodeID], _ seed: UInt64
+    ) -> [SimClient] {
+        let simulation = ServiceSimulation(
+            Queues.number, minVersion: Queues.jobsSince, PipelineWorkload.self)
+        return (first..<first + run.load.pipelines).map { number in
+            var options = WorkloadOptions()
+            options.keys = ["pipeline \(number)", "successors \(number)"]
+            (options.thinkTime, options.maxOperations) = (.milliseconds(150), run.load.operations)
+            (options.fillBytes, options.usesSession) = (run.limits.stateBytes, false)
+            return .service(
+                ServiceClient(
+                    simulation, id: ClientID(number), nodes: nodes, options: options,
+                    prng: Stream.client(number).prng(seed)))
+        }
+    }
+
     static func applications(
         from first: Int, _ run: Options, _ nodes: [NodeID], _ seed: UInt64
     ) -> [SimClient] {

@@ -13,6 +13,9 @@ public enum Workload {
             clients.append(scripted(number, plan.rooms(of: number), nodes, seed))
         }
         if options.load.only?.isEmpty == true { return clients }
+        if options.load.pipelines > 0 {
+            return clients + pipelines(from: clients.count, options, nodes, seed)
+        }
         if options.load.crowd > 0 { return clients + crowd(options.load, nodes, seed) }
         let pauses = !options.ablation.excludes(.slowReader)
         clients += draw(

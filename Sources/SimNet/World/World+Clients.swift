@@ -72,6 +72,9 @@ extension World {
             let request = requests.take(event.payload)
             if isConnected {
                 presentToken(for: request, on: connection, host)
+                if options.load.pipelines > 0, case .service(let sender) = clients[client] {
+                    step(host, .job(connection, sender.handledJob))
+                }
                 deliver(host, .request(connection, request))
                 probeAccess(request, of: client, host)
             }

@@ -43,6 +43,7 @@ struct JobRoutesTests {
             .fail(receipt, JobFailure(delay: .zero)), .fail(receipt, JobFailure(error: "a\n\"")),
             .fail(receipt, JobFailure(isFinal: true)), .cancelJob(8), .retryJob(8),
             .report(receipt, .seconds(5), progress: [0x31]), .awaitJob(8, wait: .seconds(5)),
+            .completeIfRoom(receipt, result: [0x31]), .extendBlocked(receipt, .seconds(5)),
             .configure(QueueSettingsChange(isPaused: false, rate: 0)), .unschedule("a b"),
             .configure(QueueSettingsChange(rate: 3, per: .seconds(60))),
             .schedule("a/b", definition),

@@ -122,6 +122,18 @@ struct JobsTests {
         #expect(table.job(1)?.progress == [0x31])
     }
 
+    @Test("a wait for room does not count toward the time limit")
+    func blocked() {
+        var table = Table()
+        table.send("{}") { $0.options.timeLimit = .seconds(5) }
+        let receipt = table.take()[0]
+        _ = table.apply(.extendBlocked(receipt, .seconds(60)))
+        table.expire(at: 50)
+        #expect(table.apply(.extendBlocked(receipt, .seconds(60))) == .extended)
+        _ = table.apply(.extend(receipt, .seconds(60)))
+        #expect(table.job(1)?.dueAt == .zero + .seconds(55) && table.job(1)?.startedAt == .zero)
+    }
+
     @Test("a kept job has its result until it expires, and then the state is empty again")
     func keep() {
         var table = Table()

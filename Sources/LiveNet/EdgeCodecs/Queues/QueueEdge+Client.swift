@@ -19,7 +19,8 @@ extension QueueEdge {
                     "max": "\(options.count)", "ack": options.isFinal ? "auto" : nil,
                     "provisional": options.isProvisional ? "true" : nil,
                 ])
-        case .acknowledge, .complete, .giveBack, .refund, .fail, .extend, .report:
+        case .acknowledge, .complete, .giveBack, .refund, .fail, .extend, .report, .completeIfRoom,
+            .extendBlocked:
             return workerRequest(for: command, name)
         case .purge: return HTTPRequest(.delete, "queue", name)
         case .purgeDead: return HTTPRequest(.delete, "queue", name, "dead")
@@ -86,6 +87,11 @@ extension QueueEdge {
             return request("ack", receipts[0])
         case .complete(let receipt, let result?):
             return request("ack", receipt) { $0.field("result", stored: result) }
+        case .completeIfRoom(let receipt, let result):
+            return request("ack", receipt) {
+                $0.field("result", stored: result)
+                $0.field("require_result", true)
+            }
         case .complete(let receipt, nil):
             return request("ack", receipt) { $0.field("result_dropped", true) }
         case .giveBack(let receipt, let delay):
@@ -101,6 +107,10 @@ extension QueueEdge {
             }
         case .extend(let receipt, let time):
             return request("extend", receipt, ["visibility": secondsText(time)])
+        case .extendBlocked(let receipt, let time):
+            return request("extend", receipt, ["visibility": secondsText(time)]) {
+                $0.field("blocked", true)
+            }
         case .report(let receipt, let time, let progress):
             return request("extend", receipt, ["visibility": secondsText(time)]) {
                 $0.field("progress", stored: progress)

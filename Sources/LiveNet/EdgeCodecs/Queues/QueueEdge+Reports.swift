@@ -4,11 +4,14 @@ extension QueueEdge {
         HTTPRoute(
             "queue.ack", .post, "/queue/{name}/ack", "Acknowledge that a job is done",
             body: .object(
-                [QueueFields.receipt, result, isResultDropped],
+                [QueueFields.receipt, result, isResultDropped, requiresResult],
                 example: #"{"receipt": "8-9", "result": {"width": 640}}"#, repair: droppingResult),
             responses: reported("message acknowledged"), isShareable: true
         ) { request in
             let (receipt, isDropped) = (request[QueueFields.receipt], request[isResultDropped])
+            if request[requiresResult], case let result?? = request[result] {
+                return .queue(request.key, .completeIfRoom(receipt, result: result))
+            }
             if let result = request[result] {
                 return .queue(request.key, .complete(receipt, result: result))
             }
@@ -27,11 +30,12 @@ extension QueueEdge {
             "queue.extend", .post, "/queue/{name}/extend", "Extend the lease of a job",
             query: [QueueFields.visibility],
             body: .object(
-                [QueueFields.receipt, progress],
+                [QueueFields.receipt, progress, isBlocked],
                 example: #"{"receipt": "8-9", "progress": {"done": 3}}"#),
             responses: reported("message kept")
         ) { request in
             let (receipt, lease) = (request[QueueFields.receipt], request[QueueFields.visibility])
+            if request[isBlocked] { return .queue(request.key, .extendBlocked(receipt, lease)) }
             return .queue(
                 request.key,
                 request[progress].map { .report(receipt, lease, progress: $0) }
@@ -62,6 +66,14 @@ extension QueueEdge {
     private static let isResultDropped = Field(
         "result_dropped", .boolean, default: false,
         "The worker had a result, but could not send it.")
+    private static let requiresResult = Field(
+        "require_result", .boolean, default: false,
+        "If the cluster has no room for the result, the status is 507 and the job stays leased. Otherwise the result would be dropped."
+    )
+    private static let isBlocked = Field(
+        "blocked", .boolean, default: false,
+        "The worker waits for room. `time_limit` does not shorten this lease, and counts again from now."
+    ).excludes(progress)
     private static let retryDelay = Field(
         "delay", .seconds(.zero...Queues.maxJobDelay),
         "Seconds before the job becomes available again, instead of its backoff.")
@@ -82,14 +94,25 @@ extension QueueEdge {
     private static let ackToken = Field(
         required: "ack_token",
         FieldType<ServiceMessage>.parsed("the one that came with the job", example: "8-9-jobs") {
-            token in
-            let parts = token.split(separator: "-", maxSplits: 2)
-            guard parts.count == 3, let receipt = QueueReceipt(parts[0] + "-" + parts[1]),
-                let queue = try? HTTPTarget(String(parts[2].replacing("~", with: "%"))).segments
-                    .first
-            else { return nil }
-            return .queue(queue, .acknowledge([receipt]))
+            token in delivery(in: token).map { .queue($0.queue, .acknowledge([$0.receipt])) }
         }, "The `ack_token` of a delivery.")
+
+    private static func delivery(in token: String) -> (queue: String, receipt: QueueReceipt)? {
+        let parts = token.split(separator: "-", maxSplits: 2)
+        guard parts.count == 3, let receipt = QueueReceipt(parts[0] + "-" + parts[1]),
+            let queue = try? HTTPTarget(String(parts[2].replacing("~", with: "%"))).segments.first
+        else { return nil }
+        return (queue, receipt)
+    }
+
+    /// The job whose handler makes a request to any service.
+    static func job(in fields: HTTPFields) throws(HTTPProblem) -> JobLease? {
+        guard let token = fields["parley-job"] else { return nil }
+        guard let (queue, receipt) = delivery(in: token), TextRules.hasValidNameLength(queue) else {
+            throw .invalid("Parley-Job", "Parley-Job must be the ack_token that came with the job.")
+        }
+        return JobLease(queue: queue, message: receipt.message, delivery: receipt.delivery)
+    }
 
     private static func text(_ name: String, cutTo limit: Int, _ description: String) -> Field<
         String?

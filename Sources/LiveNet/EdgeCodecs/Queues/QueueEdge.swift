@@ -141,6 +141,9 @@ public enum QueueEdge: ServiceEdge {
         case .tooMany:
             let detail = "A cluster has up to \(Queues.maxSchedules), shared by all callers."
             return HTTPProblem(HTTPStatus(429), "Too many schedules", detail).response
+        case .unread:
+            let detail = "Other receives came first; nothing was done, try again."
+            return HTTPProblem(.serviceUnavailable, "Jobs not loaded", detail).response
         case .tooFrequent(let limit): return tooFrequent(callerLimit: limit).response
         default: return HTTPProblem(.outcomeUnknown).response
         }

@@ -10,6 +10,7 @@ package struct Admission: Equatable, Sendable {
     private var ledger = StateLedger()
     /// The jobs of sources again, by the source's creator, unless that is their author.
     private var sourceLedger = StateLedger()
+    private var headroom = Headroom()
     var budgets: WorkBudgets
     var disks = DiskLimits()
     private let passing = PassedByAddress()
@@ -81,12 +82,12 @@ package struct Admission: Equatable, Sendable {
     // MARK: Space
 
     package mutating func checkSpace(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
-        checkGrowth(info, load) ?? checkDisks(info, load)
+        checkGrowth(info, load) ?? checkDisks(info, load) ?? checkOvershoot(info, load)
     }
 
     func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard info.growth != .none else { return nil }
-        let used = load.stateBytes
+        let used = withoutHeadroom(load.stateBytes)
         // Unlike the configured limit, that of the disks can drop far below the state's size. The
         // requests that drain the state must still fit then.
         let floor = info.growth == .full ? 0 : min(used, maxStateBytes)
@@ -120,16 +121,22 @@ package struct Admission: Equatable, Sendable {
     /// Assumes that each member admits as much at this moment. This slows clients down to the pace of
     /// compaction, even if they only overwrite data.
     private func checkDisks(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
-        guard let allowance = disks.allowance else { return nil }
+        guard disks.allowance != nil else { return nil }
         var room = disks.log
         if info.growth == .full {
-            let left = disks.state - load.stateBytes
+            let left = disks.state - withoutHeadroom(load.stateBytes)
             guard (info.precedingSize + info.size) * load.members <= left else {
                 return .diskHeadroom
             }
             room = min(disks.logForGrowth, left)
         }
-        guard (load.all.pendingBytes + info.precedingSize) * load.members + info.size > room,
+        return checkLog(info, load, room: room)
+    }
+
+    @inline(__always)
+    private func checkLog(_ info: RequestInfo, _ load: NodeLoad, room: Int) -> Limit? {
+        guard let allowance = disks.allowance,
+            (load.all.pendingBytes + info.precedingSize) * load.members + info.size > room,
             info.growth != .none || info.messages.contains(where: { !$0.isQuery })
         else { return nil }
         // Deletions and modest callers must get through.
@@ -169,12 +176,80 @@ package struct Admission: Equatable, Sendable {
         max(stateLimit - stateLimit / 20 - stateBytes, 0) / 2 / Self.sourceJobBytes
     }
 
+    // MARK: The headroom
+
+    private var bounds: Headroom.Bounds {
+        let start = min(maxStateBytes, disks.stateForJobs - disks.headroom)
+        return Headroom.Bounds(
+            floor: isClosed ? min(Reserve.start(limit: start), start) : start, start: start,
+            end: min(maxStateBytes + Headroom.size(above: maxStateBytes), disks.stateForJobs))
+    }
+
+    @inline(__always)
+    private func withoutHeadroom(_ used: Int) -> Int {
+        headroom.isEmpty ? used : used - headroom.discount(used: used, bounds)
+    }
+
+    /// Without tokens, the requests that are in flight when the state becomes full would take the
+    /// headroom.
+    @inline(__always)
+    private func checkOvershoot(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+        guard info.growth == .full, load.stateBytes > Reserve.start(limit: maxStateBytes),
+            load.hasJobs
+        else { return nil }
+        let inFlight = (load.all.pendingBytes + info.precedingSize) * load.members
+        let room = maxStateBytes - load.stateBytes + Headroom.size(above: maxStateBytes) / 8
+        return inFlight > room && !isClosed ? .pendingGrowth : nil
+    }
+
+    /// Judges a request again that `checkSpace` has refused.
+    package mutating func checkSpace(for work: JobWork, _ info: RequestInfo, _ load: NodeLoad)
+        -> Limit?
+    {
+        guard work.memory > 0 || work.total > 0 else {
+            var net = info
+            net.growth = info.idempotencyKey == nil ? .none : .transient
+            net.size = info.messages.count * NodeCore.commandOverhead
+            return checkGrowth(net, load) ?? checkLog(info, load, room: disks.log)
+        }
+        let (bounds, caller) = (bounds, isClosed ? info.caller : nil)
+        let available = headroom.available(for: work, by: caller, used: load.stateBytes, bounds)
+        let size = max(work.memory, work.total)
+        guard size <= available else {
+            return bounds.end == disks.stateForJobs ? .jobDisk : .jobMemory
+        }
+        let inFlight = (caller == nil ? load.all : load.caller).pendingBytes + info.precedingSize
+        guard size + inFlight <= available else { return .pendingGrowth }
+        return checkLog(info, load, room: disks.logForGrowth)
+    }
+
+    /// Call it for each entry, before `updateLedger`.
+    ///
+    /// The log does not say which commands were admitted as `JobWork`. They are those that grow a
+    /// state which was already full for their caller.
+    package mutating func updateHeadroom(
+        _ changes: [StateChange], stateBytesBefore before: Int, after: Int,
+        destination: (ServiceKey) -> ServiceKey
+    ) {
+        guard !changes.isEmpty || !headroom.isEmpty else { return }
+        let floor = bounds.floor
+        guard after > floor else { return headroom = Headroom() }
+        let share = Reserve.share(used: withoutHeadroom(before), limit: stateLimit)
+        for change in changes where change.bytes < 0 || !change.isTransient && before >= floor {
+            let caller = isClosed ? change.caller.map(TextKey.init) : nil
+            if change.bytes > 0, let caller, ledger.holdings(of: caller).bytes < share { continue }
+            let key = change.keys.first.map { destination(ServiceKey(change.service, $0)) }
+            headroom.record(change, to: key, by: caller)
+        }
+    }
+
     // MARK: The ledger
 
     package var largestHolder: String? { ledger.largestHolder }
 
     @inline(__always)
     func needsLedger(stateBytes: Int, storedBytes: @autoclosure () -> Int) -> Bool {
+        guard isClosed else { return stateBytes >= stateLimit }
         // Evicting a block shrinks the state, but the disk stays as full. A byte in a pack takes a
         // third of the space that a byte of the state does.
         let stored = stateLimit < maxStateBytes ? storedBytes() / 3 : 0
@@ -182,7 +257,7 @@ package struct Admission: Equatable, Sendable {
     }
 
     package mutating func updateLedger(_ changes: [StateChange], isMetered: Bool) {
-        guard isMetered else {
+        guard isMetered, isClosed else {
             if !ledger.isEmpty || !sourceLedger.isEmpty {
                 (ledger, sourceLedger) = (StateLedger(), StateLedger())
             }
@@ -198,7 +273,9 @@ package struct Admission: Equatable, Sendable {
 
     /// While the disk is the tighter limit, callers stay charged for what has moved there.
     mutating func creditEviction(_ change: StateChange) {
-        if stateLimit == maxStateBytes { updateLedger([change], isMetered: true) }
+        guard stateLimit == maxStateBytes else { return }
+        updateLedger([change], isMetered: true)
+        headroom.record(change, to: nil, by: nil)
     }
 }
 
@@ -208,5 +285,6 @@ extension Admission {
         budgets.checkInvariants(&check)
         ledger.checkInvariants(&check)
         sourceLedger.checkInvariants(&check)
+        headroom.checkInvariants(&check)
     }
 }

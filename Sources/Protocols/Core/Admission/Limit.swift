@@ -17,6 +17,8 @@ public enum Limit: String, CaseIterable, Sendable {
     case pendingGrowth = "pending_growth"
     case disk
     case diskHeadroom = "disk_headroom"
+    case jobMemory = "job_memory"
+    case jobDisk = "job_disk"
     case compaction
     case rewrites
     case damagedData = "damaged_data"
@@ -63,6 +65,8 @@ public enum Limit: String, CaseIterable, Sendable {
         case .pendingGrowth: .pendingGrowth
         case .disk: .disk
         case .diskHeadroom: .diskHeadroom
+        case .jobMemory: .jobMemory
+        case .jobDisk: .jobDisk
         case .compaction: .compaction
         case .rewrites: .rewrites
         case .damagedData: .damagedData
@@ -139,6 +143,19 @@ extension Limit.Info {
         error: .stateFull, cause: "The nodes' disks have no space for this",
         advice: "delete data or ask the operator",
         remedy: "Free space on the smallest disk, enlarge it, or delete data or images.")
+    fileprivate static let jobMemory = Self(
+        error: .stateFull, setting: "STATE_LIMIT",
+        cause:
+            "The cluster is full, and the job's workers have used up their share of the headroom in memory",
+        remedy:
+            "The workers wait. Delete data, shorten keep and ttl, or raise STATE_LIMIT on all nodes."
+    )
+    fileprivate static let jobDisk = Self(
+        error: .stateFull,
+        cause:
+            "The cluster is full, and the job's workers have used up their share of the headroom on disk",
+        remedy: "The workers wait. Delete data, shorten keep and ttl, or enlarge the smallest disk."
+    )
     fileprivate static let compaction = Self(
         error: .overloaded,
         cause: "Writes arrive faster than a node frees the disk space of its log",

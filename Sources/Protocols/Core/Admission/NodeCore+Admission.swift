@@ -20,7 +20,8 @@ extension NodeCore {
     package mutating func load(of caller: TextKey?, agentRequests: Int = 0) -> NodeLoad {
         var load = NodeLoad(
             stateBytes: state.byteCount, members: state.members.count,
-            knowsCallers: state.effectiveVersion.supports(.callers))
+            knowsCallers: state.effectiveVersion.supports(.callers), hasJobs: state.services.hasJobs
+        )
         load.all = CallerLoads.Load(
             pending: requests.count + agentRequests - requests.endingWaits,
             pendingBytes: requests.bytes,
@@ -38,11 +39,10 @@ extension NodeCore {
         return admission.checkGrowth(info, load)
     }
 
-    /// True if the next entry must be recorded in the ledger.
+    /// True if the next entry must be recorded in the ledger or the headroom.
     package mutating func needsLedger(adding bytes: Int) -> Bool {
-        configuration.access == .closed
-            && admission.needsLedger(
-                stateBytes: state.byteCount + bytes, storedBytes: state.services.blockSizes.stored)
+        admission.needsLedger(
+            stateBytes: state.byteCount + bytes, storedBytes: state.services.blockSizes.stored)
     }
 
     package func pendingRequestCount(of caller: TextKey) -> Int { requests.loads[caller].pending }

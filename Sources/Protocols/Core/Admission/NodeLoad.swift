@@ -4,6 +4,7 @@ package struct NodeLoad: Sendable {
     var members = 1
     /// False while the log does not say whose data an entry adds.
     var knowsCallers = true
+    var hasJobs = false
     /// The requests of all callers, and of this one.
     var all = CallerLoads.Load()
     var caller = CallerLoads.Load()
@@ -14,6 +15,9 @@ package struct NodeLoad: Sendable {
 /// What the tightest of the members' disks allows, in bytes.
 struct DiskLimits: Equatable, Sendable {
     var state = Int.max
+    /// The same including the `Headroom`, and the size of that.
+    var stateForJobs = Int.max
+    var headroom = 0
     /// For the images and the state's footprint together; nil if images are on other disks.
     var images: Int?
     /// For commands in flight.

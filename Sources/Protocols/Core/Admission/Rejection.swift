@@ -33,7 +33,7 @@ extension NodeCore {
             if error == .stateFull { mark(.stateLimitHit) }
             if error == .rateLimited { mark(.rateLimitHit) }
             if limit == .stateShare { mark(.reserveRefused) }
-            if limit == .diskHeadroom || limit == .compaction { mark(.diskLimitHit) }
+            if [.diskHeadroom, .compaction, .jobDisk].contains(limit) { mark(.diskLimitHit) }
             return error
         }
     }

@@ -25,6 +25,8 @@ package struct StateLedger: Equatable, Sendable {
 
     private var accounts = OrderedMap<TextKey, Holdings>()
     private var charges = OrderedMap<Pair<KeyHash, TextKey>, Holdings>()
+    /// The sum of all accounts.
+    private(set) var total = 0
 
     /// How many callers of one key are compared when memory is freed.
     private static let creditWindow = 32
@@ -49,6 +51,7 @@ package struct StateLedger: Equatable, Sendable {
                 bytes: change.bytes, transientBytes: change.isTransient ? change.bytes : 0)
             // The account's key shares its storage with all charges.
             let known = accounts.keyAtMost(caller).flatMap { $0 == caller ? $0 : nil } ?? caller
+            total += change.bytes
             accounts.update(known, default: Holdings()) { $0.add(added) }
             charges.update(Pair(hash, known), default: Holdings()) { $0.add(added) }
             return
@@ -90,6 +93,7 @@ package struct StateLedger: Equatable, Sendable {
         let bytes = min(freed, held.bytes)
         let change = Holdings(bytes: -bytes, transientBytes: -min(bytes, held.transientBytes))
         freed -= bytes
+        total -= bytes
         held.add(change)
         account.add(change)
         charges[charge] = held.bytes > 0 ? held : nil

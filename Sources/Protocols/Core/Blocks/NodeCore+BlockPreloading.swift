@@ -19,8 +19,10 @@ extension NodeCore {
     mutating func awaitsBlocks(for pending: PendingCommand, number: UInt64) -> Bool {
         guard !pending.mayHaveHappened else { return false }
         var mustWait = blocks.preloads.held.first.map { $0.key <= number } ?? false
-        if case .service(let command) = pending.operation, state.rooms.blockSizes.stored > 0 {
-            let needed = state.blocks(readBy: command)
+        if case .service(let command) = pending.operation,
+            state.rooms.blockSizes.stored > 0 || !pending.payloadBlocks.isEmpty
+        {
+            let needed = state.blocks(readBy: command) + storedPayloads(pending.payloadBlocks)
             for block in needed.prefix(maxPins - blocks.preloads.pins.count) {
                 blocks.preloads.pins[Pair(number, block.name)] = Nothing()
             }
@@ -52,11 +54,20 @@ extension NodeCore {
     /// True if the request needs a damaged block that is not worth waiting for.
     package mutating func needsDamagedBlock(_ info: RequestInfo) -> Bool {
         guard !blocks.damage.records.isEmpty else { return false }
+        if storedPayloads(info.payloadBlocks).contains(where: hasRepairFailed) { return true }
         return info.messages.contains { message in
             state.blocks(readBy: message).contains {
                 message.isQuery ? isUnavailable($0.name) : hasRepairFailed($0)
             }
         }
+    }
+
+    private func storedPayloads(_ numbers: [UInt64]) -> [BlockReference] {
+        numbers.compactMap(state.services.payloads.reference)
+    }
+
+    package mutating func isDamaged(payloadBlock number: UInt64) -> Bool {
+        !blocks.damage.records.isEmpty && storedPayloads([number]).contains { isDamaged($0.name) }
     }
 
     /// A command waits for only one round of repair, because later commands wait behind it.

@@ -28,6 +28,9 @@ public struct DiskBudget: Equatable, Sendable {
 
     var margin: Int { Self.margin(capacity: capacity) }
 
+    /// The part of `stateLimit` that is `Headroom`, while there are jobs.
+    var headroom: Int { margin / 8 }
+
     /// The log has room for deletions at most.
     var isLogShort: Bool { logRoom < margin / 2 }
 

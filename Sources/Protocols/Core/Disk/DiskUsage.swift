@@ -17,6 +17,9 @@ public struct DiskUsage: Equatable, Sendable {
     /// Larger sizes must be clamped, so that their sums cannot overflow.
     public static let maxBytes = 1 << 56
 
+    /// The last part of the ballast is only for a restart.
+    package static let startBallast = 128 << 10
+
     public init(capacity: Int, free: Int) { (self.capacity, self.free) = (capacity, free) }
 
     /// An upper bound for the size of a snapshot. All decisions about disk space derive from it, and

@@ -41,7 +41,7 @@ extension NodeCore {
         let (snapshot, spare) = (nextSnapshotBytes, budget.logRoom - budget.margin / 2)
         let worthwhile = min(max(usage.logBallast / 4, snapshot / 8), budget.logRoom / 2)
         // If the state has grown, a purge must still fit afterward.
-        let shortfall = snapshot + snapshotGrowth + usage.logBallast / 8 - usage.available
+        let shortfall = spaceForSnapshot(usage) + snapshotGrowth - usage.available
         disk.dead.threshold = max((spare + reclaimableBytes) / 3, worthwhile, shortfall, 1)
     }
 

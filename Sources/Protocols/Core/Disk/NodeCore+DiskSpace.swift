@@ -26,6 +26,7 @@ package struct DiskSpace: Equatable, Sendable {
     /// The size of the state's blocks in packs at the last measurement, and of those written since.
     fileprivate var blockBytes = 0
     var dead = DeadBlocks()
+    var sizing = SnapshotSizing()
     /// The files of the last compaction may still take space until then.
     var deletingUntil = Instant.zero
     /// The local snapshot in progress is no purge, so it may free nothing: followers may still need
@@ -80,6 +81,7 @@ extension NodeCore {
         disk.isFull = usage.isBlocked || budget.isOverrun && usage.free < budget.margin / 2
         onDiskBudget(budget, of: configuration.id)
         yieldLeadershipIfFull()
+        measureSnapshotIfShort()
         compactIfShort(usage, room: room, logRoom: budget.logRoom)
         for peer in peering.accepted { sendDiskBudget(to: peer) }
     }
@@ -161,7 +163,10 @@ extension NodeCore {
             // Like any other failure of a minority, this must not stop the cluster.
             if budget.isOverrun, limits.hasHealthyMajority { continue }
             let limit = budget.stateLimit(imageBytes: imageBytes) - state.services.snapshotExcess
-            limits.state = min(limits.state, max(limit, 0))
+            if limit < limits.stateForJobs {
+                (limits.stateForJobs, limits.headroom) = (limit, headroom(of: budget))
+                limits.state = max(limit - limits.headroom, 0)
+            }
             if budget.holdsImages {
                 let margin = DiskUsage.imageMargin(capacity: budget.capacity)
                 limits.images = min(limits.images ?? .max, budget.room(imageBytes: margin))
@@ -174,6 +179,9 @@ extension NodeCore {
         admission.disks = limits
     }
 
+    private func headroom(of budget: DiskBudget) -> Int {
+        state.services.hasJobs ? budget.headroom : 0
+    }
     private var stateBytes: Int { state.byteCount + state.services.snapshotExcess }
     package var nextSnapshotBytes: Int { DiskUsage.snapshotBytes(stateBytes: stateBytes) }
     /// The space for the next snapshot, or for the one in progress if that is larger. That one
@@ -198,6 +206,7 @@ extension NodeCore {
     package var diskPool: PoolUsage? {
         guard let budget = disk.reports[configuration.id]?.budget else { return nil }
         let images = budget.holdsImages ? imageBytes : 0
+        let footprint = DiskBudget.footprint(stateBytes: stateBytes + headroom(of: budget))
         return PoolUsage(
             "disk", used: budget.margin + images + blockBytes + footprint,
             limit: max(budget.bytes, 1),
@@ -243,9 +252,15 @@ extension NodeCore {
 
     // MARK: Compaction
 
-    /// False if a snapshot would only take the space that the log needs for deletions.
     var hasSpaceForSnapshot: Bool {
-        disk.usage.map { $0.available >= nextSnapshotBytes + $0.logBallast / 8 } ?? true
+        disk.usage.map { $0.available >= spaceForSnapshot($0) } ?? true
+    }
+
+    /// Includes room for the entries that arrive meanwhile, and the ballast that is kept for a restart.
+    func spaceForSnapshot(_ usage: DiskUsage) -> Int {
+        let size = snapshotSizeBound
+        let kept = min(usage.ballast, DiskUsage.startBallast) + 32 << 10 + size / 16
+        return size + min(usage.logBallast / 8, kept)
     }
 
     /// The space that the next snapshot takes for good, if it frees only its predecessor.
@@ -258,7 +273,7 @@ extension NodeCore {
         if deadBlockBytes > 0, isEvictingExcess { return false }
         // So would the blocks that are being written, which no measurement includes yet.
         let pending = blocks.writes.flatMap(\.names).totalLength
-        if pending > 0, usage.available - pending < nextSnapshotBytes + usage.logBallast / 8 {
+        if pending > 0, usage.available - pending < spaceForSnapshot(usage) {
             return false
         }
         let freesSpace = storage.purge.needsSnapshot && canCoverPurge() || isReclaimDue

@@ -121,6 +121,7 @@ extension Note: Writable {
         case .asksToJoin(let member): writer.write(kind: 22, member)
         case .secondCluster(let peer): writer.write(kind: 51, peer)
         case .outdatedCopy: writer.write(kind: 52)
+        case .workerBlocked(let queue, let limit): writer.write(kind: 53, queue, limit.rawValue)
         case .accessRefused(let connection, let caller, let needs, let isRefused):
             writer.write(kind: 23, connection, caller, needs, isRefused)
         case .administered(let connection, let caller, let what):

@@ -24,6 +24,9 @@ public enum NodeEvent: Equatable, Sendable {
     /// the next such event. A connection that `lasts` is closed when its token expires. Drivers
     /// send this only if the node checks tokens.
     case access(ConnectionID, Access?, lasts: Bool)
+    /// Until the next such event, the client's requests come from the handler of this job, and may
+    /// use the headroom of a full cluster.
+    indirect case job(ConnectionID, JobLease?)
     case request(ConnectionID, ClientRequest)
     case disconnected(ConnectionID)
     /// The number of bytes still unsent to a client after the driver tried to write.
@@ -197,6 +200,8 @@ public enum Note: Equatable, Sendable {
     case secondCluster(NodeID)
     /// See `NotReady.outdatedCopy`. The driver must close its links, which the other copy may need.
     case outdatedCopy
+    /// A request for a job of this queue was refused, because the headroom is used up.
+    case workerBlocked(queue: String, Limit)
 }
 
 /// Why a peer's messages are ignored.

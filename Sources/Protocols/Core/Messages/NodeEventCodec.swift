@@ -44,6 +44,7 @@ extension NodeEvent: Wire {
         case .access(let connection, let access, let lasts):
             writer.write(kind: 17, connection, access, lasts)
         case .timeZone(let name, let file): writer.write(kind: 18, name, file)
+        case .job(let connection, let lease): writer.write(kind: 19, connection, lease)
         case .storage(let result): writer.write(kind: 24, result)
         case .diskUsage(let usage): writer.write(kind: 25, usage)
         case .paused(let pause): writer.write(kind: 26, pause)
@@ -76,6 +77,7 @@ extension NodeEvent: Wire {
             self = .access(
                 try reader.read(), try reader.read(), lasts: try reader.read())
         case 18: self = .timeZone(try reader.read(), tzif: try reader.read())
+        case 19: self = .job(try reader.read(), try reader.read())
         case 24: self = .storage(try reader.read())
         case 25: self = .diskUsage(try reader.read())
         case 26: self = .paused(try reader.read())

@@ -51,7 +51,9 @@ public struct ServiceTable: Sendable {
     var nominalByteCount: Int { chat.nominalByteCount + otherNominalByteCount }
 
     /// See `Service.snapshotExcess`.
-    var snapshotExcess: Int { summaries.reduce(0) { $0 + $1.snapshotExcess } }
+    private(set) var snapshotExcess = 0
+    /// Only the items of queues have such an excess.
+    var hasJobs: Bool { snapshotExcess > 0 }
 
     public var sizes: [ServiceSize] {
         all.map { ServiceSize(name: Swift.type(of: $0).name, count: $0.count, bytes: $0.byteCount) }
@@ -274,7 +276,8 @@ public struct ServiceTable: Sendable {
         let nominal = service.nominalByteCount
         otherNominalByteCount +=
             nominal - exchange(&summaries[index].nominalByteCount, with: nominal)
-        summaries[index].snapshotExcess = service.snapshotExcess
+        let excess = service.snapshotExcess
+        snapshotExcess += excess - exchange(&summaries[index].snapshotExcess, with: excess)
         if payloadOwner ?? index == index {
             payloadSizes = service.payloads.sizes
             payloadOwner = payloadSizes == BlockSizes() ? nil : index

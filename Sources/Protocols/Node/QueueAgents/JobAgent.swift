@@ -7,12 +7,20 @@ struct JobAgent: ServiceAgent {
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
     ) {
-        guard info.since >= Queues.jobsSince, info.validationError == nil,
+        guard
+            info.since >= Queues.jobsSince
+                || info.grants.contains(where: { $0.finalReceive != nil }),
+            info.validationError == nil,
             case .service(let message, let numbering) = request
         else { return }
         let size = info.size + info.precedingSize
+        var needsRoom = false
         let adapted = message.mapCommands {
             guard let command = $0.command(to: Queues.self) else { return $0 }
+            if case .completeIfRoom(let receipt, let result) = command, !node.clusterLacks(.jobs) {
+                needsRoom = true
+                return .queue($0.key, .complete(receipt, result: result))
+            }
             return .queue($0.key, adapt(command, to: $0.key, size: size, connection, &node))
         }
         guard adapted != message else { return }
@@ -22,6 +30,8 @@ struct JobAgent: ServiceAgent {
         (info.precedingSize, info.changedBlocks) = (old.precedingSize, old.changedBlocks)
         (info.work, info.deliveryWork) = (old.work, old.deliveryWork)
         info.precedingRewriteBytes = old.precedingRewriteBytes
+        info.payloadBlocks = info.grants.flatMap { $0.finalReceive?.readBlocks ?? [] }
+        if needsRoom { info.growth = .full }
     }
 
     private func adapt(
@@ -49,6 +59,9 @@ struct JobAgent: ServiceAgent {
             let delay = max(at.milliseconds - node.wallTime.milliseconds, 0)
             new.delay = .milliseconds(min(delay, Queues.maxJobDelay.milliseconds + 1))
             return .send(new)
+        case .receive(let options) where options.isFinal:
+            return .receive(node.addingBlocks(to: options, of: queue))
+        case .extendBlocked where node.clusterLacks(.blockedJobs): return command.plain
         case .putSource(let id, let definition, _, _):
             return .putSource(
                 id, definition, creator: node.clients.access(of: connection)?.creator,

@@ -93,6 +93,11 @@ extension ServiceMessage {
     /// `RequestedCommands` judge those changes.
     var withoutAdaptations: ServiceMessage {
         if let command = roomCommand { return .room(key, RoomCommand(command.action, by: nil)) }
+        // A node may submit it again, for the rest of its wait.
+        if var options = finalReceive {
+            (options.wait, options.readBlocks) = (.zero, nil)
+            return .queue(key, .receive(options))
+        }
         return withoutRefund.command(to: Queues.self).map { .queue(key, $0.plain) } ?? self
     }
 }

@@ -200,6 +200,12 @@ extension ModelChecker {
         default: break
         }
         guard let answer = expected.answer(of: Queues.self) else { return actual == expected }
+        // Its node has just read these jobs, and no other client will get them.
+        if case .received(let jobs) = answer, jobs.first?.body != nil, !pending.mayBeRetry,
+            pending.maxWait == .zero, pending.version.supports(.checkedReceives)
+        {
+            return actual.answer(of: Queues.self) == answer
+        }
         return isAcceptable(actual.answer(of: Queues.self), answer, in: actual.key)
     }
 
@@ -238,6 +244,7 @@ extension ModelChecker.ClientViews {
             appliedAt = now
             stamp = node.pointee.state.stamp
             appliedIndex = node.pointee.state.applied.index
+            version = node.pointee.state.clusterVersion
             timing.latest = timing.latest.map { max($0, stamp) }
         }
         timing.interruptedAt = drainingSince == nil ? snapshotAt : now

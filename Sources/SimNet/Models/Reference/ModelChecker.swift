@@ -17,6 +17,8 @@ package struct ModelChecker: Checker {
         let arrivedAt: Instant
         /// The node's applied index at arrival.
         var appliedIndex = LogIndex.zero
+        /// The node's cluster version at arrival.
+        var version: UInt32 = 0
         /// See `ClientRequest.maxWait`, which has to decode the request.
         var maxWait = Interval.zero
         /// The request was retried under the same number. Only the newest copy gets the answer.
@@ -45,6 +47,7 @@ package struct ModelChecker: Checker {
         /// When the node began to shut down.
         var drainingSince: Instant?
         var appliedIndex = LogIndex.zero
+        var version: UInt32 = 0
         var session: SessionID?
         /// When the node last installed a snapshot.
         var snapshotAt: Instant?
@@ -114,7 +117,8 @@ package struct ModelChecker: Checker {
                 clientViews.connections[index].pendingRequests.append(
                     PendingRequest(
                         request: request, arrivedAt: now,
-                        appliedIndex: clientViews.appliedIndex, maxWait: maxWait))
+                        appliedIndex: clientViews.appliedIndex, version: clientViews.version,
+                        maxWait: maxWait))
             }
         default: break
         }

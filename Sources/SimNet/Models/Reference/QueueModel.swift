@@ -13,6 +13,8 @@ struct QueueModel: Sendable {
         var receiver: CommandID?
         /// The latest delivery was provisional, and is not confirmed.
         var isProvisional = false
+        /// When a worker last reported that it waits for room.
+        var blockedAt = ClusterTime.zero
         /// Its place within its group.
         var order: UInt64
         /// Its place in the line for workers. Nil while it is behind another member of its group.

@@ -17,6 +17,9 @@ extension QueueStep {
     ) -> ExpectedOutcome<QueueAnswer> {
         let found = queue.consumers.isEmpty ? take(options, by: commandID) : []
         if !found.isEmpty { return .done(.received(found)) }
+        if queue.consumers.isEmpty, next != nil, allowance(at: stamp) > 0 {
+            return .refused(.unread)
+        }
         guard options.wait > .zero else { return .refused(.empty) }
         let consumer = QueueModel.Waiter(
             number: nextNumber(), subject: options, commandID: commandID,
@@ -34,8 +37,10 @@ extension QueueStep {
             let found = take(
                 consumer.subject, by: consumer.commandID,
                 isProvisional: consumer.subject.isProvisional)
-            budget -= found.count
-            entry.settle(consumer.commandID, Queues.self, QueueAnswer.received(found))
+            budget -= max(found.count, 1)
+            entry.settle(
+                consumer.commandID, Queues.self,
+                found.isEmpty ? QueueAnswer.unread : .received(found))
             if entry.choices.isWorkSpent() { budget = 0 }
         }
     }
@@ -48,6 +53,7 @@ extension QueueStep {
         let count = min(options.count, allowance(at: stamp))
         while found.count < count, bytes < 1 << 20, let index = next {
             if entry.choices.endsAnswer(afterJobs: found.count, bytes: bytes) { break }
+            if options.readBlocks != nil, entry.choices.isNextJobUnread() { break }
             queue.jobs[index].delivery = nextNumber()
             queue.jobs[index].view.deliveries += 1
             if entry.hasJobs { queue.jobs[index].view.startedAt = stamp }

@@ -53,8 +53,11 @@ struct QueueStep {
         case .send(let new): outcome = send(new, origin: nil)
         case .acknowledge(let receipts): outcome = work(command, on: receipts, by: commandID)
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
-            .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _):
+            .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _),
+            .extendBlocked(let receipt, _):
             outcome = work(command, on: [receipt], by: commandID)
+        case .completeIfRoom(let receipt, let result):
+            return apply(.complete(receipt, result: result), by: commandID)
         case .revive:
             let ids = nextDeadLetters()
             for id in ids { revive(id) }
@@ -156,13 +159,16 @@ struct QueueStep {
         case .refund(_, let delay):
             queue.jobs[index].view.deliveries -= 1
             requeue(index, after: delay)
-        case .extend(_, let time), .report(_, let time, _):
+        case .extend(_, let time), .report(_, let time, _), .extendBlocked(_, let time):
             if case .report(_, _, let progress) = command {
                 queue.jobs[index].view.progress = progress
             }
             if queue.jobs[index].isProvisional { queue.jobs[index].view.startedAt = stamp }
             queue.jobs[index].isProvisional = false
             lease(index, for: time, to: entry.version.supports(.detachedRenewals) ? nil : commandID)
+            if case .extendBlocked = command {
+                (queue.jobs[index].blockedAt, queue.jobs[index].view.dueAt) = (stamp, stamp + time)
+            }
             return .done(.extended)
         default:
             if case .complete(_, let result) = command {
@@ -438,7 +444,8 @@ struct QueueStep {
 extension QueueModel.Job {
     /// When the latest delivery reaches the time limit; nil if the job has none.
     var timeLimitEnd: ClusterTime? {
-        options.timeLimit > .zero ? view.startedAt.map { $0 + options.timeLimit } : nil
+        options.timeLimit > .zero
+            ? view.startedAt.map { max($0, blockedAt) + options.timeLimit } : nil
     }
 
     fileprivate var canceledView: JobView {

@@ -49,6 +49,8 @@ struct EntryChoices: Sendable {
 
     mutating func isWorkSpent() -> Bool { stops(isPermitted: reachesWorkLimit) }
 
+    mutating func isNextJobUnread() -> Bool { stops(isPermitted: hasSealedJobs) }
+
     /// True if a `receive` gets no more than these jobs, because they are in too many blocks.
     mutating func endsAnswer(afterJobs count: Int, bytes: Int) -> Bool {
         let blocks = count + bytes / maximumSnapshotChunk

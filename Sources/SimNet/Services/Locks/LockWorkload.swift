@@ -9,6 +9,8 @@ package struct LockWorkload: ServiceWorkload {
     private let owner: String
     private let options: WorkloadOptions
     private var held: [Held] = []
+    /// A grant after a wait. The libraries renew it before they use it.
+    private var unconfirmed: Held?
     /// A lock that the client no longer holds.
     private var lastReleased: Held?
     /// Where the next page of the last list begins.
@@ -25,6 +27,8 @@ package struct LockWorkload: ServiceWorkload {
     /// Shows that abandoned locks expire, pass to waiters and can be released.
     package var isSatisfied: Bool { hasAcquired && held.isEmpty }
 
+    package var hasFollowUp: Bool { unconfirmed != nil }
+
     package mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng)
         -> ServiceMessage
     {
@@ -34,6 +38,9 @@ package struct LockWorkload: ServiceWorkload {
             let acquireOptions = AcquireOptions(
                 owner: "", isShared: false, lease: .seconds(5), wait: .seconds(20))
             return .lock(name, .acquire(acquireOptions))
+        }
+        if let grant = unconfirmed.take(), prng.chance(1, in: 2) {
+            return .lock(grant.name, .renew(fence: grant.fence, lease: lease(&prng)))
         }
         if let start = nextPage.take() { return .locks(.list, start) }
         if options.isIrregular, prng.chance(1, in: 3) { return unusualRequest(name, &prng) }
@@ -138,8 +145,9 @@ package struct LockWorkload: ServiceWorkload {
             (.acquire?, .stale?),
             (.renew?, .renewed?):
             return true
-        case (.acquire?, .granted(let grant)?):
+        case (.acquire(let acquire)?, .granted(let grant)?):
             held.append(Held(name: request.key, fence: grant.fence))
+            if acquire.wait > .zero { unconfirmed = held.last }
             if isQuiescing { hasAcquired = true }
             return true
         case (.release(nil)?, .released?), (.release(nil)?, .free?), (.release(nil)?, .stale?):

@@ -124,6 +124,7 @@ package struct BacklogWorkload: ServiceWorkload {
             length -= jobs.count
             if isQuiescing { finalReceipts += jobs.count }
         case (.receive?, .empty?): (length, isDrained) = (0, isQuiescing)
+        case (.receive?, .unread?): break
         case (.purge?, .purged?), (nil, .state?): isSatisfied = true
         case (.send?, _), (.receive?, _), (_, nil): return false
         default: break

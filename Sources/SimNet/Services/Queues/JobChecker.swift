@@ -14,6 +14,7 @@ struct JobChecker: QueueHistoryChecker {
         /// The results, errors and progress reports that workers have sent.
         var payloads: [[UInt8]] = []
         var mayBeCanceled = false
+        var mayBeBlocked = false
         /// When a client learned that it was canceled.
         var canceledAt: Instant?
         /// When a worker asked to acknowledge it and got the confirmation, and the job's `keep`.
@@ -43,12 +44,15 @@ struct JobChecker: QueueHistoryChecker {
 
     mutating func began(_ request: QueueRequest) {
         switch request.command {
-        case .complete(let receipt, let payload?)?, .report(let receipt, _, let payload)?:
+        case .complete(let receipt, let payload?)?, .report(let receipt, _, let payload)?,
+            .completeIfRoom(let receipt, let payload)?:
             jobs[receipt.message, default: Job()].payloads.append(payload)
         case .fail(let receipt, let failure)?:
             for case let text? in [failure.error, failure.worker, failure.trace] {
                 jobs[receipt.message, default: Job()].payloads.append(Array(text.utf8))
             }
+        case .extendBlocked(let receipt, _)?:
+            jobs[receipt.message, default: Job()].mayBeBlocked = true
         case .cancelJob(let id)?: jobs[id, default: Job()].mayBeCanceled = true
         case .purge?: purges[request.queue, default: RequestSpan()].begin()
         default: break
@@ -126,7 +130,7 @@ struct JobChecker: QueueHistoryChecker {
         else { return }
         let delay: Interval?
         switch command {
-        case .acknowledge, .complete:
+        case .acknowledge, .complete, .completeIfRoom:
             jobs[id]?.acknowledged = (request.at, now, details.options.keep)
             return
         case .giveBack(_, let time): delay = time == .zero ? nil : time
@@ -172,7 +176,7 @@ struct JobChecker: QueueHistoryChecker {
             job.mayHave(view.body ?? sent.body) && view.attempts == sent.attempts
                 && view.priority == sent.priority && view.group == sent.options.group,
             "this job was sent as \(sent)")
-        if view.state == .active, sent.options.timeLimit > .zero {
+        if view.state == .active, sent.options.timeLimit > .zero, !job.mayBeBlocked {
             try require(
                 view.startedAt.flatMap { start in view.dueAt.map { $0 - start } }
                     .map { $0 <= sent.options.timeLimit } == true,

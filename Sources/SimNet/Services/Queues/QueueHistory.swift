@@ -168,7 +168,8 @@ extension QueueCommand {
         switch self {
         case .acknowledge(let receipts): receipts
         case .complete(let receipt, _), .giveBack(let receipt, _), .fail(let receipt, _),
-            .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _):
+            .refund(let receipt, _), .extend(let receipt, _), .report(let receipt, _, _),
+            .completeIfRoom(let receipt, _), .extendBlocked(let receipt, _):
             [receipt]
         case .send, .receive, .revive, .purge, .purgeDead, .cancelJob, .retryJob, .awaitJob,
             .configure, .schedule, .unschedule, .runSchedule, .cancelNamed, .releaseJobs,
@@ -180,7 +181,7 @@ extension QueueCommand {
     /// The new visibility timeout, if the command extends a lease.
     var visibility: Interval? {
         switch self {
-        case .extend(_, let time), .report(_, let time, _): time
+        case .extend(_, let time), .report(_, let time, _), .extendBlocked(_, let time): time
         default: nil
         }
     }

@@ -121,12 +121,16 @@ struct QueueWorkload: ServiceWorkload {
         let visibility = options.randomDuration(200..<4_000, &prng)
         let command: QueueCommand
         switch prng.below(20) {
-        case 0..<4: command = .complete(receipt, result: options.value(text))
+        case 0..<3: command = .complete(receipt, result: options.value(text))
+        case 3: command = .completeIfRoom(receipt, result: options.value(text))
         // Over HTTP, each message is acknowledged in its own request.
         case 4 where !options.speaksHTTP, 5 where !options.speaksHTTP:
             command = .acknowledge(work.filter { $0.queue == item.queue }.prefix(100).map(\.value))
         case 4..<8: command = .acknowledge([receipt])
-        case 8, 9: command = .extend(receipt, visibility)
+        case 8: command = .extend(receipt, visibility)
+        case 9:
+            command = prng.pick([QueueCommand.extend, QueueCommand.extendBlocked])(
+                receipt, visibility)
         case 10, 11: command = .report(receipt, visibility, progress: options.value(text))
         case 12: command = .refund(receipt, delay: delay)
         case 13, 14: command = .giveBack(receipt, delay: delay)
@@ -246,7 +250,7 @@ struct QueueWorkload: ServiceWorkload {
         // Other clients have taken this client's message.
         case (.receive, .empty): if queue == finalQueue { hasSent = false }
         case (.acknowledge, .acknowledged), (.complete, .acknowledged), (.giveBack, .givenBack),
-            (.fail, .givenBack), (.refund, .givenBack):
+            (.fail, .givenBack), (.refund, .givenBack), (.completeIfRoom, .acknowledged):
             if queue == finalQueue { hasAcknowledged = true }
             for receipt in command.receipts { drop(receipt, queue) }
             followUp = command.lookupAfterward.map { .queues($0, queue) }
@@ -267,7 +271,8 @@ struct QueueWorkload: ServiceWorkload {
         case (.extend, .extended), (.report, .extended), (.purge, .purged), (.purgeDead, .purged),
             (.revive, .revived), (.cancelJob, .canceled), (.cancelJob, .notFound),
             (.retryJob, .retried), (.retryJob, .notDead), (.retryJob, .notFound),
-            (.awaitJob, .notFound), (.schedule, .tooFrequent):
+            (.awaitJob, .notFound), (.schedule, .tooFrequent), (.extendBlocked, .extended),
+            (.receive, .unread):
             break
         default: return false
         }

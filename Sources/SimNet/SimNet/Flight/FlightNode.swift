@@ -95,7 +95,7 @@ public struct FlightNode: Sendable {
             if let index = partResults.firstIndex(of: result) { partResults.remove(at: index) }
         case .tick, .peer, .request, .backlog, .drain, .transfer, .called, .imageFile, .found,
             .verifyBlocks, .giveUpBlocks,
-            .access, .timeZone, .diskUsage, .paused:
+            .access, .job, .timeZone, .diskUsage, .paused:
             break
         }
     }

@@ -32,7 +32,7 @@ extension World {
         // The recorded cluster may be too old for bulks, and has its own snapshot limits.
         (options.load.combinesRequests, options.load.lagPeriod) = (false, .zero)
         (options.load.archiveBytes, options.load.streamBytes) = (0, 0)
-        (options.load.backlogBytes, options.load.fillBytes) = (0, 0)
+        (options.load.backlogBytes, options.load.fillBytes, options.load.pipelines) = (0, 0, 0)
         var world = World(seed: seed, options: options, codecs: codecs)
         world.environment.schedule = Schedule()
         world.connectionNames.clientCount = 0

@@ -179,6 +179,7 @@ extension World {
         switch effect {
         case .connected: post(.toNode(.connected(connection)), host)
         case .access(let access): post(.toNode(.access(connection, access, lasts: false)), host)
+        case .job(let lease): post(.toNode(.job(connection, lease)), host)
         case .sendRequest(let request): post(.toNode(.request(connection, request)), host)
         case .piece(let bytes):
             let piece = ImageRequest.piece(bytes, hash: imageHash(of: bytes))

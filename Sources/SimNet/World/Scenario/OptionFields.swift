@@ -203,6 +203,8 @@ public struct OptionField: Sendable {
         OptionField("archive", \.load.archiveBytes),
         OptionField("stream", \.load.streamBytes),
         OptionField("backlog-jobs", \.load.backlogBytes),
+        OptionField("pipelines", \.load.pipelines),
+        OptionField("state-limit", \.limits.stateBytes),
         OptionField("fill", \.load.fillBytes),
         OptionField("hot-spot", \.load.hasHotSpot),
         OptionField("combined", \.load.combinesRequests),

@@ -243,7 +243,9 @@ extension World {
         let state = nodes[newest ?? host].state
         let blocks = options.usesPacks ? state.services.blockSizes : BlockSizes()
         let cached = min(blocks.resident, options.limits.blockCacheBytes)
-        let rest = state.byteCount - blocks.resident + cached
+        let hasQueues = state.services.state(of: Queues.self)?.count ?? 0 > 0
+        let headroom = hasQueues ? environment.hosts[host].disk.capacity / 64 : 0
+        let rest = state.byteCount - blocks.resident + cached + headroom
         let needed =
             blocks.resident + blocks.evicted + 3 * DiskUsage.snapshotBytes(stateBytes: rest)
         return 13 + needed * 100 / environment.hosts[host].disk.capacity

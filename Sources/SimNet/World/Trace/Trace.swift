@@ -52,6 +52,8 @@ package enum Trace {
         case .storage(.entries(let entries)): "read \(text(LogWrite(entries: entries)))"
         case .storage(let result): "\(result)"
         case .tick: "tick"
+        case .job(let connection, let lease):
+            "\(name(connection)) handles \(lease.map { "job \($0.message)" } ?? "no job")"
         case .access(let connection, let access, _):
             "\(name(connection)) shows a token: \(access?.caller ?? "none")"
         case .peerUp(let peer): "peerUp \(peer)"

@@ -13,8 +13,9 @@ extension DoctorCommand.Report {
             else { return true }
             // A newer node may have limits that this program does not know.
             let advice = Limit(rawValue: name).map { "\($0.info.cause). \($0.info.remedy)" }
+            let subject = metrics.string("queue").map { "a worker of queue \($0)" } ?? "a request"
             warn(
-                "\(node) refused a request \(age) s ago for the limit \(name) (\(total) since its start)",
+                "\(node) refused \(subject) \(age) s ago for the limit \(name) (\(total) since its start)",
                 advice ?? "")
             return true
         }

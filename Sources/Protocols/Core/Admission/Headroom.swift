@@ -1,0 +1,90 @@
+/// The delivery of a job, for whose handler a client makes its requests.
+public struct JobLease: Wire {
+    public var queue: String
+    public var message: UInt64
+    public var delivery: UInt64
+
+    public init(queue: String, message: UInt64, delivery: UInt64) {
+        (self.queue, self.message, self.delivery) = (queue, message, delivery)
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: queue, message, delivery)
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(queue: try reader.read(), message: try reader.read(), delivery: try reader.read())
+    }
+}
+
+/// A request that finishes a job, or that a job's handler makes.
+package struct JobWork {
+    /// Its net growth: of the state in memory, and of the state together with its packs.
+    package var memory = 0
+    package var total = 0
+    /// Where it adds data: a queue, or the whole of another service.
+    package var destinations: [ServiceKey] = []
+
+    package init() {}
+}
+
+/// The room that only `JobWork` may use, so that workers can drain a cluster that producers have
+/// filled (decision 0048).
+///
+/// ```
+/// | anybody              | reserve, with tokens | headroom |
+///                        floor                  start      end
+/// ```
+///
+/// A destination may hold a quarter of what is free, and a caller half. So results that are kept for
+/// a day stop their own queue, and leave room for the others.
+struct Headroom: Equatable, Sendable {
+    /// Sizes of the state. They fall as packs fill a disk, and may be negative.
+    struct Bounds {
+        let floor, start, end: Int
+    }
+
+    /// What was added beyond the ordinary limits, and is still there.
+    private var callers = StateLedger()
+    private var destinations = StateLedger()
+
+    var isEmpty: Bool { destinations.isEmpty && callers.isEmpty }
+
+    /// The size of the headroom above this limit for memory.
+    static func size(above limit: Int) -> Int { max(min(limit, 1 << 20), limit / 8) }
+
+    mutating func record(_ change: StateChange, to destination: ServiceKey?, by caller: TextKey?) {
+        callers.record(change, by: caller)
+        destinations.record(change, by: destination.map { Self.account($0, caller) })
+    }
+
+    /// How much the work may add.
+    func available(for work: JobWork, by caller: TextKey?, used: Int, _ bounds: Bounds) -> Int {
+        // Work that frees as much elsewhere leaves the state at the floor, whatever it has added.
+        let (level, free) = (max(used - bounds.floor, 0), bounds.end - used)
+        let held = work.destinations.map {
+            destinations.holdings(of: Self.account($0, caller)).bytes
+        }
+        var share = free / 4 - min(held.max() ?? 0, level)
+        if let caller {
+            share = min(share, free / 2 - min(callers.holdings(of: caller).bytes, level))
+        }
+        guard work.total <= 0 else { return share }
+        // The finished job was in a pack, and its successor needs memory until it moves there too.
+        return max(share, bounds.start + (bounds.end - bounds.start) / 5 * 2 - used)
+    }
+
+    /// The part of the state that does not count against the reserve, because workers have added it.
+    func discount(used: Int, _ bounds: Bounds) -> Int {
+        min(callers.total, (bounds.end - bounds.start) / 2, max(used - max(bounds.floor, 0), 0))
+    }
+
+    private static func account(_ destination: ServiceKey, _ caller: TextKey?) -> TextKey {
+        TextKey("\(destination.service) \(destination.key.text)\0\(caller?.text ?? "")")
+    }
+
+    func checkInvariants(_ check: inout Invariants) {
+        callers.checkInvariants(&check)
+        destinations.checkInvariants(&check)
+    }
+}

@@ -1,0 +1,52 @@
+// Chooses the blocks that a receive with `ack=auto` may take jobs from.
+extension NodeCore {
+    /// Sets `ReceiveOptions.readBlocks`. The core reads them before it proposes the command.
+    mutating func addingBlocks(to options: ReceiveOptions, of queue: String, retries: UInt8 = 0)
+        -> ReceiveOptions
+    {
+        guard !clusterLacks(.checkedReceives), let queues = state.services.state(of: Queues.self)
+        else { return options }
+        let rivals = (requests.count + 1 << Int(retries)) * state.members.count
+        let (first, further) = queues.blocks(toReceive: options.count, from: queue, rivals: rivals)
+        var options = options
+        options.readBlocks = first + further.filter { !isDamaged(payloadBlock: $0) }
+        return options
+    }
+}
+
+extension Node {
+    private static let maxReceiveRetries: UInt8 = 8
+    private static let unread = QueueAnswer.unread.encoded()
+
+    /// Submits a receive again if its queue has moved on to other blocks. In a bulk, or in a batch
+    /// with other commands, the client gets that answer and retries.
+    @inline(__always)
+    mutating func retryIfUnread(_ pending: PendingCommand, _ outcome: Outcome) -> Bool {
+        guard case .answered(let answer) = outcome, answer.last == Self.unread.last else {
+            return false
+        }
+        return retry(pending, after: answer)
+    }
+
+    private mutating func retry(_ pending: PendingCommand, after answer: [UInt8]) -> Bool {
+        guard case .service(let message) = pending.operation, pending.numbering == nil,
+            pending.retries < Self.maxReceiveRetries,
+            case let commands = message.batch?.commands ?? [message], commands.count == 1,
+            var options = commands[0].finalReceive,
+            answer == Self.unread
+                || message.answered(answer).batchAnswer
+                    == .stopped(at: 0, commands[0].answered(Self.unread)),
+            let client = pending.client, core.mayAnswer(pending, client)
+        else { return false }
+        let submittedAt = pending.deadline - core.configuration.limits.requestTimeout
+        options.wait = max(options.wait - (core.now - submittedAt), .zero)
+        options = core.addingBlocks(to: options, of: commands[0].key, retries: pending.retries + 1)
+        let next = message.mapCommands { .queue($0.key, .receive(options)) }
+        var info = RequestInfo(next)
+        (info.caller, info.retries) = (pending.caller, pending.retries + 1)
+        info.payloadBlocks = options.readBlocks ?? []
+        core.mark(.answerAwaitedBlocks)
+        core.submit(.service(next), for: client, info)
+        return true
+    }
+}

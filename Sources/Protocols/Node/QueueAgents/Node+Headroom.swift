@@ -1,0 +1,59 @@
+// Finds the requests that may use the `Headroom` of a full cluster.
+extension Node {
+    /// The limit that still refuses a request which has reached `limit`; nil if it is admitted.
+    mutating func checkHeadroom(
+        after limit: Limit, _ info: RequestInfo, _ load: NodeLoad, from connection: ConnectionID
+    ) -> Limit? {
+        guard info.growth == .full, !info.messages.isEmpty,
+            let queues = core.state.services.state(of: Queues.self)
+        else { return limit }
+        var queue = handledQueue(of: connection, queues)
+        var (work, willFail) = (JobWork(), false)
+        for message in info.messages {
+            let command = message.command(to: Queues.self)
+            // A receipt that this node does not know yet is checked when its batch is applied.
+            if case .acknowledge(let receipts)? = command?.plain {
+                queue = message.key
+                let statuses = receipts.map { queues.status(of: $0, in: message.key) }
+                if statuses.contains(.lost) || statuses.contains(.finished) { willFail = true }
+            }
+            let growth = command.flatMap { queues.growth(of: $0, in: message.key) }
+            let size = message.body.count + message.key.utf8.count + NodeCore.commandOverhead
+            guard growth != nil || Services.traits(of: message).growsState else { continue }
+            work.memory += growth?.memory ?? size
+            work.total += growth?.total ?? size
+            if growth?.total ?? size > 0 {
+                let key = ServiceKey(message.service, TextKey(message.key))
+                work.destinations.append(key.headroomDestination)
+            }
+        }
+        guard let queue else { return limit }
+        // A worker must learn that it has lost its job, rather than wait for room.
+        let result = core.admission.checkSpace(for: willFail ? JobWork() : work, info, load)
+        if let result, result == .jobMemory || result == .jobDisk {
+            core.emit(.note(.workerBlocked(queue: queue, result)))
+        }
+        return result
+    }
+
+    /// The queue of the job that the client says it handles, if that is plausible. A finished job
+    /// counts, because some workers acknowledge a job as they start it.
+    private mutating func handledQueue(of connection: ConnectionID, _ queues: Queues) -> String? {
+        guard let job = core.clients.jobs[connection] else { return nil }
+        let receipt = QueueReceipt(message: job.message, delivery: job.delivery)
+        let permission = Permission(Queues.scope, job.queue, isWrite: true)
+        guard [.held, .finished].contains(queues.status(of: receipt, in: job.queue)),
+            core.configuration.access != .closed
+                || core.clients.access(of: connection)?.allows(permission) == true
+        else { return nil }
+        return job.queue
+    }
+}
+
+extension ServiceKey {
+    /// Each queue has its own share. Other services have one, because a handler may use a new key for
+    /// each job.
+    var headroomDestination: ServiceKey {
+        service == Queues.number ? self : ServiceKey(service, TextKey(""))
+    }
+}

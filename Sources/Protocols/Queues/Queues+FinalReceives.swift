@@ -1,0 +1,53 @@
+// A final receive removes its jobs before its answer is built, and applying an entry never reads a
+// block. So its node reads the blocks first, and names them in the command.
+extension Queues {
+    /// As many as one answer may need.
+    private static let maxReadBlocks = 17
+
+    /// The blocks of the next job, and further ones that a receive needs if up to `rivals` equal
+    /// receives are applied before it.
+    package func blocks(toReceive count: Int, from name: String, rivals: Int)
+        -> (first: [UInt64], further: [UInt64])
+    {
+        guard sealedQueues.contains(TextKey(name)), let queue = table[TextKey(name)] else {
+            return ([], [])
+        }
+        var (reader, firstCount, bytes) = (PayloadReader(), nil as Int?, 0)
+        for number in queue.index.next(count) where reader.blocks.count < Self.maxReadBlocks {
+            guard let body = queue.messages.read(number, { $0.body }) else { continue }
+            _ = reader.read(body)
+            firstCount = firstCount ?? reader.blocks.count
+            bytes += body.count
+        }
+        guard let firstCount, let last = reader.blocks.last else { return ([], []) }
+        let ahead = min(1 + bytes * rivals / maximumSnapshotChunk, Self.maxReadBlocks)
+        let following = queue.blocks.read {
+            $0.uses.elements(from: last + 1).prefix(ahead).map(\.key)
+        }
+        return (
+            Array(reader.blocks[..<firstCount]),
+            reader.blocks[firstCount...] + (following ?? []).filter { !reader.blocks.contains($0) }
+        )
+    }
+}
+
+extension Queue {
+    @inline(__always)
+    func isNextUnread(_ options: ReceiveOptions) -> Bool {
+        guard let read = options.readBlocks, let number = index.next,
+            case let span?? = messages.read(number, { $0.body.span })
+        else { return false }
+        return !span.blocks.allSatisfy(read.contains)
+    }
+}
+
+extension ServiceMessage {
+    /// Nil for other messages.
+    package var finalReceive: ReceiveOptions? {
+        // Looking at the kind avoids copying the body of a job.
+        guard body.first == 1, case .receive(let options)? = command(to: Queues.self),
+            options.isFinal
+        else { return nil }
+        return options
+    }
+}

@@ -1,0 +1,155 @@
+import Protocols
+import SimNet
+import Testing
+
+@testable import SimulationSupport
+
+/// A node that producers have filled with the queues `a` and `b`, whose results are kept, and `c`.
+private struct FullNode {
+    enum Kind: CaseIterable { case open, closed, disk }
+
+    var net: NodeNet
+    private let kind: Kind
+
+    init(_ kind: Kind) {
+        self.kind = kind
+        net = NodeNet.newest(1) {
+            if kind != .disk { $0.limits.stateBytes = 100_000 }
+            if kind == .closed { $0.access = .closed }
+        }
+        fill()
+    }
+
+    static func json(_ bytes: Int) -> [UInt8] { Array("{}".utf8) + repeatElement(32, count: bytes) }
+    static func send(_ bytes: Int, to queue: String) -> ServiceMessage {
+        var job = NewMessage(json(bytes))
+        if queue < "c" { job.options.keep = .seconds(3_600) }
+        return .queue(queue, .send(job))
+    }
+
+    mutating func fill() {
+        while ["a", "b", "c"].allSatisfy({ error(Self.send(1_000, to: $0)) == nil }) {}
+    }
+
+    mutating func result(
+        _ message: ServiceMessage, by user: String = "ann", for job: JobLease? = nil
+    )
+        -> Result<ServiceMessage, RequestError>
+    {
+        if kind == .disk {
+            net.step(1, .diskUsage(DiskUsage(capacity: 6 << 20, free: 1_400_000)))
+        }
+        let client = net.connectUser(user, write: user == "eve" ? ["queue:d"] : ["*"])
+        net.step(1, .job(client, job))
+        return net.result(of: message, client)
+    }
+
+    mutating func error(
+        _ message: ServiceMessage, by user: String = "ann", for job: JobLease? = nil
+    )
+        -> RequestError?
+    {
+        if case .failure(let error) = result(message, by: user, for: job) { error } else { nil }
+    }
+
+    mutating func answer(_ command: QueueCommand, to queue: String) throws -> QueueAnswer? {
+        try result(.queue(queue, command)).get().answer(of: Queues.self)
+    }
+
+    mutating func receive(_ queue: String) throws -> JobLease {
+        guard case .received(let jobs)? = try answer(.receive(ReceiveOptions()), to: queue) else {
+            throw RequestError.messageNotFound
+        }
+        let receipt = jobs[0].receipt
+        return JobLease(queue: queue, message: receipt.message, delivery: receipt.delivery)
+    }
+
+    /// Stores results until one is refused. Returns their number, and the refused job.
+    mutating func storeResults(in queue: String) throws -> (count: Int, refused: JobLease) {
+        var count = 0
+        while true {
+            let job = try receive(queue)
+            let command = QueueCommand.completeIfRoom(job.receipt, result: Self.json(4_000))
+            guard error(.queue(queue, command)) == nil else { return (count, job) }
+            count += 1
+        }
+    }
+}
+
+extension JobLease {
+    fileprivate var receipt: QueueReceipt { QueueReceipt(message: message, delivery: delivery) }
+}
+
+@Suite("The headroom of a full cluster")
+private struct HeadroomTests {
+    @Test("kept results stop only their own queue", arguments: FullNode.Kind.allCases)
+    func shares(kind: FullNode.Kind) throws {
+        var node = FullNode(kind)
+        let (count, refused) = try node.storeResults(in: "a")
+        #expect(count > 2)
+        #expect(
+            node.net.notes[0].last
+                == .workerBlocked(queue: "a", kind == .disk ? .jobDisk : .jobMemory))
+        #expect(try node.answer(.extend(refused.receipt, .seconds(9)), to: "a") == .extended)
+        #expect(try node.storeResults(in: "b").count > 1)
+        #expect(node.error(FullNode.send(1_000, to: "d")) == .stateFull)
+        for _ in 0..<20 {
+            let done = ServiceMessage.queue("c", .acknowledge([try node.receive("c").receipt]))
+            #expect(node.error(ServiceMessage(Batch([done, FullNode.send(900, to: "a")]))) == nil)
+        }
+    }
+
+    @Test("without the option, an acknowledgment drops its result; with a stale receipt, it fails")
+    func acknowledgments() throws {
+        var node = FullNode(.open)
+        let (receipt, result) = (
+            try node.storeResults(in: "a").refused.receipt, FullNode.json(40_000)
+        )
+        #expect(try node.answer(.complete(receipt, result: result), to: "a") == .acknowledged)
+        #expect(try node.answer(.completeIfRoom(receipt, result: result), to: "a") == .stale)
+        let unkept = try node.receive("c").receipt
+        #expect(try node.answer(.completeIfRoom(unkept, result: result), to: "c") == .acknowledged)
+    }
+
+    @Test(
+        "a handler may write while it has its job or has finished it, but not after it has lost it")
+    func leases() throws {
+        var node = FullNode(.closed)
+        let (job, write) = (try node.receive("c"), FullNode.send(5_000, to: "d"))
+        #expect(node.error(write, for: job) == nil)
+        #expect(node.error(write, by: "eve", for: job) == .stateFull)
+        _ = try node.answer(.refund(job.receipt, delay: .zero), to: "c")
+        #expect(node.error(write, for: job) == .stateFull)
+        let again = try node.receive("c")
+        _ = try node.answer(.acknowledge([again.receipt]), to: "c")
+        #expect(node.error(write, for: again) == nil)
+    }
+
+    @Test("one caller's workers leave room for another's workers, and for a modest caller")
+    func callers() throws {
+        var node = FullNode(.closed)
+        let job = try node.receive("c")
+        let errors = (0..<40).map { node.error(FullNode.send(2_000, to: "d\($0)"), for: job) }
+        #expect(errors[0] == nil && errors[39] == .stateFull)
+        #expect(node.error(FullNode.send(10_000, to: "e"), by: "ben", for: job) == nil)
+        #expect(node.error(FullNode.send(10, to: "e"), by: "cem") == nil)
+    }
+
+    @Test("the producers' requests in flight leave most of the headroom")
+    func overshoot() throws {
+        var node = FullNode(.open)
+        for _ in 0..<3 { _ = try node.answer(.acknowledge([node.receive("c").receipt]), to: "c") }
+        let sends = [Bulk.Item](repeating: .message(FullNode.send(1_000, to: "a")), count: 100)
+        #expect(node.error(ServiceMessage(Bulk(sends))) == nil)
+        #expect(try node.storeResults(in: "a").count > 2)
+    }
+
+    @Test("a node restarts while the headroom is in use, and its workers go on")
+    func restart() throws {
+        var node = FullNode(.open)
+        _ = try node.storeResults(in: "a")
+        node.net.restart(1)
+        node.net.run(2_000, by: 20)
+        #expect(try node.storeResults(in: "b").count > 1)
+    }
+}
