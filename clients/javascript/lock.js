@@ -13,6 +13,11 @@ import { backoff, checkSeconds, now, sleep } from "./time.js";
  * @typedef {import("./index.js").LockOptions} LockOptions
  */
 
+/** A grant may never reach its client. So it has this lease, until a renewal confirms it. */
+const PROVISIONAL_TTL = 5;
+/** Up to this lease, a first attempt without a wait asks for all of it, to save that renewal. */
+const MAX_DIRECT_TTL = 30;
+
 /**
  * @template T
  * @param {Client} client
@@ -102,6 +107,8 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
   const unanswered = new Set();
   const id = uniqueId();
   let [attempts, losses] = [0, 0];
+  // The node refuses more than a day, and should do so before a wait.
+  let isDirect = (ttl > PROVISIONAL_TTL && ttl <= MAX_DIRECT_TTL) || ttl > 86_400;
 
   /** @param {import("./client.js").Attempt} attempt */
   async function take(attempt) {
@@ -113,7 +120,9 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
     }
     const owner = `${(await client.platform()).ownerPrefix}${id}-${++attempts}`;
     const lockType = shared ? "shared" : undefined;
-    const request = build("lock.acquire", name, { owner, ttl, lockType });
+    // A slow cluster needs a longer lease to confirm a grant.
+    const seconds = isDirect ? ttl : Math.min(ttl, PROVISIONAL_TTL * 2 ** losses);
+    const request = build("lock.acquire", name, { owner, ttl: seconds, lockType });
     unanswered.add(owner);
     const answer = await client.send(attempt, request, [409, 423]).catch((error) => {
       if (error instanceof AttemptError && (error.refused || !attempt.sent)) {
@@ -122,34 +131,22 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
       throw error;
     });
     unanswered.delete(owner);
-    if (answer.status < 300) return { fence: answer.json.fence, sentAt: answer.sentAt };
+    const sentAt = seconds === ttl ? answer.sentAt : -Infinity;
+    if (answer.status < 300) return { fence: answer.json.fence, sentAt };
     // 409: the lease expired before the node could respond.
     if (answer.status === 409) return "ended";
     if (now() < end || unanswered.has(answer.json.owners.at(-1))) return undefined;
     throw refusal({ ...answer, json: { ...answer.json, detail: `${name} is held by others.` } });
   }
 
-  /** Cleans up after a caller that stopped waiting, perhaps just as the lock was granted. */
-  async function abandon() {
-    const policy = { timeout: CLOSE_TIMEOUT, until: client.closed };
-    const { json } = await client.request(build("lock.get", name), policy);
-    if (!json.owners.at(-1)?.includes(id)) return;
-    await client.request(build("lock.release", name, { token: json.fence }), policy);
-  }
-
   try {
     for (;;) {
-      const policy = { signal, timeout, wait: Math.max(0, end - now()) };
+      const policy = { signal, timeout, wait: isDirect ? 0 : Math.max(0, end - now()) };
       const grant = await client.withRetries(policy, take);
+      isDirect = false;
       if (!grant) continue;
-      if (grant !== "ended") {
-        /** @type {number} */
-        const fence = grant.fence;
-        const renewal = build("lock.renew", name, { token: fence, ttl });
-        const spec = { what: `lock "${name}"`, seconds: ttl, renewal };
-        const since = await confirm(client, spec, grant.sentAt, { signal, timeout });
-        if (since !== undefined) return { fence, since, spec };
-      }
+      const held = grant !== "ended" && await confirmGrant(client, name, ttl, grant, policy);
+      if (held) return held;
       if (++losses >= 3 && now() >= end) {
         throw new Locked(`Each lease of ${name} expired before it could be used. Raise ttl.`);
       }
@@ -157,7 +154,43 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
     }
   } catch (error) {
     const isCancelled = signal?.aborted || client.closing.aborted;
-    if (isCancelled && attempts > 0) await abandon().catch(() => {});
+    if (isCancelled && attempts > 0) await abandon(client, name, id).catch(() => {});
     throw error;
   }
+}
+
+/**
+ * Renews a grant, unless its whole lease was requested recently. Undefined if it has expired.
+ * @param {Client} client
+ * @param {string} name
+ * @param {number} ttl
+ * @param {{fence: number, sentAt: number}} grant
+ * @param {import("./client.js").Policy} policy
+ */
+async function confirmGrant(client, name, ttl, { fence, sentAt }, { signal, timeout }) {
+  const renewal = build("lock.renew", name, { token: fence, ttl });
+  const spec = { what: `lock "${name}"`, seconds: ttl, renewal };
+  try {
+    // With `until`, it does not queue behind the client's other calls.
+    const since = await confirm(client, spec, sentAt, { signal, timeout, until: client.closing });
+    return since === undefined ? undefined : { fence, since, spec };
+  } catch (error) {
+    // The confirmation may have been applied.
+    const policy = { timeout: CLOSE_TIMEOUT, until: client.closed };
+    await client.request(build("lock.release", name, { token: fence }), policy).catch(() => {});
+    throw error;
+  }
+}
+
+/**
+ * Cleans up after a caller that stopped waiting, perhaps just as the lock was granted.
+ * @param {Client} client
+ * @param {string} name
+ * @param {string} id Part of the owner of each attempt.
+ */
+async function abandon(client, name, id) {
+  const policy = { timeout: CLOSE_TIMEOUT, until: client.closed };
+  const { json } = await client.request(build("lock.get", name), policy);
+  if (!json.owners.at(-1)?.includes(id)) return;
+  await client.request(build("lock.release", name, { token: json.fence }), policy);
 }

@@ -122,7 +122,7 @@ def test_timeout_pages_do_not_end_a_wait(
     gateway.intercept = time_out
     worker, locker = start(gateway.url, timeout=3), start(gateway.url, timeout=3)
     worker.begin("work", queue=name, grace=0)
-    locker.begin("lock", name=name)
+    locker.begin("lock", name=name, ttl=3600)
 
     def waits(suffix: str) -> int:
         return sum(float(each.query.get("wait", 0)) >= 1 for each in gateway.seen(suffix))

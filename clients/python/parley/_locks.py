@@ -19,6 +19,11 @@ from ._requests import MAX_WAIT, Operation, build_request, operation
 from ._retries import RetryState
 from ._threads import Result
 
+#: A grant may never reach its client. So it has this lease, until a renewal confirms it.
+_PROVISIONAL_TTL = 5.0
+#: Up to this lease, a first attempt that does not wait asks for all of it, and saves that renewal.
+_MAX_DIRECT_TTL = 30.0
+
 
 class Hold:
     """One use of a lock, from the first request to the release."""
@@ -54,18 +59,24 @@ class Hold:
         self._acquire_task = asyncio.current_task()
         end = time.monotonic() + self._wait
         retry = RetryState(self.cluster)
+        provisional_ttl = _PROVISIONAL_TTL
+        # The node refuses more than a day, and should do so before a wait.
+        is_direct = _PROVISIONAL_TTL < self._ttl <= _MAX_DIRECT_TTL or self._ttl > 86_400
         while True:
+            ttl = self._ttl if is_direct else min(self._ttl, provisional_ttl)
             request = build_request(
                 "lock.acquire",
                 self.name,
-                ttl=self._ttl,
+                ttl=ttl,
                 owner=self._owner,
                 lock_type="shared" if self._is_shared else None,
             )
-            request.waits_until = min(end, time.monotonic() + MAX_WAIT)
+            request.waits_until = min(end, time.monotonic() + (0 if is_direct else MAX_WAIT))
+            is_direct = False
             answer = await self.cluster.send_once(request, retry)
             if answer and answer.status not in (409, 423):
-                if await self._start_lease(answer.json()["fence"], answer.sent_at):
+                sent_at = answer.sent_at if ttl == self._ttl else -math.inf
+                if await self._start_lease(answer.json()["fence"], sent_at):
                     return
             # An earlier attempt may have acquired the lock and caused this refusal.
             elif not answer or self._owner in _named_owners(answer.problem):
@@ -80,7 +91,8 @@ class Hold:
                     raise error
             elif answer:
                 # The grant expired before we could use it. A new owner keeps it apart from the next
-                # one.
+                # one, and a longer lease lets a slow cluster confirm that.
+                provisional_ttl *= 2
                 self._owner = _new_owner()
                 retry.record(
                     self.cluster.node, AttemptError("the lease expired before it could be used")
@@ -95,10 +107,22 @@ class Hold:
         return int(state["fence"]) if is_ours else None
 
     async def _start_lease(self, fence: int, sent_at: float) -> bool:
+        """Confirms the grant, unless its whole lease was requested recently, at `sent_at`."""
         self.fence = fence
         renewal = build_request("lock.renew", self.name, token=fence, ttl=self._ttl)
         self.lease = Lease(self.cluster, f"the lock {self.name!r}", lambda: renewal, self._ttl)
-        return await self.lease.start(sent_at)
+        if await self.lease.start(sent_at):
+            return True
+        # An unanswered confirmation may have been applied. The release may in turn arrive late, so
+        # this grant must never be taken for ours again.
+        self._owner = _new_owner()
+        await asyncio.wait([self.cluster.spawn(self._discard(fence))], timeout=2)
+        return False
+
+    async def _discard(self, fence: int) -> None:
+        """Releases a grant that the caller never got, if a node can be reached."""
+        with contextlib.suppress(ParleyError):
+            await self.cluster.send(build_request("lock.release", self.name, token=fence))
 
     async def abandon(self) -> None:
         """Cleans up after a caller that stopped waiting, perhaps just as the lock was granted."""
@@ -108,12 +132,10 @@ class Hold:
         await asyncio.wait([self._acquire_task])
         if hasattr(self, "lease"):
             self.lease.end()
+            await self._discard(self.fence)
         with contextlib.suppress(ParleyError):
-            retry = RetryState(self.cluster)
-            if fence := await self._fence_if_held(retry):
-                await self.cluster.send(
-                    build_request("lock.release", self.name, token=fence), retry
-                )
+            if fence := await self._fence_if_held(RetryState(self.cluster)):
+                await self._discard(fence)
 
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
         lease_check = operation("lock.renew", self.name, token=self.fence, ttl=self._ttl)

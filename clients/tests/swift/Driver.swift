@@ -77,7 +77,10 @@ private struct Driver {
                 try await parley.cache.increment(
                     string("key"), by: command["by"].int ?? 1, ttl: command["ttl"].double))
         case "call": try await parley.call(string("route"), command["name"].string)
-        case "lock": return .int(try await parley.lock(string("name")) { $0.fence })
+        case "lock":
+            let (ttl, shared) = (command["ttl"].double ?? 30, command["shared"] == true)
+            return .int(
+                try await parley.lock(string("name"), ttl: ttl, shared: shared) { $0.fence })
         case "join":
             room = parley.room(
                 string("room"), user: string("user"), position: command["position"].string,

@@ -43,6 +43,10 @@ struct LockRunner {
 
     /// The exit code when the lock was lost while the command ran.
     static let lockLostExitCode: Int32 = 75
+    /// A grant may never reach its client. So it has this lease, until a renewal confirms it.
+    private static let provisionalLease = Interval.seconds(5)
+    /// Up to this lease, a request that does not wait asks for all of it, and saves that renewal.
+    private static let maxDirectLease = Interval.seconds(30)
 
     init(_ nodes: NodeClient, path: String, lease: Interval, keep: Interval, command: [String]) {
         self.nodes = nodes
@@ -57,33 +61,57 @@ struct LockRunner {
         // A broken pipe on standard error must not kill this process: the command would keep
         // running.
         let hadDefaultSIGPIPE = signal(SIGPIPE, SIG_IGN) == nil
-        let requestedAt = NodeClient.now
-        // Start with a short lease, so that a lost response does not block the lock for long.
-        let initialLease = min(lease, .seconds(30))
-        let response = try nodes.post(for: maxWait, usesIdempotencyKey: maxWait == .zero) {
-            "\(path)?ttl=\(initialLease.inSeconds)&wait=\($0.inSeconds)\(query)"
-        }
-        guard response.status == .ok else { return response.reportFailure() }
-        let reader = JSONReader()
-        try? reader.parse(response.body)
-        guard let granted = reader.string("token") else {
-            Output.error("parley: the server is not a Parley node")
-            return 3
-        }
-        token = granted
-        _ = apply(.held(since: requestedAt - (lease - initialLease)))
-        // After a wait the start of the lease is unknown, so renew it before starting the command.
-        let deadline = NodeClient.now + lease
-        while NodeClient.now + lease / 2 > heldUntil {
-            let result = renew()
-            guard apply(result), NodeClient.now < deadline else {
-                release()
-                Output.error("parley: the lock was lost before the command could start")
-                return Self.lockLostExitCode
+        let end = NodeClient.now + maxWait
+        let isDirect = maxWait == .zero && lease <= Self.maxDirectLease
+        var initialLease = isDirect ? lease : min(lease, Self.provisionalLease)
+        for attempt in 1... {
+            let requestedAt = NodeClient.now
+            let wait = max(.zero, end - requestedAt)
+            let response = try nodes.post(for: wait, usesIdempotencyKey: wait == .zero) {
+                "\(path)?ttl=\(initialLease.inSeconds)&wait=\($0.inSeconds)\(query)"
             }
-            if case .unknown = result { usleep(100_000) }
+            let isLast = attempt >= 3 && NodeClient.now >= end
+            let reader = JSONReader()
+            try? reader.parse(response.body)
+            if response.status == .ok {
+                guard let granted = reader.string("token") else {
+                    Output.error("parley: the server is not a Parley node")
+                    return 3
+                }
+                token = granted
+                let result = confirm(since: initialLease == lease ? requestedAt : nil)
+                if case .held = result, apply(result) {
+                    return superviseCommand(hadDefaultSIGPIPE: hadDefaultSIGPIPE)
+                }
+                // An unanswered confirmation may have been applied.
+                release()
+                guard case .lost = result, !isLast else { break }
+            } else if isLast || reader.string("title") != "Stale token" {
+                return response.reportFailure()
+            }
+            // The grant has expired. A slow cluster needs a longer lease to confirm the next one.
+            initialLease = min(lease, initialLease + initialLease)
+            usleep(100_000)
         }
-        return superviseCommand(hadDefaultSIGPIPE: hadDefaultSIGPIPE)
+        Output.error("parley: the lock was lost before the command could start")
+        return Self.lockLostExitCode
+    }
+
+    /// Renews a new grant until at least half of the whole lease is known to remain.
+    ///
+    /// - Parameter start: When the whole lease was requested; nil for a provisional grant.
+    private func confirm(since start: Instant?) -> Renewal {
+        let deadline = NodeClient.now + min(lease, max(nodes.timeout, .seconds(30)))
+        var result = start.map { Renewal.held(since: $0) } ?? renew()
+        while true {
+            switch result {
+            case .held(let start): if NodeClient.now < start + lease / 2 { return result }
+            case .lost: return result
+            case .unknown: usleep(100_000)
+            }
+            guard NodeClient.now < deadline else { return .unknown }
+            result = renew()
+        }
     }
 
     /// Runs the command while the lock is held, and forwards signals to it.

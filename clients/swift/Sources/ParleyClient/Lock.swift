@@ -47,13 +47,21 @@ extension Parley {
 
 /// Acquires one lock once, under a unique owner name.
 @Loop
-private struct Locker {
+private final class Locker {
+    /// A grant may never reach its client. So it has this lease, until a renewal confirms it.
+    private static let provisionalTTL = 5.0
+    /// Up to this lease, a first attempt that does not wait asks for all of it, and saves that
+    /// renewal.
+    private static let maxDirectTTL = 30.0
+
     let cluster: Cluster
     let name: String
     let ttl: Double
     let isShared: Bool
     /// Includes the host name and process ID, for people who look at `/locks`.
     private let owner: String
+    /// The grant whose confirmation is unanswered, and may have been applied.
+    private var fenceInDoubt: Int?
 
     nonisolated init(cluster: Cluster, name: String, ttl: Double, isShared: Bool) {
         (self.cluster, self.name, self.ttl, self.isShared) = (cluster, name, ttl, isShared)
@@ -66,9 +74,9 @@ private struct Locker {
         let lock: Parley.Lock
         do {
             lock = try await acquire(until: now() + wait)
-        } catch is CancellationError {
-            _ = await spawn { try await abandon() }.result
-            throw CancellationError()
+        } catch let error where error is CancellationError || fenceInDoubt != nil {
+            _ = await spawn { try await self.abandon() }.result
+            throw error
         }
         let holder = Task { try await body(lock) }
         lock.lease.startRenewing { holder.cancel() }
@@ -78,7 +86,7 @@ private struct Locker {
             holder.cancel()
         }
         // In a separate task, so that the lock is released even if the caller is cancelled.
-        let release = await spawn { try await finish(lock, keep: keep) }.result
+        let release = await spawn { try await self.finish(lock, keep: keep) }.result
         if case .failure(let error) = result, !(error is CancellationError) { throw error }
         try release.get()
         return try result.get()
@@ -88,18 +96,25 @@ private struct Locker {
         var backoff = Backoff()
         var inDoubtError: ParleyError?
         let deadline = end + cluster.timeout
+        var provisionalTTL = Self.provisionalTTL
+        // The node refuses more than a day, and should do so before a wait.
+        var isDirect = ttl > provisionalTTL && ttl <= Self.maxDirectTTL || ttl > 86_400
         while true {
+            let lease = isDirect ? ttl : min(ttl, provisionalTTL)
+            let wait = min(end - now(), isDirect ? 0 : .infinity)
+            isDirect = false
             let failure: ParleyError
             do {
-                let answer = try await cluster.perform(request(waiting: end - now())).checked()
+                let answer = try await cluster.perform(request(ttl: lease, waiting: wait)).checked()
                 let fence = try answer.required(answer.json["fence"].int)
-                if let lock = try await confirm(fence, grantedAfter: answer.sentAt) { return lock }
+                let start = lease == ttl ? answer.sentAt : -.infinity
+                if let lock = try await confirm(fence, grantedAfter: start) { return lock }
                 failure = ParleyError(
                     "The lock \(name) expired before it could be used.", kind: .leaseLost)
             } catch let error as ParleyError where error.kind == .outcomeUnknown {
                 (inDoubtError, failure) = (error, error)
             } catch let error as ParleyError where error.kind == .locked || error.status == 409 {
-                // 409 is a deadlock, which a unique owner can only have with its own lost attempt.
+                // 409 is a grant that has expired, or a deadlock with our own lost attempt.
                 failure = error
             } catch is ParleyError where inDoubtError != nil {
                 throw inDoubtError!
@@ -107,13 +122,15 @@ private struct Locker {
             if let inDoubtError, let lock = try await recover(from: inDoubtError, until: deadline) {
                 return lock
             }
+            // A slow cluster needs a longer lease to confirm a grant.
+            if failure.kind == .leaseLost || failure.status == 409 { provisionalTTL *= 2 }
             let isRefused = failure.kind == .locked
             guard now() < (isRefused ? end : deadline) else { throw failure }
             if !isRefused { try await cluster.sleep(until: now() + backoff.next()) }
         }
     }
 
-    private func request(waiting seconds: Double) throws -> Request {
+    private func request(ttl: Double, waiting seconds: Double) throws -> Request {
         let parameters: [String: Any?] = [
             "owner": owner, "ttl": ttl, "lock_type": isShared ? "shared" : nil,
             "wait": min(Request.maxWait, max(0, seconds)),
@@ -141,30 +158,28 @@ private struct Locker {
     private func abandon() async throws {
         guard let fence = try await fenceIfHeld(within: 2) else { return }
         var request = try Request("lock.release", name, ["token": fence])
-        request.timeout = 2
+        (request.keepsLease, request.timeout) = (true, 2)
         _ = try await cluster.perform(request)
     }
 
     /// The node only reports the last holder's fence. An earlier shared hold of ours expires.
     private func fenceIfHeld(within seconds: Double) async throws -> Int? {
+        if let fenceInDoubt { return fenceInDoubt }
         var request = try Request("lock.get", name)
         request.timeout = seconds
         let state = try await cluster.perform(request).checked().json
         return state["owners"].array?.last?.string == owner ? state["fence"].int : nil
     }
 
+    /// Renews the grant, unless its whole lease was requested recently. Nil if it has expired.
     private func confirm(_ fence: Int, grantedAfter start: Double) async throws -> Parley.Lock? {
         let renewal = try Request("lock.renew", name, ["token": fence, "ttl": ttl])
         let lease = Lease(
             cluster, of: "The lock \(name)", duration: ttl, from: start, renewal: renewal)
-        let lock = Parley.Lock(name: name, fence: fence, lease: lease, renewal: renewal)
-        do {
-            return try await lease.confirm() ? lock : nil
-        } catch is CancellationError {
-            let release = try Request("lock.release", name, ["token": fence])
-            _ = await spawn { try await lease.send(release, within: 2) }.result
-            throw CancellationError()
-        }
+        fenceInDoubt = fence
+        let isHeld = try await lease.confirm()
+        fenceInDoubt = nil
+        return isHeld ? Parley.Lock(name: name, fence: fence, lease: lease, renewal: renewal) : nil
     }
 
     private func finish(_ lock: Parley.Lock, keep: Double?) async throws {
