@@ -66,8 +66,9 @@ struct BlockReport {
         if let stalledEntry {
             report.bad(
                 "\(node) cannot apply entry \(stalledEntry), which needs a damaged block",
-                "It catches up from any member that has applied the entry. If none has, stop the nodes and "
-                    + "restore a new cluster: parley restore DIR --accept-loss --data-dir NEW_DIR")
+                "It catches up from any member that has applied the entry. If none has, make a new cluster with parley restore "
+                    + "--accept-loss. docs/Troubleshooting.md has the commands, under 'An entry cannot be applied'."
+            )
         }
     }
 }

@@ -82,7 +82,7 @@ struct ClusterDiagnostics {
         } catch {
             report.warn(
                 "damaged blocks at \(node.name): \(damaged)",
-                "Run: " + report.command("parley blocks list"))
+                "It did not say which ones. Try again.")
         }
     }
 
