@@ -1,7 +1,8 @@
 /// Finds two processes that run as the same node, such as a virtual machine and its clone.
 ///
-/// Each process puts a random word into its handshakes. A link with another word usually means that
-/// the peer has restarted. It is a duplicate if the established link stays alive.
+/// Each process puts its directory's incarnation and a random number into its handshakes. Another
+/// number usually means that the peer has restarted.
+/// It is a duplicate if the established link stays alive.
 package struct DuplicatePeers {
     package struct Sighting {
         package let node: NodeID
@@ -13,7 +14,7 @@ package struct DuplicatePeers {
     }
 
     static let prefix = Array("process=".utf8)
-    let localWord = prefix + String(randomNumber(), radix: 16).utf8
+    let localWord: [UInt8]
     private var sightings = SortedMap<NodeID, Sighting>()
 
     /// A link is alive if it has received its last keep-alive.
@@ -21,11 +22,14 @@ package struct DuplicatePeers {
     /// A refused node dials again much sooner.
     private static let sightingLife = Interval.seconds(10)
 
-    /// False if `link` comes from another process, while `established` may still be alive.
+    init(incarnation: UInt64) { localWord = Self.prefix + "\(incarnation).\(randomNumber())".utf8 }
+
+    /// False if `link` comes from a copy of the same directory, while `established` may still be alive.
     mutating func admits(
         _ link: PeerLink, beside established: PeerLink, of node: NodeID, at now: Instant
     ) -> Bool {
-        guard let process = link.process, process != established.process ?? process,
+        guard let process = link.process, let other = established.process, process != other,
+            process.starts(with: other.prefix { $0 != UInt8(ascii: ".") }),
             now - established.lastReceivedAt < Self.aliveTime
         else { return true }
         let isConfirmed = sightings[node].map {

@@ -20,6 +20,8 @@ package struct PeerLinkSettings {
     package var isMembershipFixed = false
     /// The hints to begin with; nil to exchange none, so that messages may begin with any byte.
     package var hints: AddressHints?
+    /// Identifies the data directory, for `DuplicatePeers`. It is sent only together with hints.
+    package var incarnation: UInt64 = 0
 
     package init(node: NodeID, key: EncryptionKey, members: [PeerAddress]) {
         self.node = node
@@ -48,7 +50,7 @@ package final class PeerLinks {
     private var handshaking: [PeerLink] = []
     private var keepAliveAt: Instant
     private var isClosed = false
-    package private(set) var duplicates = DuplicatePeers()
+    package private(set) var duplicates: DuplicatePeers
     private var prng = Prng(seed: randomNumber())
 
     /// How often a keep-alive is sent over each link.
@@ -94,6 +96,7 @@ package final class PeerLinks {
         self.loop = loop
         self.log = log
         self.settings = settings
+        duplicates = DuplicatePeers(incarnation: settings.incarnation)
         keepAliveAt = loop.now + Self.keepAliveInterval
         // One iteration's messages share a TLS record, whose overhead exceeds the cost of a short
         // message.

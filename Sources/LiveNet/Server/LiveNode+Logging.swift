@@ -40,14 +40,7 @@ extension LiveNode {
         case .outdatedCopy:
             log.error("not serving", ["why": .text(text(of: NotReady.outdatedCopy))])
             links.close()
-        case .workerBlocked(let queue, let limit):
-            explainer.refusals.blockedQueues[limit] = queue
-            logRateLimited(
-                .warning, "a worker waits for room",
-                [
-                    "queue": .text(queue), "limit": .text(limit.rawValue),
-                    "remedy": .text(limit.info.remedy),
-                ], count: "refused")
+        case .workerBlocked(let queue, let limit): reportBlockedWorker(of: queue, limit)
         case .slowClientDropped(let connection, let bytes):
             log.warning(
                 "slow client dropped with 1013",
@@ -98,6 +91,17 @@ extension LiveNode {
                 log.info("Coordinator announced: \(member.number)")
             }
         }
+    }
+
+    private func reportBlockedWorker(of queue: String, _ limit: Limit) {
+        explainer.refusals.blockedQueues[limit] = queue
+        logRateLimited(
+            .warning, "a worker waits for room",
+            [
+                "queue": .text(queue), "limit": .text(limit.rawValue),
+                "remedy": .text(limit.info.remedy),
+            ],
+            count: "refused")
     }
 
     private func writeClusterNote(_ note: Note) {

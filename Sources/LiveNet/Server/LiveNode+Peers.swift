@@ -7,6 +7,7 @@ extension LiveNode {
     func makeLinks() -> PeerLinks {
         var links = settings.links
         links.hints = AddressHints((try? readBytes(hintsPath)) ?? [])
+        links.incarnation = node.configuration.incarnation.rawValue
         return PeerLinks(owner: self, loop: loop, log: log, settings: links)
     }
 

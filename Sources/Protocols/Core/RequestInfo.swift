@@ -40,6 +40,8 @@ public struct RequestInfo: Equatable, Sendable {
     package var precedingRewriteBytes = 0
     /// The blocks of jobs that must be read before it is proposed.
     package var payloadBlocks: [UInt64] = []
+    /// How many jobs the operations before it in its bulk may receive.
+    package var precedingJobs = 0
     /// How often the node has submitted it again, because it needed other blocks.
     package var retries: UInt8 = 0
     /// The service messages: one, or all commands of a batch.

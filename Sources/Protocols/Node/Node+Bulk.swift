@@ -66,6 +66,7 @@ extension Node {
         from connection: ConnectionID
     ) -> Bulk.Item {
         candidate.info.precedingSize = total.size
+        candidate.info.precedingJobs = total.precedingJobs
         if !candidate.info.changedBlocks.isEmpty {
             candidate.info.changedBlocks.removeAll(where: total.changedBlocks.contains)
             candidate.info.precedingRewriteBytes = total.changedBlocks.totalLength
@@ -78,6 +79,10 @@ extension Node {
         }
         total.changedBlocks += candidate.info.changedBlocks
         total.payloadBlocks += candidate.info.payloadBlocks
+        for grant in candidate.info.grants {
+            guard case .receive(let options)? = grant.command(to: Queues.self) else { continue }
+            total.precedingJobs += options.count
+        }
         total.deliveryWork += candidate.info.deliveryWork
         total.work = min(total.work + candidate.info.work, 2 * core.state.limits.workPerEntry)
         if candidate.info.growth != .none { total.size += candidate.info.size }

@@ -1,26 +1,26 @@
 // A final receive removes its jobs before its answer is built, and applying an entry never reads a
 // block. So its node reads the blocks first, and names them in the command.
 extension Queues {
-    /// As many as one answer may need.
-    private static let maxReadBlocks = 17
+    private static let blocksPerAnswer = 17
 
     /// The blocks of the next job, and further ones that a receive needs if up to `rivals` equal
-    /// receives are applied before it.
-    package func blocks(toReceive count: Int, from name: String, rivals: Int)
+    /// receives are applied before it. They suffice for at most this many full `answers`.
+    package func blocks(toReceive count: Int, from name: String, rivals: Int, answers: Int)
         -> (first: [UInt64], further: [UInt64])
     {
         guard sealedQueues.contains(TextKey(name)), let queue = table[TextKey(name)] else {
             return ([], [])
         }
+        let limit = answers * Self.blocksPerAnswer
         var (reader, firstCount, bytes) = (PayloadReader(), nil as Int?, 0)
-        for number in queue.index.next(count) where reader.blocks.count < Self.maxReadBlocks {
+        for number in queue.index.next(count) where reader.blocks.count < limit {
             guard let body = queue.messages.read(number, { $0.body }) else { continue }
             _ = reader.read(body)
             firstCount = firstCount ?? reader.blocks.count
             bytes += body.count
         }
         guard let firstCount, let last = reader.blocks.last else { return ([], []) }
-        let ahead = min(1 + bytes * rivals / maximumSnapshotChunk, Self.maxReadBlocks)
+        let ahead = min(1 + bytes * rivals / maximumSnapshotChunk, limit)
         let following = queue.blocks.read {
             $0.uses.elements(from: last + 1).prefix(ahead).map(\.key)
         }

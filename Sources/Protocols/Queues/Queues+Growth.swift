@@ -19,26 +19,25 @@ extension Queues {
     /// By how much a send or an acknowledgment changes the state in memory, and the state together
     /// with its packs. Nil for other commands.
     package func growth(of command: QueueCommand, in name: String) -> (memory: Int, total: Int)? {
-        var size = QueueSize()
+        var (memory, sealed, overhead) = (0, 0, 0)
         func finish(_ receipt: QueueReceipt, resultBytes: Int) {
             let job = table.read(TextKey(name)) { $0.messages[receipt.message] } ?? nil
-            if let job, job.details.options.keep == .zero {
-                size -= job.size
-            } else {
-                size += QueueSize(resultBytes)
-            }
+            guard let job, job.details.options.keep == .zero else { return memory += resultBytes }
+            memory -= job.size.estimated
+            sealed -= max(job.body.savedBytes, 0)
         }
         switch command {
         case .send(let new):
-            size = QueuedMessage(new, origin: nil, at: .zero).size
+            memory = QueuedMessage(new, origin: nil, at: .zero).size.estimated
             if case let length = new.deduplicationID.utf8.count, length > 0 {
-                size += QueueSize(DeduplicationRecord.overheadBytes + 2 * length)
+                memory += DeduplicationRecord.overheadBytes + 2 * length
             }
-            if !table.contains(TextKey(name)) { size.estimated += Self.overhead.estimated }
+            // The total omits this, because only the first job of a pipeline has it.
+            if !table.contains(TextKey(name)) { overhead = Self.overhead.estimated }
         case .acknowledge(let receipts): for receipt in receipts { finish(receipt, resultBytes: 0) }
         case .complete(let receipt, let result): finish(receipt, resultBytes: result?.count ?? 0)
         default: return nil
         }
-        return (size.estimated, size.nominal)
+        return (memory + overhead, memory + sealed)
     }
 }

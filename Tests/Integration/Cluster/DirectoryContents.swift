@@ -16,6 +16,7 @@ struct DirectoryContents {
     private var hasSources: Bool { version >= 17 }
     private var hasInitialRoles: Bool { version >= 18 }
     private var hasRoomUpdates: Bool { version >= 21 }
+    private var hasBlockedJobs: Bool { version >= 22 }
 
     private static let lines = 60
 
@@ -143,6 +144,13 @@ struct DirectoryContents {
             "PUT", "-timed/schedules/yearly",
             #"{"data": {"a": 1}, "cron": "@yearly", "timezone": "Europe/Berlin"}"#)
         _ = try sendRequest("POST", node, "/cache/\(queue)/increment?by=7")
+        guard hasBlockedJobs else { return }
+        for _ in 0..<2 { try put("POST", "-blocked?time_limit=600", "{}") }
+        try put("POST", "-blocked/receive?ack=auto")
+        let receipt = try put("POST", "-blocked/receive")["receipt"] as? String ?? ""
+        try put(
+            "POST", "-blocked/extend?visibility=86400",
+            #"{"receipt": "\#(receipt)", "blocked": true}"#)
     }
 
     /// Leaves an edited message with data, a deleted one, a read position and a list of users.
@@ -314,6 +322,11 @@ struct DirectoryContents {
         let schedule = try get("/queue/\(queue)-timed/schedules/yearly")
         expect((schedule["next_run"] as? String)?.contains("-12-31T23:00") == true, "\(schedule)")
         expect(try get("/cache/\(queue)")["data"] as? Int == 7, "counter")
+        if hasBlockedJobs {
+            let page = try get("/queue/\(queue)-blocked/messages?state=active")
+            let lease = (page["messages"] as? [[String: Any]])?.first?["due_in"] as? Double
+            expect(lease ?? 0 > 600, "blocked job: \(page)")
+        }
         return missing
     }
 

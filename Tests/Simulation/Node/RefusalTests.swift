@@ -43,6 +43,17 @@ private struct Fixture {
         return repeating(atOnce: atOnce) { _, _ in .service(.queue("q", .send(job)), request: nil) }
     }
 
+    func storingResult() -> Fixture {
+        var (fixture, job) = (self, NewMessage(Array("{}".utf8)))
+        job.options.keep = .seconds(60)
+        for command in [QueueCommand.send(job), .receive(ReceiveOptions())] {
+            _ = fixture.net.result(of: .queue("q", command), client)
+        }
+        let command = QueueCommand.completeIfRoom(
+            QueueReceipt(message: 1, delivery: 2), result: Array(repeating: 0x31, count: 60_000))
+        return fixture.repeating { _, _ in .service(.queue("q", command), request: nil) }
+    }
+
     func onDisk(free: Int, files: Int = 0) -> Fixture {
         var (fixture, usage) = (self, DiskUsage(capacity: 1 << 20, free: free))
         usage.files = files
@@ -113,6 +124,8 @@ struct RefusalTests {
             Fixture { $0.stateBytes = 100_000 }.sendingJobs(of: 2_000, atOnce: true)
         case .disk: Fixture().onDisk(free: 100_000).sendingJobs()
         case .diskHeadroom: Fixture(access: .open).onDisk(free: 1 << 20).sendingJobs(of: 500_000)
+        case .jobMemory: Fixture { $0.stateBytes = 50_000 }.storingResult()
+        case .jobDisk: Fixture().onDisk(free: 300_000).storingResult()
         case .compaction:
             Fixture().onDisk(free: 150_000, files: 800_000).sendingJobs(of: 9_000, atOnce: true)
         default: nil

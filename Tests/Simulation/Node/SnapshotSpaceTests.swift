@@ -20,12 +20,12 @@ struct SnapshotSpaceTests {
     @Test("a disk that is too tight for the estimate of a snapshot is judged by its real size")
     func measuredSize() {
         var net = NodeNet.newest(1) { $0.limits.snapshotPartBytes = 512 }
-        let sends = (0..<90).map {
+        let sends = (0..<Batch.maximumCount).map {
             ServiceMessage.queue("\($0)", .send(NewMessage(Array("{}".utf8))))
         }
         #expect(net.error(of: ServiceMessage(Batch(sends)), net.connectClient(1)) == nil)
         let size = net[1].state.snapshotChunks().joined().count
-        #expect(net[1].core.nextSnapshotBytes > 100_000 && size < 10_000)
+        #expect(net[1].core.nextSnapshotBytes > 50_000 && size < 10_000)
         for free in [size - 1, size + 40_000] {
             net.run(5_000, by: 100)
             net.step(1, .diskUsage(DiskUsage(capacity: 1 << 30, free: free)))

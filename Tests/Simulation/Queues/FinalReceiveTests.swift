@@ -48,6 +48,19 @@ struct FinalReceiveTests {
         #expect(net.marks.contains(.answerAwaitedBlocks))
     }
 
+    @Test("the receives of a batch or bulk read the blocks of all their jobs")
+    func combined() throws {
+        var (net, other) = (backlog(), backlog())
+        let receives = Array(repeating: receive(), count: 8)
+        _ = try net.result(of: ServiceMessage(Batch(receives)), net.connectClient(1)).get()
+        let bulk = Bulk(receives.map(Bulk.Item.message))
+        _ = try other.result(of: ServiceMessage(bulk), other.connectClient(1)).get()
+        for state in [net[1].state, other[1].state] {
+            let queues = try #require(state.services.state(of: Queues.self))
+            #expect((1...9).filter { queues.contains($0, in: "a") } == [9])
+        }
+    }
+
     @Test("a waiting receive reads the block of a job that becomes ready, before it takes it")
     func delayedJob() {
         var net = backlog(delay: .seconds(1))

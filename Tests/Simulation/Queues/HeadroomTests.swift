@@ -132,7 +132,26 @@ private struct HeadroomTests {
         let errors = (0..<40).map { node.error(FullNode.send(2_000, to: "d\($0)"), for: job) }
         #expect(errors[0] == nil && errors[39] == .stateFull)
         #expect(node.error(FullNode.send(10_000, to: "e"), by: "ben", for: job) == nil)
+        for number in 0..<80 {
+            _ = node.error(FullNode.send(3_000, to: "f\(number)"), by: "u\(number / 16)", for: job)
+        }
         #expect(node.error(FullNode.send(10, to: "e"), by: "cem") == nil)
+    }
+
+    @Test("a pipeline drains a disk whose headroom another program has taken")
+    func shrunkDisk() throws {
+        var net = NodeNet.newest(1) {
+            ($0.limits.stateBytes, $0.state.jobBlockBytes) = (.max, 1_024)
+        }
+        let client = net.connectClient(1)
+        for _ in 0..<4 { _ = try net.result(of: FullNode.send(4_000, to: "c"), client).get() }
+        _ = try net.result(of: .queue("c", .receive(ReceiveOptions())), client).get()
+        net.step(1, .diskUsage(DiskUsage(capacity: 64 << 20, free: 7 << 20)))
+        let done = ServiceMessage.queue("c", .acknowledge([QueueReceipt(message: 1, delivery: 5)]))
+        let errors = [5_000, 1_000].map {
+            net.error(of: ServiceMessage(Batch([done, FullNode.send($0, to: "d")])), client)
+        }
+        #expect(errors == [.stateFull, nil])
     }
 
     @Test("the producers' requests in flight leave most of the headroom")

@@ -20,7 +20,7 @@ package struct Admission: Equatable, Sendable {
 
     init(_ limits: NodeLimits, access: AccessMode) {
         isClosed = access == .closed
-        maxStateBytes = limits.stateBytes
+        maxStateBytes = min(limits.stateBytes, DiskUsage.maxBytes)
         (maxRequests, maxRequestBytes) = (limits.pendingRequests, limits.pendingBytes)
         (rates, budgets) = (RateLimits(limits), WorkBudgets(limits, access: access))
     }
@@ -178,16 +178,19 @@ package struct Admission: Equatable, Sendable {
 
     // MARK: The headroom
 
+    private var memoryForJobs: Int { maxStateBytes + Headroom.size(above: maxStateBytes) }
+
     private var bounds: Headroom.Bounds {
         let start = min(maxStateBytes, disks.stateForJobs - disks.headroom)
         return Headroom.Bounds(
             floor: isClosed ? min(Reserve.start(limit: start), start) : start, start: start,
-            end: min(maxStateBytes + Headroom.size(above: maxStateBytes), disks.stateForJobs))
+            end: min(memoryForJobs, disks.stateForJobs))
     }
 
+    /// What workers have added does not count against the reserve.
     @inline(__always)
     private func withoutHeadroom(_ used: Int) -> Int {
-        headroom.isEmpty ? used : used - headroom.discount(used: used, bounds)
+        headroom.isEmpty || !isClosed ? used : max(used - headroom.taken(used: used, bounds), 0)
     }
 
     /// Without tokens, the requests that are in flight when the state becomes full would take the
@@ -213,7 +216,14 @@ package struct Admission: Equatable, Sendable {
             return checkGrowth(net, load) ?? checkLog(info, load, room: disks.log)
         }
         let (bounds, caller) = (bounds, isClosed ? info.caller : nil)
-        let available = headroom.available(for: work, by: caller, used: load.stateBytes, bounds)
+        var available = headroom.available(for: work, by: caller, used: load.stateBytes, bounds)
+        if work.total <= 0 {
+            // The finished job was in a pack, and its successor needs memory until it moves there too.
+            // If another program has taken the disk's headroom, this may use a part of its margin.
+            let loan = bounds.size / 5 * 2 - headroom.taken(used: load.stateBytes, bounds)
+            available = max(
+                available, min(loan, memoryForJobs - load.stateBytes, disks.logForGrowth))
+        }
         let size = max(work.memory, work.total)
         guard size <= available else {
             return bounds.end == disks.stateForJobs ? .jobDisk : .jobMemory
@@ -237,7 +247,12 @@ package struct Admission: Equatable, Sendable {
         let share = Reserve.share(used: withoutHeadroom(before), limit: stateLimit)
         for change in changes where change.bytes < 0 || !change.isTransient && before >= floor {
             let caller = isClosed ? change.caller.map(TextKey.init) : nil
-            if change.bytes > 0, let caller, ledger.holdings(of: caller).bytes < share { continue }
+            // An ordinary request may turn out somewhat larger than the share that admitted it.
+            if change.bytes > 0, let caller,
+                max(ledger.holdings(of: caller).bytes, change.bytes / 2) < share
+            {
+                continue
+            }
             let key = change.keys.first.map { destination(ServiceKey(change.service, $0)) }
             headroom.record(change, to: key, by: caller)
         }

@@ -42,6 +42,8 @@ struct Headroom: Equatable, Sendable {
     /// Sizes of the state. They fall as packs fill a disk, and may be negative.
     struct Bounds {
         let floor, start, end: Int
+
+        var size: Int { end - start }
     }
 
     /// What was added beyond the ordinary limits, and is still there.
@@ -58,25 +60,22 @@ struct Headroom: Equatable, Sendable {
         destinations.record(change, by: destination.map { Self.account($0, caller) })
     }
 
-    /// How much the work may add.
+    /// How much the work may add within its shares.
     func available(for work: JobWork, by caller: TextKey?, used: Int, _ bounds: Bounds) -> Int {
-        // Work that frees as much elsewhere leaves the state at the floor, whatever it has added.
-        let (level, free) = (max(used - bounds.floor, 0), bounds.end - used)
+        let taken = taken(used: used, bounds)
+        let free = min(bounds.end - used, bounds.size - taken)
         let held = work.destinations.map {
             destinations.holdings(of: Self.account($0, caller)).bytes
         }
-        var share = free / 4 - min(held.max() ?? 0, level)
-        if let caller {
-            share = min(share, free / 2 - min(callers.holdings(of: caller).bytes, level))
-        }
-        guard work.total <= 0 else { return share }
-        // The finished job was in a pack, and its successor needs memory until it moves there too.
-        return max(share, bounds.start + (bounds.end - bounds.start) / 5 * 2 - used)
+        let share = free / 4 - min(held.max() ?? 0, taken)
+        guard let caller else { return share }
+        return min(share, free / 2 - min(callers.holdings(of: caller).bytes, taken))
     }
 
-    /// The part of the state that does not count against the reserve, because workers have added it.
-    func discount(used: Int, _ bounds: Bounds) -> Int {
-        min(callers.total, (bounds.end - bounds.start) / 2, max(used - max(bounds.floor, 0), 0))
+    /// How much of the headroom is in use. Work that frees as much elsewhere leaves the state at the
+    /// floor, and so takes none, whatever it has added.
+    func taken(used: Int, _ bounds: Bounds) -> Int {
+        min(destinations.total, max(used - bounds.floor, 0), bounds.size)
     }
 
     private static func account(_ destination: ServiceKey, _ caller: TextKey?) -> TextKey {

@@ -14,9 +14,13 @@ struct JobAgent: ServiceAgent {
             case .service(let message, let numbering) = request
         else { return }
         let size = info.size + info.precedingSize
-        var needsRoom = false
+        var (needsRoom, jobs) = (false, info.precedingJobs)
         let adapted = message.mapCommands {
-            guard let command = $0.command(to: Queues.self) else { return $0 }
+            guard var command = $0.command(to: Queues.self) else { return $0 }
+            if case .receive(let options) = command {
+                command = .receive(node.addingBlocks(to: options, of: $0.key, precedingJobs: jobs))
+                jobs += options.count
+            }
             if case .completeIfRoom(let receipt, let result) = command, !node.clusterLacks(.jobs) {
                 needsRoom = true
                 return .queue($0.key, .complete(receipt, result: result))
@@ -59,8 +63,6 @@ struct JobAgent: ServiceAgent {
             let delay = max(at.milliseconds - node.wallTime.milliseconds, 0)
             new.delay = .milliseconds(min(delay, Queues.maxJobDelay.milliseconds + 1))
             return .send(new)
-        case .receive(let options) where options.isFinal:
-            return .receive(node.addingBlocks(to: options, of: queue))
         case .extendBlocked where node.clusterLacks(.blockedJobs): return command.plain
         case .putSource(let id, let definition, _, _):
             return .putSource(

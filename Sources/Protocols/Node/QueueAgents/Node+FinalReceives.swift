@@ -1,13 +1,20 @@
 // Chooses the blocks that a receive with `ack=auto` may take jobs from.
 extension NodeCore {
     /// Sets `ReceiveOptions.readBlocks`. The core reads them before it proposes the command.
-    mutating func addingBlocks(to options: ReceiveOptions, of queue: String, retries: UInt8 = 0)
+    mutating func addingBlocks(
+        to options: ReceiveOptions, of queue: String, precedingJobs: Int = 0, retries: UInt8 = 0
+    )
         -> ReceiveOptions
     {
-        guard !clusterLacks(.checkedReceives), let queues = state.services.state(of: Queues.self)
+        guard options.isFinal, !clusterLacks(.checkedReceives),
+            let queues = state.services.state(of: Queues.self)
         else { return options }
-        let rivals = (requests.count + 1 << Int(retries)) * state.members.count
-        let (first, further) = queues.blocks(toReceive: options.count, from: queue, rivals: rivals)
+        // Each lost race shows that more receives compete for the queue.
+        let factor = 1 << Int(min(retries, 3))
+        let (first, further) = queues.blocks(
+            toReceive: precedingJobs + options.count, from: queue,
+            rivals: (requests.count + 1) * state.members.count * factor * factor,
+            answers: precedingJobs > 0 ? Bulk.maxGrants : factor)
         var options = options
         options.readBlocks = first + further.filter { !isDamaged(payloadBlock: $0) }
         return options
@@ -15,7 +22,7 @@ extension NodeCore {
 }
 
 extension Node {
-    private static let maxReceiveRetries: UInt8 = 8
+    private static let maxReceiveRetries: UInt8 = 64
     private static let unread = QueueAnswer.unread.encoded()
 
     /// Submits a receive again if its queue has moved on to other blocks. In a bulk, or in a batch
