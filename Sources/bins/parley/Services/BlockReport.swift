@@ -51,8 +51,11 @@ struct BlockReport {
             let lost = blocks.filter(\.possibleHolders.isEmpty)
             report.bad(
                 "unrecoverable blocks at \(node): \(examples(lost, of: unrecoverable))",
-                "No member has a good copy. Restore a backup, or accept the loss: "
-                    + report.command("parley blocks give-up --accept-loss")
+                // A stalled node cannot give a block up.
+                stalledEntry != nil
+                    ? "No member has a good copy."
+                    : "No member has a good copy. Restore a backup, or accept the loss: "
+                        + report.command("parley blocks give-up --accept-loss")
             )
         }
         if damaged > unrecoverable {

@@ -38,6 +38,8 @@ struct ClusterDiagnostics {
         guard !nodes.isEmpty else { return }
         checkDisks()
         checkAccess()
+        checkClusters()
+        checkDuplicates(survey)
         checkQuorum()
         checkLinks()
         checkDifferences()
@@ -214,6 +216,30 @@ struct ClusterDiagnostics {
     private func checkAccess() {
         let open = nodes.filter(\.isOpenToOthers).map(\.name).joined(separator: ", ")
         if !open.isEmpty { report.warnAboutOpenAccess(to: open) }
+    }
+
+    /// The later checks leave out the nodes of a second cluster that does not serve.
+    private mutating func checkClusters() {
+        let reports = nodes.map(\.report)
+        for node in nodes where node.report.isForeign(among: reports) {
+            report.bad(
+                "\(node.name) at \(node.address) belongs to another cluster",
+                "To rejoin the others, start it with an empty data directory, and admit it when it asks to join."
+            )
+        }
+        nodes.removeAll { $0.report.isForeign(among: reports) }
+    }
+
+    private func checkDuplicates(_ survey: MemberSurvey) {
+        let findings = survey.answers.flatMap { JSONObject($0.response.body).objects("duplicates") }
+            .map { found in
+                let hosts = [found.cell("linked"), found.cell("refused")].sorted()
+                return "\(found.cell("node")) runs twice, on \(hosts[0]) and \(hosts[1])"
+            }
+        for finding in Set(findings).sorted() {
+            report.bad(
+                finding, "Shut the copy down for good, and do not restart either one before that.")
+        }
     }
 
     private func checkQuorum() {

@@ -53,7 +53,8 @@ struct MemberSurvey {
         for server in fallback.flatMap({ $0.eachServer() }) { ask(server) }
         let names = answers.compactMap(\.report.name)
         for server in first.flatMap({ $0.eachServer() }) { ask(server, ignoring: names) }
-        guard let source = answers.max(by: { $0.applied < $1.applied }) else { return }
+        let sources = answers.filter { !$0.report.isForeign(among: answers.map(\.report)) }
+        guard let source = sources.max(by: { $0.applied < $1.applied }) else { return }
         let members = source.report.names("members") + source.report.names("learners")
         func hasAnswered(_ name: String) -> Bool { answers.contains { $0.report.name == name } }
         if !members.allSatisfy(hasAnswered) {

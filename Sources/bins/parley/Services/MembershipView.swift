@@ -43,6 +43,7 @@ struct MembershipView {
             guard reports.isEmpty, NodeClient.now < deadline else { break }
             usleep(200_000)
         }
+        reports = reports.filter { !$0.isForeign(among: reports) }
         func applied(_ report: NodeReport) -> Int64 { report.number("applied_index") ?? 0 }
         guard let report = reports.max(by: { applied($0) < applied($1) }) else { return nil }
         isKnown = reports.contains { report in
@@ -95,5 +96,18 @@ struct MembershipView {
         if !leader.isEmpty { parts.append("\(leader) leads") }
         if let blocker { parts.append(blocker) }
         return parts.joined(separator: "; ")
+    }
+}
+
+extension NodeReport {
+    /// True if this node does not serve, and another cluster is the one to ask. A node that was
+    /// restored beside its former cluster leads itself, and may have the highest index.
+    func isForeign(among reports: [NodeReport]) -> Bool {
+        guard !isReady, let cluster, !cluster.isEmpty else { return false }
+        let isAlone = names("members").count == 1
+        return reports.contains {
+            ![nil, "", cluster].contains($0.cluster)
+                && ($0.isReady || isAlone && $0.names("members").count > 1)
+        }
     }
 }

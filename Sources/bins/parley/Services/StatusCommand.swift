@@ -23,6 +23,7 @@ enum StatusCommand {
             "ADDRESS", "NODE", "ROLE", "LEADER", "TERM", "COMMITTED", "APPLIED", "READY",
         ])
         var bodies: [String] = []
+        var reports: [NodeReport] = []
         var areAllReady = true
         var refusal: AccessRefusal?
         // On a server, scripts take the exit code for the readiness of its own node.
@@ -45,6 +46,7 @@ enum StatusCommand {
                 continue
             }
             bodies.append(String(decoding: response.body, as: UTF8.self))
+            reports.append(report)
             areAllReady = areAllReady && report.isReady
             let numbers = (["term", "commit_index", "applied_index"] as [StaticString]).map {
                 report.number($0).map { "\($0)" } ?? ""
@@ -54,6 +56,10 @@ enum StatusCommand {
                     + numbers + [report.isReady ? "yes" : "no"])
         }
         Output.line(nodes.isJSON ? "[\(bodies.joined(separator: ","))]" : table.text)
+        for report in reports where report.isForeign(among: reports) {
+            let name = Output.sanitized(report.name ?? "")
+            Output.error("parley: \(name) belongs to another cluster; see parley doctor")
+        }
         if let refusal { Output.error("parley: \(refusal)") }
         return areAllReady ? 0 : 1
     }
