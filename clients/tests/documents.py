@@ -72,9 +72,9 @@ def blocks(page: str) -> list[tuple[str, str, str]]:
     return [(marker, language, textwrap.dedent(text)) for marker, language, text in found]
 
 
-def inline_code() -> list[str]:
-    """The text between backticks in all pages that describe the present."""
-    pages = [page for page in PAGES if page not in (CONSOLE, "CHANGELOG.md")]
+def inline_code(pages: list[str] = PAGES) -> list[str]:
+    """The text between backticks in the pages that describe the present."""
+    pages = [page for page in pages if page not in (CONSOLE, "CHANGELOG.md")]
     prose = [_BLOCK.sub("", (ROOT / page).read_text()) for page in pages]
     return [" ".join(code.split()) for text in prose for code in re.findall("`([^`]*)`", text)]
 

@@ -6,13 +6,17 @@ in for systemctl. With SYSTEMD_ROOT=dir, the servers boot that system with syste
 """
 
 import contextlib
+import ctypes
 import os
 import shutil
 import signal
 import subprocess
+import threading
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import PROGRAMS, ROOT, until
+from cluster import PROGRAMS, ROOT, T, until
 
 SYSTEMD_ROOT = os.environ.get("SYSTEMD_ROOT")
 SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -61,6 +65,7 @@ case "$1 $unit" in
 "stop parley@"*)
     ! runs || kill "$(<"/run/$unit.pid")"
     while runs; do sleep 0.1; done ;;
+"restart parley@"*) "$0" stop "$unit" && "$0" start "$unit" ;;
 "start parley-backup")
     install -d -o "$(field User)" "/var/cache/$(field CacheDirectory)"
     run ;;
@@ -78,11 +83,12 @@ class Network:
 
     def __init__(self, directory: Path, cleanup: contextlib.ExitStack) -> None:
         self.directory = directory
-        self._cleanup = cleanup
+        self.cleanup = cleanup
         self._media = directory / "media"
         self._make_media()
         self._switch = self._start("exec sleep 3600").pid
         until(lambda: _name(self._switch) == "sleep", "the switch")
+        self._thread = cleanup.enter_context(ThreadPoolExecutor(1, initializer=self._enter))
         self.run("""ip link add bridge type bridge
             ip address add 10.0.0.9/24 dev bridge
             ip link set bridge up; ip link set lo up""")
@@ -92,6 +98,28 @@ class Network:
         script = _OVERLAY + "ip link add type veth; ip link add type bridge"
         command = ["unshare", "--net", "--mount", "bash", "-ec", script, "-", "/"]
         return subprocess.run([*command, directory, directory]).returncode == 0
+
+    @property
+    def hosts(self) -> list[str]:
+        return sorted(path.stem for path in self.directory.glob("10.*.pid"))
+
+    def root(self, server: int) -> Path:
+        return Path("/proc", (self.directory / f"10.0.0.{server}.pid").read_text(), "root")
+
+    def call(self, function: Callable[[], T]) -> T:
+        """A socket that the function creates belongs to the operator's computer."""
+        return self._thread.submit(function).result()
+
+    def repeat(self, action: Callable[[], None]) -> None:
+        """Calls it about five times a second, until the servers are shut down."""
+        stop = threading.Event()
+
+        def loop() -> None:
+            while not stop.wait(0.2):
+                action()
+
+        self.cleanup.callback(self.cleanup.enter_context(ThreadPoolExecutor(1)).submit(loop).result)
+        self.cleanup.callback(stop.set)
 
     def run(self, script: str, code: int = 0) -> str:
         """Runs commands on the operator's computer, where `ssh` leads to the servers."""
@@ -134,10 +162,15 @@ class Network:
             nsenter --target $(<10.0.0.{new}.pid) --net sh -ec 'ip -4 address flush dev eth0
                 ip address add 10.0.0.{new}/24 dev eth0'""")
 
+    def _enter(self) -> None:
+        with open(f"/proc/{self._switch}/ns/net") as namespace:
+            if ctypes.CDLL(None).setns(namespace.fileno(), 0):
+                raise OSError("the switch's namespace cannot be entered")
+
     def _start(self, script: str, *arguments: str | Path) -> subprocess.Popen[bytes]:
         command = ["unshare", "--net", "--mount", "bash", "-ec", script, "-"]
         process = subprocess.Popen([*command, *arguments], stdin=subprocess.DEVNULL)
-        self._cleanup.callback(_stop, process)
+        self.cleanup.callback(_stop, process)
         return process
 
     def _make_control_groups(self, number: int) -> list[Path]:
@@ -149,7 +182,7 @@ class Network:
             if (parent / "cgroup.procs").exists():
                 group = parent / f"parley-{self._switch}-{number}"
                 group.mkdir()
-                self._cleanup.callback(
+                self.cleanup.callback(
                     subprocess.call, ["find", str(group), "-type", "d", "-delete"]
                 )
                 groups.append(group)
@@ -165,7 +198,7 @@ class Network:
         for name in ["parley", "parley-node"]:
             subprocess.run(["strip", "-o", programs / name, PROGRAMS / name], check=True)
         shutil.copytree(programs, self._media / "env/bin", copy_function=os.link)
-        self._cleanup.callback(shutil.rmtree, self._media)
+        self.cleanup.callback(shutil.rmtree, self._media)
         for path, text in [(self._media / "systemctl", _SYSTEMCTL), (self.directory / "ssh", _SSH)]:
             path.write_text(text)
             path.chmod(0o755)
