@@ -35,6 +35,19 @@ extension LiveNode {
             .entriesLost, .snapshotTaken, .snapshotInstalled, .repaired, .diskStalled,
             .diskRecovered, .blockDamaged, .blockUnrecoverable, .blockRepaired:
             writeStorageNote(note)
+        case .secondCluster(let peer):
+            log.error("not serving", ["why": .text(text(of: NotReady.secondCluster([peer])))])
+        case .outdatedCopy:
+            log.error("not serving", ["why": .text(text(of: NotReady.outdatedCopy))])
+            links.close()
+        case .workerBlocked(let queue, let limit):
+            explainer.refusals.blockedQueues[limit] = queue
+            logRateLimited(
+                .warning, "a worker waits for room",
+                [
+                    "queue": .text(queue), "limit": .text(limit.rawValue),
+                    "remedy": .text(limit.info.remedy),
+                ], count: "refused")
         case .slowClientDropped(let connection, let bytes):
             log.warning(
                 "slow client dropped with 1013",

@@ -37,6 +37,7 @@ extension Digest {
         case .paused(let pause): pause.digest(into: &self)
         case .timeZone(let name, _): combine(name)
         case .storage(let result): result.digest(into: &self)
+        case .job(let connection, _): combine(94, connection)
         case .access(let connection, let access, let lasts):
             combine(95, connection)
             combine(access?.caller ?? "")
@@ -137,6 +138,7 @@ extension Digest {
         case .snapshotRequest(let index): combine(index.rawValue << 8 | 94)
         case .applied(let index): combine(index.rawValue << 8 | 95)
         case .deliveries(_, let work): combine(Int(work))
+        case .clusterStatus(let isLive): combine(isLive ? 1 : 0)
         case .diskBudget(let budget): budget.digest(into: &self)
         case .repairRequest(let request): request.digest(into: &self)
         case .repairReply(let reply): reply.digest(into: &self)

@@ -52,6 +52,8 @@ package enum Trace {
         case .storage(.entries(let entries)): "read \(text(LogWrite(entries: entries)))"
         case .storage(let result): "\(result)"
         case .tick: "tick"
+        case .job(let connection, let lease):
+            "\(name(connection)) handles \(lease.map { "job \($0.message)" } ?? "no job")"
         case .access(let connection, let access, _):
             "\(name(connection)) shows a token: \(access?.caller ?? "none")"
         case .peerUp(let peer): "peerUp \(peer)"
@@ -122,6 +124,7 @@ package enum Trace {
         case .removed: "removed"
         case .signal(let signal, _): "signal \(signal.name)"
         case .deliveries(let caller, let work): "deliveries for \(caller): \(work)"
+        case .clusterStatus(let isLive): "its cluster is \(isLive ? "live" : "down")"
         case .diskBudget: "disk budget"
         case .snapshotRequest(let index): "wants a snapshot after \(index.rawValue)"
         case .applied(let index): "has applied \(index.rawValue)"
