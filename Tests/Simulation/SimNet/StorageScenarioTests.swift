@@ -124,12 +124,12 @@ struct StorageScenarioTests {
                 operations 4
                 0.000 candidates node1
                 20.000 heal
-                20.400 drop append node2->node4 for 2s
-                20.400 cut node2<->node1 for 8s
-                20.400 cut node3<->node1 for 500ms
-                20.400 rot tail node3
-                20.520 crash node2 for 8s
-                20.520 crash node3 for 500ms
+                20.650 drop append node2->node4 for 2s
+                20.650 cut node2<->node1 for 8s
+                20.650 cut node3<->node1 for 500ms
+                20.650 rot tail node3
+                20.770 crash node2 for 8s
+                20.770 crash node3 for 500ms
                 """)
         #expect(trace.contains { $0.contains("membersChanged([node2, node3, node4]") })
     }
