@@ -121,7 +121,7 @@ def advice(network: Servers, finding: str, doctor: str = DOCTOR) -> str:
         section = (ROOT / named[1]).read_text().split(f"# {named[2]}\n")[1]
         return section.split("```sh\n")[1].split("```")[0]
     found = re.search(
-        r"\b((?:parley\S*|openssl|ss) .*?)([,.] | (beside|and|shows|lists) |\.?$)", line
+        r"\b((?:parley|parley-node|openssl|ss) .*?)([,.] | (beside|and|shows|lists) |\.?$)", line
     )
     assert found, line
     return found[1] + "\n"
