@@ -53,9 +53,10 @@ export async function call(client, id, name, options) {
  * @param {readonly Operation[]} operations
  * @param {CallOptions} options
  * @param {Operation} [guard] Runs first and checks a lease. It is hidden from the caller.
+ * @param {import("./headroom.js").JobContext} [job] The job that `guard` acknowledges.
  * @returns {Promise<import("./index.js").Json[]>}
  */
-export async function batch(client, operations, { signal, timeout }, guard) {
+export async function batch(client, operations, { signal, timeout }, guard, job) {
   if (typeof operations?.[Symbol.iterator] !== "function" || typeof operations === "string") {
     throw new TypeError(`The operations must be an array, not ${kindOf(operations)}.`);
   }
@@ -64,7 +65,7 @@ export async function batch(client, operations, { signal, timeout }, guard) {
     body: { operations: guard ? [guard, ...operations] : operations },
   });
   const policy = { signal, timeout, isMutation: true, needsKey: true };
-  const answer = await client.request(request, policy, [409]);
+  const answer = await client.request({ ...request, job }, policy, [409]);
   const { status, node, json } = answer;
   if (status < 300) return json.answers.slice(guard ? 1 : 0);
   if (guard && json.operation === 0 && [404, 409].includes(json.answer.status)) {

@@ -5,6 +5,7 @@ import { Batcher } from "./batcher.js";
 import {
   AttemptError, describe, OutcomeUnknown, ParleyError, refusal, Unavailable,
 } from "./errors.js";
+import { needsRoom, NoRoom, waitForRoom } from "./headroom.js";
 import { isExposed, Nodes } from "./nodes.js";
 import { getEnv, nodeProcess } from "./platform.js";
 import { build, isBytes } from "./request.js";
@@ -161,6 +162,8 @@ export class Client {
     /** @type {Record<string, string>} */
     const headers = { Accept: "application/json", ...request.headers };
     if (token) headers.Authorization = `Bearer ${token}`;
+    // An acknowledgment names its job by itself.
+    if (attempt.ackToken && !request.job) headers["Parley-Job"] = attempt.ackToken;
     if (attempt.wait > 0) path += `${path.includes("?") ? "&" : "?"}wait=${attempt.wait}`;
     const sentAt = now();
     const outgoing = { method: request.method, path, headers, bytes: encode(request.body) };
@@ -172,18 +175,40 @@ export class Client {
       throw foreignError(incoming, hasWaited(attempt, sentAt));
     }
     if (answer.status < 300 || expected.includes(answer.status)) return answer;
+    const job = request.job ?? platform.currentJob?.getStore();
+    if (needsRoom(answer, job)) throw new NoRoom(answer, job);
     throw retryableError(answer) ?? this.nodes.clockError(attempt, answer.json?.detail) ??
       refusal(answer);
   }
 
   /**
    * Runs `action` against one node after another, while it throws `AttemptError` and time remains.
+   * A job's wait for room holds no permit, and does not count toward the timeout.
    * @template T
    * @param {Policy} policy
    * @param {(attempt: Attempt) => Promise<T>} action
    * @returns {Promise<T>}
    */
-  async withRetries(policy, action) {
+  withRetries(policy, action) {
+    return this.#withPermit(policy, action).catch((error) => {
+      if (!(error instanceof NoRoom)) throw error;
+      const { ackToken } = error.job;
+      /** @param {number | undefined} inDoubtSince */
+      const retry = (inDoubtSince) =>
+        this.#withPermit({ ...policy, inDoubtSince }, (attempt) => {
+          return action(Object.assign(attempt, { ackToken }));
+        });
+      return waitForRoom(error, retry, policy.signal, policy.until ?? this.closing);
+    });
+  }
+
+  /**
+   * @template T
+   * @param {Policy} policy
+   * @param {(attempt: Attempt) => Promise<T>} action
+   * @returns {Promise<T>}
+   */
+  async #withPermit(policy, action) {
     const { signal, timeout = this.timeout } = policy;
     const retryUntil = (policy.inDoubtSince ?? Infinity) + MAX_IN_DOUBT_TIME;
     const deadline = Math.min(now() + checkSeconds("timeout", timeout), retryUntil);
@@ -214,7 +239,7 @@ export class Client {
     const attemptTimeout = policy.once || policy.hasChannel
       ? Infinity
       : Math.max(3, timeout * 2 / 3);
-    let [isInDoubt, wasUnauthorized] = [policy.inDoubtSince !== undefined, false];
+    let [inDoubtSince, wasUnauthorized] = [policy.inDoubtSince, false];
     /** @type {{cause: string, node?: string, status?: number}} */
     let last = { cause: "timed out" };
     const onAlive = () => deadline = Math.max(deadline, Math.min(now(), waitUntil) + timeout);
@@ -247,13 +272,13 @@ export class Client {
         if (isAfterWait) onAlive();
         continue;
       }
-      if (!(failure instanceof AttemptError)) throw isInDoubt ? asOutcomeUnknown(failure) : failure;
+      if (!(failure instanceof AttemptError)) throw withDoubt(failure, inDoubtSince);
       // If the deadline cut this attempt short, the previous failure is more informative.
       if (attempts === 1 || now() < deadline) {
         last = { cause: failure.message, node: attempt.node, status: failure.status };
       }
       if (policy.isMutation && attempt.sent && !failure.refused) {
-        isInDoubt = true;
+        inDoubtSince ??= startedAt;
         policy.onDoubt?.(startedAt);
         deadline = policy.once ? 0 : Math.min(deadline, startedAt + MAX_IN_DOUBT_TIME);
       }
@@ -275,7 +300,7 @@ export class Client {
     }
     signal?.throwIfAborted();
     const cause = end.aborted ? describe(end.reason) : last.cause;
-    throw isInDoubt
+    throw inDoubtSince !== undefined
       ? new OutcomeUnknown(`The change may have been applied: ${cause}`, last)
       : new Unavailable(`No node could serve the request: ${cause}`, last);
   }
@@ -379,6 +404,15 @@ function minAttemptTime(timeout) {
 export function encode(body) {
   if (body === undefined || isBytes(body)) return body;
   return new TextEncoder().encode(toJSON(body));
+}
+
+/**
+ * @param {unknown} error
+ * @param {number | undefined} inDoubtSince
+ */
+function withDoubt(error, inDoubtSince) {
+  if (error instanceof NoRoom) error.inDoubtSince = inDoubtSince;
+  return inDoubtSince === undefined ? error : asOutcomeUnknown(error);
 }
 
 /**

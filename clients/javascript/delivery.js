@@ -5,10 +5,10 @@ import { batch } from "./call.js";
 import { affectedMessages } from "./chat.js";
 import { LeaseLost, OutcomeUnknown, ParleyError, Unavailable } from "./errors.js";
 import { errorFields } from "./failures.js";
+import { JobContext } from "./headroom.js";
 import { confirm, Lease, STALE } from "./lease.js";
 import { toRoomChange } from "./messages.js";
 import { build } from "./request.js";
-import { now } from "./time.js";
 
 /**
  * @typedef {import("./index.js").Json} Json
@@ -31,6 +31,7 @@ export class Delivery {
   #json;
   #spec;
   #policy;
+  #hasWaited = false;
   isCommitted = false;
 
   /**
@@ -46,8 +47,7 @@ export class Delivery {
     this.#json = json;
     this.#policy = policy;
     this.what = `job ${json.id} of "${queue}"`;
-    /** @type {number} */
-    this.timeLimit = json.time_limit || Infinity;
+    this.context = new JobContext(json.ack_token, (cause) => this.#onWait(cause));
     this.#spec = {
       what: this.what,
       seconds,
@@ -64,8 +64,13 @@ export class Delivery {
     // The cluster takes a provisional job back, unless a renewal confirms that it has arrived.
     const grantedAt = this.#json.provisional ? -Infinity : sentAt;
     const since = await confirm(this.#client, this.#spec, grantedAt, this.#policy);
-    const spec = { ...this.#spec, deadline: now() + this.timeLimit };
-    return since === undefined ? undefined : new Lease(this.#client, spec, since, signal);
+    if (since === undefined) return undefined;
+    const { context } = this;
+    context.startTimeLimit(this.#json.time_limit || Infinity);
+    const spec = { ...this.#spec, deadline: () => context.deadline };
+    const lease = new Lease(this.#client, spec, since, signal);
+    context.signal = lease.signal;
+    return lease;
   }
 
   /**
@@ -112,7 +117,11 @@ export class Delivery {
     const request = this.#request("queue.ack", fields);
     if (await offer(request)) return;
     const plain = this.#request("queue.ack", "result" in fields ? DROPPED_RESULT : {});
-    await this.#settle(request, plain);
+    await this.#settle({ ...request, job: this.context }, plain).catch(async (error) => {
+      // The wait for room has ended without any.
+      if (error === this.context.signal?.reason) await this.refund();
+      throw error;
+    });
   }
 
   /** @param {unknown} error */
@@ -131,6 +140,19 @@ export class Delivery {
     return this.#settle(request, this.#request("queue.nack", {}, { delay }));
   }
 
+  /** @param {Error} cause */
+  #onWait(cause) {
+    const message = `The ${this.what} waits for room in the cluster.`;
+    if (!this.#hasWaited) this.#client.log(message, cause);
+    this.#hasWaited = true;
+    if (!this.#json.time_limit) return;
+    // From now on, only this worker knows how much of the time limit is left.
+    const { renewal } = this.#spec;
+    renewal.body = { receipt: this.#json.receipt, blocked: true };
+    // The next regular renewal deals with a failure.
+    this.#client.request(renewal, this.#policy, STALE).catch(() => {});
+  }
+
   /**
    * @param {Lease} lease
    * @param {unknown} progress
@@ -140,6 +162,11 @@ export class Delivery {
     const request = this.#request("queue.extend", { progress }, { visibility: this.#spec.seconds });
     try {
       const policy = { timeout: this.#policy.timeout, signal: lease.signal };
+      // A report cuts the lease off at the time limit as the cluster counts it.
+      if (this.#hasWaited && this.#json.time_limit) {
+        await this.#client.request(this.#spec.renewal, policy, STALE);
+        if (this.context.isWaiting) return;
+      }
       const { status, json, node } = await this.#client.request(request, policy, STALE);
       if (status < 300) return;
       await lease.ending?.catch(() => {});
@@ -162,7 +189,7 @@ export class Delivery {
     const limits = { timeout: this.#policy.timeout, ...others };
     const fields = this.#resultFields(result);
     const apply = (/** @type {object} */ fields) =>
-      batch(this.#client, operations, limits, this.#request("queue.ack", fields));
+      batch(this.#client, operations, limits, this.#request("queue.ack", fields), this.context);
     try {
       const answers = await apply(fields).catch((error) => {
         // The result may make the batch too deep or too large.
@@ -206,7 +233,7 @@ export class Delivery {
     try {
       const text = toBoundedJSON(result);
       const isSmall = new TextEncoder().encode(text).length <= MAX_RESULT_BYTES;
-      if (isSmall) return { result: JSON.parse(text) };
+      if (isSmall) return { result: JSON.parse(text), require_result: true };
     } catch (error) {
       if (!(error instanceof TooLarge)) reason = "it is not JSON";
     }

@@ -10,7 +10,7 @@ import { after, now, onAbort, Scope, sleep } from "./time.js";
  * @property {string} what Used in messages, such as 'lock "report"'.
  * @property {number} seconds
  * @property {import("./request.js").Request} renewal
- * @property {number} [deadline] The lease is lost at this time, however often it is renewed.
+ * @property {() => number} [deadline] The lease is lost then, however often it is renewed.
  */
 
 /** The statuses of a renewal or release that comes too late. */
@@ -63,7 +63,7 @@ export class Lease {
   }
 
   get lost() {
-    if (now() >= (this.#spec.deadline ?? Infinity)) this.lose("time limit exceeded");
+    if (now() >= (this.#spec.deadline?.() ?? Infinity)) this.lose("time limit exceeded");
     if (!this.#renewals.signal.aborted && now() >= this.#expiresAt) this.lose(this.#lastFailure);
     return this.#isLost;
   }
@@ -101,10 +101,10 @@ export class Lease {
   }
 
   async #enforceDeadline() {
-    const { deadline = Infinity } = this.#spec;
+    const { deadline = () => Infinity } = this.#spec;
     // A timer may fire early, and cannot run for longer than 24 days.
-    while (deadline < Infinity && !this.lost && !this.isOver) {
-      await sleep(deadline - now(), this.#renewals.signal);
+    while (deadline() < Infinity && !this.lost && !this.isOver) {
+      await sleep(deadline() - now(), this.#renewals.signal);
     }
   }
 

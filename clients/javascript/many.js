@@ -4,6 +4,7 @@ import { findOption, kindOf, warnOnce } from "./arguments.js";
 import { countFitting, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
 import { asOutcomeUnknown, encode } from "./client.js";
 import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
+import { needsRoom } from "./headroom.js";
 import { build, readParameters, uniqueId } from "./request.js";
 import { decode, retryableError } from "./responses.js";
 import { checkSeconds, now } from "./time.js";
@@ -102,7 +103,7 @@ export async function sendMany(client, queue, messages, options) {
   for (let first = 0; first < items.length;) {
     const unsent = items.slice(first, first + MAX_OPERATIONS).filter(({ result }) => !result);
     const next = unsent.slice(0, Math.max(1, countFitting(unsent)));
-    await sendSome(client, next, limitsFromNow(client, { signal, timeout }));
+    await sendSome(client, next, { signal, timeout });
     const failure = next.find(({ result }) => result instanceof ParleyError)?.result;
     if (failure instanceof ParleyError) throw withResults(failure, items);
     while (items[first]?.result) first += 1;
@@ -128,9 +129,10 @@ function isAscending(ids) {
  * Gives at least one of the items a result.
  * @param {Client} client
  * @param {Item[]} items
- * @param {() => Policy} limits
+ * @param {import("./index.js").CallOptions} options
  */
-async function sendSome(client, items, limits) {
+async function sendSome(client, items, options) {
+  const limits = limitsFromNow(client, options);
   /** @param {number} since */
   const onDoubt = (since) => items.forEach((item) => item.inDoubtSince ??= since);
   /** @type {Item | undefined} */
@@ -139,12 +141,19 @@ async function sendSome(client, items, limits) {
     // The nodes may have forgotten the `dedup` of an item that has been in doubt for long.
     const policy = { ...limits(), isMutation: true, onDoubt, inDoubtSince: first.inDoubtSince };
     const answers = await tryBulk(client, operationsOf(items), policy);
-    answers.forEach((answer, index) => record(items[index], answer));
+    const job = (await client.platform()).currentJob?.getStore();
+    answers.forEach((answer, index) => needsRoom(answer, job) || record(items[index], answer));
     first = items.find(({ result }) => typeof result !== "string");
     if (!first || items.some(({ result }) => result instanceof ParleyError)) return;
-    // This waits out an outage or a rate limit, and finds a node for the next bulk.
-    const alone = { ...limits(), isMutation: true, inDoubtSince: first.inDoubtSince };
-    first.result = (await client.request(first.request, alone)).json.id;
+    // This waits out an outage or a rate limit, and finds a node for the next bulk. In a full
+    // cluster, that bulk would be refused too.
+    const isFull = answers.some((answer) => needsRoom(answer, job));
+    const unsent = items.filter(({ result }) => !result);
+    for (const item of isFull ? unsent : unsent.slice(0, 1)) {
+      const { request, inDoubtSince } = first = item;
+      const alone = { ...(isFull ? options : limits()), isMutation: true, inDoubtSince };
+      item.result = (await client.request(request, alone)).json.id;
+    }
   } catch (error) {
     if (!(error instanceof ParleyError) || !first) throw error;
     first.result = error;

@@ -20,6 +20,9 @@ const MAX_CONNECT_TIMEOUT = 8;
 /** The connect timeouts of this many addresses are remembered. */
 const MAX_ADDRESSES = 256;
 
+/** @type {Untyped} All clients share it, because a handler may use another one than its worker. */
+let currentJob;
+
 /** @param {string} name Computed, so that bundlers for browsers do not look for the module. */
 async function builtin(name) {
   const specifier = ["node", name].join(":");
@@ -55,8 +58,10 @@ export async function create(ca) {
   };
 
   const spread = new Spread();
+  const { AsyncLocalStorage } = await builtin("async_hooks");
 
   return {
+    currentJob: currentJob ??= new AsyncLocalStorage(),
     ownerPrefix: `${os.hostname().slice(0, 64)}-${pid}-`,
     processName: `${os.hostname()}:${pid}`,
     exchange(attempt, { method, path, headers, bytes, operationCount }) {

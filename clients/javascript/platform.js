@@ -10,6 +10,7 @@
  * @property {AbortSignal} signal
  * @property {boolean} sent The node may have received the request.
  * @property {number} wait How long the node may wait for a lock or a message.
+ * @property {string} [ackToken] Names the job that lets it use the headroom.
  *
  * @typedef {Target & Progress} Attempt One attempt at one node.
  *
@@ -40,7 +41,11 @@
  * @property {(from: number, to: number) => Promise<Uint8Array>} read
  * @property {() => Promise<void> | void} [close]
  *
+ * @typedef {import("./headroom.js").JobContext} JobContext
+ *
  * @typedef {object} Platform
+ * @property {{getStore(): JobContext | undefined, run<T>(job: JobContext, action: () => T): T}}
+ *   [currentJob] Follows a handler across `await`. Browsers cannot do that.
  * @property {string} ownerPrefix Identifies this program to people who look at `/locks`.
  * @property {string} processName Identifies it in the history of a job.
  * @property {(attempt: Attempt, request: Outgoing) => Promise<Incoming>} exchange Throws

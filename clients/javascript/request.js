@@ -10,6 +10,7 @@ import { routes } from "./routes.js";
  * @property {Record<string, string>} headers
  * @property {unknown} [body]
  * @property {boolean} [acceptsInvalidJSON] A success with invalid JSON still counts as a node's.
+ * @property {import("./headroom.js").JobContext} [job] The job that it acknowledges.
  */
 
 const ALL_PARAMETERS = [...new Set(["signal", "timeout", "body", "accept"].concat(

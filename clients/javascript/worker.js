@@ -51,6 +51,8 @@ export class Worker {
   #requests = new Scope();
   /** Aborted with the error that ends the worker. */
   #failure = new Scope();
+  /** @type {import("./platform.js").Platform["currentJob"]} */
+  #currentJob;
   #plainUntil = 0;
   /** The next wait is plain, or workers on slow links would pass a job around forever. */
   #hasMissedConfirmation = false;
@@ -108,7 +110,8 @@ export class Worker {
 
   /** @param {AbortSignal} signal */
   async #receive(signal) {
-    const { defer } = await this.#client.platform();
+    const { defer, currentJob } = await this.#client.platform();
+    this.#currentJob = currentJob;
     let [undecodable, mayHaveMore] = [0, false];
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       const held = this.#held ??= [];
@@ -117,7 +120,12 @@ export class Worker {
       if (this.#running > 1) await new Promise((resolve) => defer(() => resolve(undefined)));
       if (signal.aborted) return;
       const acks = held.splice(0, countFitting(held, MAX_BATCH_SIZE));
-      const max = Math.min(MAX_BATCH_SIZE, this.#freeHandlers + acks.length);
+      const max = Math.min(MAX_BATCH_SIZE, this.#concurrency - this.#running + acks.length);
+      // An earlier request has replaced jobs whose results turned out to wait for room.
+      if (max <= 0) {
+        for (const { resolve } of acks) resolve(false);
+        continue;
+      }
       // The first request does not wait: if it fails, the address is probably wrong.
       const waits = !isFirst && !(mayHaveMore && this.#running > 0);
       try {
@@ -281,6 +289,7 @@ export class Worker {
       // Keep renewing meanwhile: the acknowledgement may need several attempts.
       if (!delivery.isCommitted) await (lease.ending = settle());
     } finally {
+      delivery.context.isReleased = true;
       lease.end();
     }
   }
@@ -308,9 +317,18 @@ export class Worker {
     };
     running.defer(onAbort(lease.signal, onOverdue));
     // After a commit, there is no lease to lose.
-    schedule(delivery.timeLimit, () => delivery.isCommitted && onOverdue());
+    const { context } = delivery;
+    const watchTimeLimit = async () => {
+      while (now() < context.deadline && !running.signal.aborted) {
+        await sleep(context.deadline - now(), running.signal);
+      }
+      if (delivery.isCommitted && !running.signal.aborted) onOverdue();
+    };
+    if (context.deadline < Infinity) watchTimeLimit();
     try {
-      return await race(this.#handler(delivery.job(lease)), running.signal);
+      const call = () => this.#handler(delivery.job(lease));
+      const result = this.#currentJob ? this.#currentJob.run(context, call) : call();
+      return await race(result, running.signal);
     } finally {
       running.abort();
     }

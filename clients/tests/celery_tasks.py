@@ -24,7 +24,7 @@ def make_app(url: str, **options: object) -> Any:
     app.conf.broker_connection_timeout = 60
     for function in (add, echo, repeat, note):
         app.task(function, name=function.__name__, shared=False)
-    for bound in (second_try, hold, grow):
+    for bound in (second_try, hold, grow, spawn):
         app.task(bound, name=bound.__name__, shared=False, bind=True, acks_late=True)
     app.task(record, name="record", shared=False, acks_late=True)
     app.task(die, name="die", shared=False, acks_late=True, reject_on_worker_lost=True)
@@ -60,6 +60,13 @@ def hold(task: Any, gate: str) -> bool:
 def grow(task: Any) -> str:
     task.add_to_chord(task.app.signature("echo", ["added"]))
     return "first"
+
+
+def spawn(task: Any, size: int, seconds: float = 0) -> str:
+    """Sends a task of this size to a queue without workers, and returns as much."""
+    task.app.send_task("echo", ["x" * size], queue="spawned")
+    time.sleep(seconds)
+    return "x" * size
 
 
 def note(path: str, word: str, gate: str = "/") -> None:

@@ -285,7 +285,7 @@ SLOW = [
     Row("hung: QUIT", (stop_idle_worker, "hang", SIGQUIT), {}, BLOCKED, "exits", BETTER),
 
     Row("full: a worker starts", (start_when_full,), STARTED, BLOCKED,
-        "a b: PENDING", "make room before you start workers"),
+        "a b: SUCCESS", BETTER),
     Row("full: state", (fault, "fill", "sent.state"), {}, "PENDING"),
 
     Row("worker: TERM, acks_late", (stop_worker, SIGTERM), LATE, EACH),

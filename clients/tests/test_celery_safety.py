@@ -294,7 +294,6 @@ def test_a_worker_starts_on_a_full_cluster_and_drains_it(tmp_path: Path, runs: P
 
 
 def test_a_full_cluster_drops_no_task_and_breaks_no_workflow(tmp_path: Path, runs: Path) -> None:
-    (log := tmp_path / "log").touch()
     with (
         Cluster(tmp_path, STATE_LIMIT="1M") as nodes,
         make_app(url := url_of(nodes, "a")) as app,
@@ -307,9 +306,6 @@ def test_a_full_cluster_drops_no_task_and_breaks_no_workflow(tmp_path: Path, run
         with pytest.raises(Full):
             for count in itertools.count():
                 client.cache.set(f"ballast{count}", "x" * 300_000)
-        with run_worker(url, "-P", "threads", "-c", "3", "-f", str(log), task_track_started=True):
-            until(lambda: "waits for room" in log.read_text(), "a waiting workflow", TIMEOUT)
-            for number in range(count):
-                client.cache.delete(f"ballast{number}")
+        with run_worker(url, "-P", "threads", "-c", "3", task_track_started=True):
             assert [each.get(TIMEOUT) for each in results] == [None, None]
     assert sorted(runs.read_text().split()) == [*"abcdef"]

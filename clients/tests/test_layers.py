@@ -8,7 +8,7 @@ from cluster import ROOT
 
 #: From the bottom up.
 PYTHON = {
-    "basics": "arguments errors routes threads loop handoff signals slots",
+    "basics": "arguments errors routes threads loop handoff signals slots headroom",
     "wire": "addresses credentials requests responses connection http nodes",
     "transport": "retries transport bulks lanes direct cluster",
     "calls": "calls leases guard websocket",
@@ -18,14 +18,14 @@ PYTHON = {
     " async_chat async_handlers init main",
 }
 CELERY = {
-    "basics": "errors urls tls process workflows namespace settings messages prefetch",
+    "basics": "errors urls tls process waits workflows namespace settings messages prefetch",
     "cluster": "bindings revocations replies held consumers results chords",
     "interface": "routing channel worker broker backend init",
 }
 JAVASCRIPT = {
     "basics": "arguments errors routes time platform",
     "wire": "request responses bulk messages streams slots browser node node-socket",
-    "transport": "token nodes batcher client",
+    "transport": "token nodes headroom batcher client",
     "calls": "call many lease channel",
     "services": "values lock images jobs failures delivery worker"
     " subscription feed signals inbox chat room-list room",

@@ -8,6 +8,7 @@ from ._arguments import check_has_run, warn_once
 from ._client import Core
 from ._deliveries import Delivery
 from ._guard import LeaseGuard
+from ._headroom import current_job
 from ._outcomes import error_fields
 from ._workers import Finished, Worker
 
@@ -64,6 +65,7 @@ class HandlerLoop:
     async def _handle(self, delivery: Delivery) -> Finished:
         if delivery.lease.lost:
             return Finished.unstarted(delivery)
+        current_job.set(delivery)
         try:
             with LeaseGuard(delivery.lease) as guard:
                 result = self._handler(delivery, guard)
@@ -85,3 +87,5 @@ class HandlerLoop:
             is_lost = isinstance(error, asyncio.CancelledError) and delivery.lease.lost
             cause = delivery.lease.error() if is_lost else error
             return Finished(delivery, cause, error_fields(cause))
+        finally:
+            current_job.set(None)

@@ -23,6 +23,7 @@ from ._client import (
 )
 from ._deliveries import Delivery
 from ._errors import ParleyError
+from ._headroom import current_job
 from ._images import File, ImageInfo
 from ._jobs import JobInfo, JobState
 from ._locks import Hold
@@ -508,9 +509,12 @@ def _run_handlers(core: Core, worker: Worker, handler: Callable[[Job], object]) 
 def _handle(core: Core, delivery: Delivery, handler: Callable[[Job], object]) -> Finished:
     if delivery.lease.lost:
         return Finished.unstarted(delivery)
+    outer = current_job.set(delivery)
     try:
         # Otherwise the job would be acknowledged although nothing has run.
         check_has_run(result := handler(Job(delivery, core)), "handler")
         return Finished(delivery, None, {} if delivery.is_committed else core.result(result))
     except BaseException as error:
         return Finished(delivery, error, error_fields(error))
+    finally:
+        current_job.reset(outer)

@@ -41,7 +41,7 @@ def take_bulk(waiting: deque[T], limit: int = MAX_OPERATIONS) -> list[T]:
 
 class _Bulk(Request):
     def __init__(self, requests: Sequence[Request]) -> None:
-        super().__init__("POST", "/bulk", content_type=JSON, signature="responses")
+        super().__init__("POST", "/bulk", content_type=JSON, signature="responses", job=None)
         self.requests = requests
         self.operation_count = len(requests)
         #: The indexes of the requests in the body.
@@ -79,6 +79,8 @@ async def attempt_together(
         answer = await transport.send_to(node, bulk or requests[0], seconds, interval)
         if bulk and answer.status == 200:
             return _outcomes(transport, node, bulk, answer)
+        if bulk and answer.status == 507 and any(request.job for request in requests):
+            return unsent
         return unsent if bulk and _is_refusal(node, answer.status) else [answer] * len(requests)
     except AttemptError as error:
         if bulk and _is_refusal(node, error.status):

@@ -11,12 +11,13 @@ import os
 import threading
 import time
 import weakref
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from typing import Any, ParamSpec, TypeVar, cast
 
 from . import _direct
 from ._errors import ParleyError, closed_error
 from ._handoff import Mailbox, Reply, bridge_to
+from ._headroom import current_job
 from ._http import IdleConnections
 from ._lanes import Call, Lane, continue_alone
 from ._requests import Answer, Request
@@ -58,17 +59,17 @@ class Cluster(Transport):
         """Starts `function` on the background loop."""
         self._check_caller()
         result = Result[T]()
-        self._mailbox.post(self._begin, Reply(result), functools.partial(function, *args, **kwargs))
+        self._mailbox.post(self._begin, Reply(result), _bind(function, *args, **kwargs))
         return result
 
     def run(self, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
         """Blocks until `function` is done. Ctrl-C cancels it."""
-        return cast(T, self.ask(self._begin, functools.partial(function, *args, **kwargs)))
+        return cast(T, self.ask(self._begin, _bind(function, *args, **kwargs)))
 
     def run_async(
         self, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
     ) -> Awaitable[T]:
-        return self.ask_async(self._begin, functools.partial(function, *args, **kwargs))
+        return self.ask_async(self._begin, _bind(function, *args, **kwargs))
 
     def request(self, request: Request, retry: RetryState | None = None) -> Answer:
         """Like `run(send, request)`, but cheaper. `retry` must be new."""
@@ -147,14 +148,11 @@ class Cluster(Transport):
 
     # Tasks
 
-    def _begin(self, reply: Reply, function: Callable[[], Awaitable[object]]) -> None:
-        async def run() -> object:
-            return await function()
-
+    def _begin(self, reply: Reply, function: Callable[[], Coroutine[Any, Any, object]]) -> None:
         if self.is_closed:
             reply.fail(closed_error())
         elif not reply.future.cancelled():
-            self.relay(run(), reply)
+            self.relay(function(), reply)
 
     def _close(self, reply: Reply) -> None:
         async def finish() -> None:
@@ -219,6 +217,19 @@ class BlockingSender:
 
     async def send_once(self, request: Request, retry: RetryState) -> Answer | None:
         return self._cluster.run(self._cluster.send_once, request, retry)
+
+
+def _bind(
+    function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
+) -> Callable[[], Coroutine[Any, Any, T]]:
+    """Carries a call to a task of the background loop, together with the caller's job."""
+    job = current_job.get()
+
+    async def run() -> T:
+        current_job.set(job)
+        return await function(*args, **kwargs)
+
+    return run
 
 
 def _close_idle(idle: IdleConnections, loop: asyncio.AbstractEventLoop, process: int) -> None:

@@ -8,7 +8,8 @@ from typing import Any
 
 from ._arguments import log
 from ._cluster import Cluster
-from ._errors import OutcomeUnknown, ParleyError, Unavailable
+from ._errors import Full, LeaseLost, OutcomeUnknown, ParleyError, Unavailable
+from ._headroom import JobContext, current_job
 from ._jobs import parse_time
 from ._leases import Lease
 from ._outcomes import DROPPED_RESULT
@@ -17,7 +18,7 @@ from ._retries import RetryState
 from ._transport import Outcome
 
 
-class Delivery:
+class Delivery(JobContext):
     """A job that this worker holds.
 
     `outcome` has the further fields of an ack or a nack. Older nodes ignore them.
@@ -38,14 +39,16 @@ class Delivery:
         self.is_committed = False
         #: The request that ends this delivery has been created.
         self.is_settling = False
-        self.receipt = receipt = {"receipt": taken["receipt"]}
+        self.receipt = {"receipt": taken["receipt"]}
+        self.ack_token = taken.get("ack_token", "")
+        self._renewal_body = renewal_body = self.receipt.copy()
         number = str(taken["receipt"]).rpartition("-")[2]
         #: Greater than that of every earlier delivery; 0 if the receipt does not show it.
         self.number = int(number) if number.isdecimal() else 0
         self._has_backoff = taken.get("backoff") is not None
 
         # Not a method: the lease would then form a cycle with this object.
-        def extension(body: object = receipt) -> Request:
+        def extension(body: object = renewal_body) -> Request:
             return build_request("queue.extend", queue, body, visibility=lease)
 
         self._extension = extension
@@ -61,11 +64,34 @@ class Delivery:
 
     def start_time_limit(self) -> None:
         if self._time_limit:
-            self.lease.limit(self._time_limit)
-            self.overdue_at = time.monotonic() + self._time_limit
+            if not self.lease.is_ended:
+                self.lease.limit(self._time_limit)
+            self.overdue_at = min(self.overdue_at, time.monotonic() + self._time_limit)
+
+    def check_wait(self, refusal: ParleyError) -> None:
+        if self.lease.lost and not self.is_committed:
+            raise self.lease.error()
+        super().check_wait(refusal)
+
+    def _pause_time_limit(self) -> None:
+        if not self._time_limit:
+            return
+        self._time_limit, self.overdue_at = self.overdue_at - time.monotonic(), math.inf
+        self.lease.remove_limit()
+        # From now on, only this worker knows how much of the time limit is left.
+        self._renewal_body["blocked"] = True
+        self.cluster.spawn(self._renew_now())
+
+    _resume_time_limit = start_time_limit
+
+    async def _renew_now(self) -> bool:
+        return await self.lease.start(-math.inf)
 
     async def report_progress(self, value: object) -> None:
         self.lease.check()
+        # A report cuts the lease off at the time limit as the cluster counts it.
+        if "blocked" in self._renewal_body and (not await self._renew_now() or self._waits):
+            return
         retry = RetryState(self.cluster, min(self.cluster.timeout, self.lease.remaining))
         try:
             request = self._extension({**self.receipt, "progress": value})
@@ -81,6 +107,8 @@ class Delivery:
 
     async def commit(self, operations: list[Operation], outcome: Mapping[str, object]) -> list[Any]:
         acknowledgement = operation("queue.ack", self.queue, {**self.receipt, **outcome})
+        # The handler may have passed the job to a thread of its own.
+        current_job.set(self)
         self.lease.is_ending = True
         try:
             answers = await self.lease.commit(acknowledgement, operations)
@@ -128,6 +156,7 @@ class Settlement:
         else:
             body, queue = {**delivery.receipt, **outcome}, delivery.queue
             self.request = build_request(operation_id, queue, body, delay=delay, refund=refund)
+        self.request.job = delivery if "result" in outcome else None
         self._operation_id = operation_id
         self._delay = delay
         self._is_plain = not refund and not outcome
@@ -150,6 +179,8 @@ class Settlement:
                 log.warning("The lease of %s expired too early; the job may run again.", subject)
         except ParleyError as error:
             log.warning("%s failed for %s, so it may run again: %s", operation_id, subject, error)
+            if self.request.job and (delivery.is_released or isinstance(error, Full | LeaseLost)):
+                await delivery.refund().complete()
         finally:
             delivery.lease.end()
 

@@ -120,6 +120,10 @@ class Lease:
         """Loses the lease after `seconds`, however often it is renewed."""
         self._time_limit = self.cluster.loop.call_later(seconds, self.lose, "time limit exceeded")
 
+    def remove_limit(self) -> None:
+        if self._time_limit:
+            self._time_limit.cancel()
+
     def check(self) -> None:
         """Raises `LeaseLost` unless the lease is held."""
         if self.lost:
@@ -133,8 +137,7 @@ class Lease:
         self.is_ended = True
         if self._renewal_task:
             self._renewal_task.cancel()
-        if self._time_limit:
-            self._time_limit.cancel()
+        self.remove_limit()
 
     def lose(self, cause: str = "") -> None:
         if not self.is_ended:

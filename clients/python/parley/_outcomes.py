@@ -34,7 +34,7 @@ def result_fields(result: object, default: JSONDefault | None) -> dict[str, Any]
         if _may_fit(result) and _may_fit(value := json_value(result, default)):
             text = encode(value)
             if len(text) <= _MAX_RESULT_BYTES:
-                return {"result": json.loads(text)}
+                return {"result": json.loads(text), "require_result": True}
         warn_once("The result of a job is dropped, because it is larger than 64 KiB, or too deep.")
     except Exception:
         kind = type(result).__name__

@@ -10,10 +10,11 @@ from ._bulks import attempt_together, take_bulk
 from ._calls import new_key
 from ._cluster import Cluster
 from ._errors import ParleyError, interrupted_error
+from ._headroom import NoRoom
 from ._requests import Answer, Parameter, Request, request_from
 from ._retries import RetryState
 from ._slots import idempotency_key
-from ._transport import Outcome, Sender
+from ._transport import Outcome, Sender, claim_headroom
 
 
 class JobID(str):
@@ -146,10 +147,13 @@ def _record(
     cluster: Cluster, shared: RetryState, items: list[_Item], outcomes: list[Outcome]
 ) -> bool:
     """Returns False if some items must be sent alone."""
-    failures = []
+    failures, has_room = [], True
     for item, outcome in zip(items, outcomes, strict=True):
         if isinstance(outcome, Answer):
             item.finish(outcome)
+        elif outcome and isinstance(outcome.error, NoRoom):
+            claim_headroom(item.request)
+            has_room = False
         elif outcome:
             item.retry = item.retry or RetryState(cluster)
             item.retry.record(outcome.node, outcome.error, is_mutation=True)
@@ -157,7 +161,7 @@ def _record(
     if failures:
         node, error = max(failures, key=lambda failure: failure.error.in_doubt)
         shared.record(node, error, is_mutation=True)
-    return None not in outcomes
+    return has_room and None not in outcomes
 
 
 async def _send_singly(cluster: Cluster, items: list[_Item]) -> None:

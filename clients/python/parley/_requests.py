@@ -12,6 +12,7 @@ from urllib.parse import quote
 
 from ._arguments import BYTES, JSONDefault, json_body, seconds
 from ._errors import BY_STATUS, ParleyError
+from ._headroom import JobContext, current_job
 from ._routes import ROUTES
 
 Parameter = str | int | float | bool | timedelta | datetime | None
@@ -68,6 +69,8 @@ class Request:
     waits_until: float | None = None
     #: The caller handles a successful response whose JSON cannot be decoded.
     accepts_invalid_json: bool = False
+    #: The job whose handler makes the request.
+    job: JobContext | None = field(default_factory=current_job.get)
 
     @property
     def wait(self) -> float:

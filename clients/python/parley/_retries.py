@@ -6,6 +6,7 @@ import time
 from typing import Protocol
 
 from ._errors import AttemptError, OutcomeUnknown, ParleyError, Unavailable
+from ._headroom import ROOM_LIMITS, NoRoom
 from ._http import Node
 from ._nodes import Nodes
 from ._requests import Answer, Request
@@ -129,6 +130,8 @@ def raise_if_retryable(answer: Answer, request: Request, has_waited: bool = Fals
             retry_after=retry_after,
             ends_wait=has_waited,
         )
+    if request.job and not request.job.is_released and answer.problem.get("limit") in ROOM_LIMITS:
+        raise NoRoom(answer.error())
     is_rate_limited = status == 429 and answer.problem.get("title") in ("RATE_LIMITED", None)
     if status not in (408, 500, 502, 503, 504) and not is_rate_limited:
         return answer

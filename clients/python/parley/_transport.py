@@ -1,8 +1,10 @@
 """Sends single requests on the background loop: timeouts, retries, failover and tokens."""
 
 import asyncio
+import contextlib
 import functools
 import math
+import random
 import ssl
 import time
 from collections.abc import Callable, Coroutine
@@ -11,8 +13,9 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 
 from ._addresses import Address
 from ._credentials import TokenFile, clean_token
-from ._errors import AttemptError, interrupted_error
+from ._errors import AttemptError, ParleyError, interrupted_error
 from ._handoff import Reply
+from ._headroom import JOB_HEADER, NoRoom
 from ._http import Exchange, Node, attempt_error
 from ._loop import background_loop
 from ._nodes import Nodes
@@ -28,6 +31,8 @@ _MAX_CONCURRENT_REQUESTS = 64
 _TOKEN_FILE_AGE = 1.0
 #: A long poll that stayed open for this many seconds was accepted, however it ended.
 _ACCEPTED_AFTER = 1.0
+#: Seconds between the attempts of a request that waits for room.
+_FIRST_ROOM_PAUSE, _MAX_ROOM_PAUSE = 0.05, 1.0
 
 
 @dataclass(frozen=True)
@@ -170,7 +175,9 @@ class Transport:
         """Like `send`, for a request whose first attempt had this outcome."""
         if isinstance(outcome, Answer):
             return outcome
-        if outcome:
+        if outcome and isinstance(outcome.error, NoRoom):
+            claim_headroom(request)
+        elif outcome:
             retry.record(outcome.node, outcome.error, request.is_mutation)
         return await self.send(request, retry)
 
@@ -200,6 +207,38 @@ class Transport:
 
     async def send_once(self, request: Request, retry: RetryState) -> Answer | None:
         """Retries only while no node can have applied it. None means the response was lost."""
+        try:
+            return await self._send_with_permit(request, retry)
+        except NoRoom as failure:
+            refusal = failure.refusal
+        if claim_headroom(request):
+            return await self.send_once(request, retry)
+        return await self._wait_for_room(request, retry, refusal)
+
+    async def _wait_for_room(
+        self, request: Request, retry: RetryState, refusal: ParleyError
+    ) -> Answer | None:
+        """The wait holds no permit, and does not count toward the timeout."""
+        job, pause = request.job, _FIRST_ROOM_PAUSE
+        assert job
+
+        def check() -> None:
+            try:
+                job.check_wait(refusal)
+            except ParleyError as error:
+                raise retry.error(str(error)) if retry.in_doubt_since else error from None
+
+        check()
+        with job.waiting(refusal):
+            while True:
+                await asyncio.sleep(pause * random.uniform(0.5, 1))
+                pause = min(2 * pause, _MAX_ROOM_PAUSE)
+                check()
+                retry.restart()
+                with contextlib.suppress(NoRoom):
+                    return await self._send_with_permit(request, retry)
+
+    async def _send_with_permit(self, request: Request, retry: RetryState) -> Answer | None:
         # A long poll would hold a permit for minutes, and might block the request it waits for.
         if request.wait:
             return await self._send_with_failover(request, retry)
@@ -219,6 +258,8 @@ class Transport:
             alive_until = 0.0
             try:
                 answer = await self.send_to(node, request, seconds, retry.probe_interval)
+            except NoRoom:
+                raise
             except AttemptError as failure:
                 retry.record(node, failure, request.is_mutation)
                 alive_until = time.monotonic() if failure.ends_wait else 0.0
@@ -236,7 +277,7 @@ class Transport:
 
     def on_failure(self, node: Node, error: AttemptError) -> Failure:
         """Fails over, unless the node has only asked the client to slow down."""
-        if error.status != 429:
+        if error.status != 429 and not isinstance(error, NoRoom):
             self.nodes.fail_over(node)
         return Failure(node, error)
 
@@ -316,6 +357,15 @@ class Transport:
             return (await node.exchange(Request("GET", path), "", limit)).status < 500
         except AttemptError:
             return False
+
+
+def claim_headroom(request: Request) -> bool:
+    """Names the job in a request that was refused. False if that changes nothing."""
+    if not request.job or not request.job.ack_token or JOB_HEADER in request.headers:
+        return False
+    request.headers[JOB_HEADER] = request.job.ack_token
+    request.is_shareable = False
+    return True
 
 
 def complete(reply: Reply, task: asyncio.Task[Any]) -> None:

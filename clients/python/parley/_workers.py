@@ -28,10 +28,11 @@ from ._cluster import Cluster
 from ._deliveries import Delivery, Settlement
 from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Postpone, Unavailable
 from ._handoff import Mailbox, Reply
+from ._headroom import NoRoom
 from ._order import StartOrder
 from ._outcomes import error_fields, postponement
 from ._requests import MAX_WAIT, Answer, Request, build_request
-from ._transport import Outcome
+from ._transport import Failure, Outcome
 
 #: How long a stopping worker tries to requeue its unfinished jobs.
 _FINAL_NACK_SECONDS = 3
@@ -91,7 +92,8 @@ class Worker:
         self._held: set[Delivery] = set()
         #: The handlers that wait for a job.
         self._idle: deque[Reply] = deque()
-        #: How many of them no settlement or receive accounts for.
+        #: How many of them no settlement or receive accounts for. It is negative if an exchange
+        #: has replaced jobs whose results turn out to wait for room.
         self._free = 0
         self._settlements: deque[Settlement] = deque()
         self._exchanges = 0
@@ -148,6 +150,9 @@ class Worker:
             if not delivery.is_committed:
                 delivery.lease.lose("the worker has stopped")
                 self._spawn(delivery.refund().complete())
+        for delivery in self._held:
+            # If its result waits for room, it is refunded too.
+            delivery.is_released = True
         self._cluster.closers.discard(self._on_close)
         self._abort_deadline = self._abort_deadline or time.monotonic() + _FINAL_NACK_SECONDS
         # An exchange that is in flight may still bring jobs, which are then refunded.
@@ -274,7 +279,7 @@ class Worker:
         while self._settlements and (is_overdue or self._exchanges < _USUAL_EXCHANGES):
             self._begin_exchange(take_bulk(self._settlements, _MAX_RECEIVED))
         # While a receive waits, the queue is empty. When it returns, all free handlers get a turn.
-        if not self._free or self._poll:
+        if self._free <= 0 or self._poll:
             return
         if self._may_have_more and self._held:
             if is_overdue or self._exchanges < _USUAL_EXCHANGES:
@@ -287,7 +292,7 @@ class Worker:
 
     def _begin_exchange(self, settlements: list[Settlement]) -> None:
         count, sent_at = len(settlements), None
-        if not self._poll:
+        if not self._poll and count + self._free > 0:
             count += self._reserve(_MAX_RECEIVED - count)
             self._order.receives.append(sent_at := time.monotonic())
         self._exchanges += 1
@@ -324,8 +329,10 @@ class Worker:
                 self._drop(settlement.delivery)
             else:
                 settlement.request.is_shareable = False
-                self._spawn(self._settle(settlement, outcome, min(count, 1)))
-                count -= min(count, 1)
+                waits = isinstance(outcome, Failure) and isinstance(outcome.error, NoRoom)
+                handlers = int(waits or count > 0)
+                self._spawn(self._settle(settlement, outcome, handlers))
+                count -= handlers
         self._release(count)
 
     async def _settle(self, settlement: Settlement, outcome: Outcome, handlers: int) -> None:
@@ -431,6 +438,7 @@ class Worker:
                 self._idle.popleft().succeed(delivery)
 
     def _drop(self, delivery: Delivery) -> None:
+        delivery.is_released = True
         self._held.discard(delivery)
         if not self._held:
             self._may_end.set()

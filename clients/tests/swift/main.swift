@@ -26,5 +26,9 @@ if CommandLine.arguments[1] == "driver" {
 if CommandLine.arguments[1] == "endings" {
     await workOnEndings(CommandLine.arguments[2], hangTimeout: Double(CommandLine.arguments[3])!)
 }
+if CommandLine.arguments[1] == "writers" {
+    try await workOnWrites(CommandLine.arguments[2])
+    exit(0)
+}
 try await scenarios[CommandLine.arguments[1]]!()
 print("[\"passed\"]")

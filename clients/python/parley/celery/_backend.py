@@ -2,6 +2,7 @@
 # mypy: allow-subclassing-any
 
 import contextlib
+import functools
 import hashlib
 import math
 import time
@@ -131,7 +132,7 @@ class Backend(KeyValueStoreBackend):
                 self._store_meta(self._move_children(meta, ttl), ttl)
 
         try:
-            wait_for_room(save) if is_final else save()
+            wait_for_room(save, request=request) if is_final else save()
         except Full as error:
             # A task would be dropped before it has run, at STARTED. A worker would exit, at the
             # first expired task of a backlog.
@@ -289,7 +290,8 @@ class Backend(KeyValueStoreBackend):
             return
         chord = self._chord(request.group)
         part = self.encode([request.id, state, self.encode_result(result, state)])
-        if not wait_for_room(lambda: chord.finish_member(request.id, request.group_index, part)):
+        finish = functools.partial(chord.finish_member, request.id, request.group_index, part)
+        if not wait_for_room(finish, request=request):
             return
         parts, body = chord.results(), maybe_signature(request.chord, app=self.app)
         try:

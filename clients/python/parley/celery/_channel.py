@@ -15,6 +15,7 @@ from ._messages import parse_job
 from ._prefetch import Prefetch
 from ._routing import RoutingChannel
 from ._settings import warn_of
+from ._waits import seconds_waited
 
 #: The prefetch count of a consumer that has none, or that does not acknowledge.
 _DEFAULT_PREFETCH = 100
@@ -101,6 +102,8 @@ class Channel(RoutingChannel):
     def release(self, delivery_tag: str) -> None:
         """Requeues a message that the application has not settled."""
         if held := self._unsettled.pop(delivery_tag, None):
+            if held.has_started and seconds_waited(held.delivery.ack_token):
+                return held.settle(Postpone(0))
             held.settle(Crash("The worker has stopped.") if held.has_started else Postpone(0))
 
     def basic_recover(self, requeue: bool = False) -> None:

@@ -20,7 +20,7 @@ from ._errors import OUTAGES, ParleyError, translated
 from ._messages import Message, job_request
 from ._namespace import Limits, Namespace
 from ._settings import BrokerOptions, check_queue, duration, warn_of
-from ._workflows import wait_for_room
+from ._workflows import use_headroom, wait_for_room
 
 #: A temporary queue outlives its owner by at least this many leases.
 _LEASES_PER_LIFETIME = 2
@@ -181,7 +181,8 @@ class RoutingChannel(virtual.Channel):
         if not names:
             return wait_for_room(lambda: publish(namespace), message["headers"].get("id"))
         timeout = min(duration(name, call[name]) for name in names)
-        publish(namespace.within(Limits(timeout, min(timeout, namespace.limits.retry_period))))
+        limits = Limits(timeout, min(timeout, namespace.limits.retry_period))
+        use_headroom(lambda: publish(namespace.within(limits)))
 
     def _publish(
         self, message: Message, exchange: str, routing_key: str, namespace: Namespace

@@ -16,7 +16,7 @@ from celery.worker import state
 from kombu.utils.compat import detect_environment
 
 from .._arguments import log
-from . import _process, _replies, _settings
+from . import _process, _replies, _settings, _waits
 from ._consumers import Inbox
 from ._errors import OUTAGES
 from ._namespace import Limits, Namespace, Sender
@@ -41,6 +41,7 @@ class ParleyStep(bootsteps.StartStopStep):
     def __init__(self, consumer: Any, **options: Any) -> None:
         super().__init__(consumer, **options)
         self._tasks: list[asyncio.Task[None]] = []
+        self._has_started = False
         # An application in a test may have been given another broker since `install`.
         self.enabled = consumer.conninfo.transport.driver_type == "parley"
         if self.enabled:
@@ -52,6 +53,10 @@ class ParleyStep(bootsteps.StartStopStep):
         namespace, inbox = transport.namespace, transport.inbox
         inbox.concurrency = consumer.controller.max_concurrency or consumer.controller.concurrency
         _settings.check_worker(conf)
+        # The pool outlives a reconnection.
+        if not self._has_started:
+            self._has_started = True
+            _waits.extend_time_limits(consumer.pool, consumer.hub)
         has_replies = _replies.lifetime(consumer.app)
         retries = "broker_connection_max_retries"
         reacts_to_outages = (
@@ -99,7 +104,8 @@ def _guard_requests(consumer: Any) -> None:
         return _guarded_class(base, consumer)
 
     def on_task_request(request: Any) -> Any:
-        if getattr(request.message, "held", None):
+        if held := getattr(request.message, "held", None):
+            request.message.properties[_waits.ACK_TOKEN] = held.delivery.ack_token
             request.__class__ = guarded(request.__class__)
         return handle(request)
 

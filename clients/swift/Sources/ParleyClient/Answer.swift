@@ -56,7 +56,7 @@ extension Parley.Answer {
     /// If `isTemporary`: whether the request may have been applied. Some proxies send 503 after
     /// forwarding a request; a node sends it only if it has done nothing.
     var mayBeDone: Bool {
-        isForeign ? !(300..<500).contains(status) : ![408, 429, 503].contains(status)
+        isForeign ? !(300..<500).contains(status) : ![408, 429, 503, 507].contains(status)
     }
 
     var error: ParleyError {

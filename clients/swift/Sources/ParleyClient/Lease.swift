@@ -15,9 +15,9 @@ final class Lease {
 
     private let cluster: Cluster
     /// Used in messages, such as "The lock report".
-    private nonisolated let subject: String
+    nonisolated let subject: String
     private let duration: Double
-    private let renewal: Request
+    private var renewal: Request
     private nonisolated let state: Mutex<State>
     private nonisolated let isPastTimeLimit = Atomic(false)
     private var renewalTask: Task<Void, any Error>?
@@ -81,10 +81,18 @@ final class Lease {
         }
     }
 
-    /// Loses the lease at `deadline`, however often it is renewed.
-    func limit(until deadline: Double) {
+    /// Renews the lease now, and from now on, with this request.
+    func renew(with request: Request) {
+        renewal = request
+        if !isEnded { spawn { await self.renew() } }
+    }
+
+    /// Loses the lease at `deadline`, however often it is renewed. The deadline may recede.
+    func limit(until deadline: @escaping @Loop () -> Double) {
         timeLimitTask = spawn { [self] in
-            try await cluster.sleep(until: deadline)
+            while now() < deadline(), !cluster.isClosed {
+                try await cluster.sleep(until: deadline())
+            }
             guard !cluster.isClosed else { return }
             isPastTimeLimit.store(true, ordering: .relaxed)
             lose()
@@ -137,15 +145,16 @@ final class Lease {
 
     /// Applies a batch that starts with `leaseCheck`, an operation that fails without the lease.
     func commit(
-        _ operations: [Parley.Operation], leaseCheck: Request, isFinal: Bool
+        _ operations: [Parley.Operation], leaseCheck: Request, isFinal: Bool, job: JobContext? = nil
     ) async throws -> [JSON] {
         guard !isLost, !isEnded else { throw lossError }
         try Task.checkCancellation()
-        let request = try Request(batch: [Parley.Operation(leaseCheck)] + operations)
+        var request = try Request(batch: [Parley.Operation(leaseCheck)] + operations)
+        if let job { request.job = job }
         if isFinal { finalCommits += 1 }
         defer { if isFinal { finalCommits -= 1 } }
         // Losing the lease cancels the holder, which must still learn the commit's outcome.
-        let task = spawn { try await self.cluster.perform(request) }
+        let task = spawn { [request] in try await self.cluster.perform(request) }
         let answer = try await withTaskCancellationHandler {
             try await task.value
         } onCancel: {

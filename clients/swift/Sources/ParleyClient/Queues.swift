@@ -20,6 +20,7 @@ extension Parley {
         public let change: RoomChange?
         let lease: Lease
         let receipt: Receipt
+        let context: JobContext
 
         /// True once the job is canceled or past its time limit, or may belong to another worker.
         /// Blocking code, which misses its cancellation, can poll this.
@@ -27,14 +28,15 @@ extension Parley {
 
         /// Stores up to 4 KiB of JSON for lookups, or throws `leaseLost`.
         public func progress(_ value: some Encodable) async throws {
-            try await lease.report(receipt.extend(progress: JSON.encode(value)))
+            try await context.report(receipt.extend(progress: JSON.encode(value)))
         }
 
         /// Applies a batch and acknowledges the job atomically, and returns the results. If you no
         /// longer hold the job, it changes nothing and throws `leaseLost`.
         @discardableResult
         public func commit(_ operations: [Operation]) async throws -> [JSON] {
-            try await lease.commit(operations, leaseCheck: receipt.ack(), isFinal: true)
+            try await lease.commit(
+                operations, leaseCheck: receipt.ack(), isFinal: true, job: context)
         }
 
         /// Commits, and stores the job's result.
@@ -43,7 +45,8 @@ extension Parley {
         {
             func commit(_ output: Receipt.Output) async throws -> [JSON] {
                 try await lease.commit(
-                    operations, leaseCheck: receipt.ack(result: output), isFinal: true)
+                    operations, leaseCheck: receipt.ack(result: output), isFinal: true, job: context
+                )
             }
             let output = receipt.encode(result: result)
             do {

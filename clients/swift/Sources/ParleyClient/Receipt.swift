@@ -19,14 +19,16 @@ struct Receipt: Sendable {
     let leaseDuration: Double
     let cluster: Cluster
 
-    func extend(progress: Data? = nil) throws -> Request {
-        try request("queue.extend", ["visibility": leaseDuration], ["progress": progress])
+    func extend(progress: Data? = nil, isBlocked: Bool = false) throws -> Request {
+        let fields = ["progress": progress, "blocked": isBlocked ? try JSON.encode(true) : nil]
+        return try request("queue.extend", ["visibility": leaseDuration], fields)
     }
 
     func ack(result: Output = .nothing) throws -> Request {
         switch result {
         case .nothing: try request("queue.ack", [:], [:])
-        case .json(let json): try request("queue.ack", [:], ["result": json])
+        case .json(let json):
+            try request("queue.ack", [:], ["result": json, "require_result": JSON.encode(true)])
         case .dropped: try request("queue.ack", [:], ["result_dropped": JSON.encode(true)])
         }
     }
@@ -63,6 +65,8 @@ struct Receipt: Sendable {
         var fields = encodedFields.compactMapValues { $0 }
         fields["receipt"] = try JSON.encode(text)
         var request = try Request(id, queue, parameters)
+        // The worker may itself run in a handler.
+        request.job = nil
         try request.setBody(JSON.object(ofEncoded: fields))
         return request
     }

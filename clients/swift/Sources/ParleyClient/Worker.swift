@@ -208,6 +208,8 @@ final class Worker<Value: Decodable & Sendable> {
         let lease = Lease(
             cluster, of: "Job \(delivery.id) of \(queue)", duration: leaseDuration, from: start,
             renewal: try receipt.extend())
+        let context = JobContext(lease, receipt, ackToken: delivery.ackToken)
+        defer { context.isReleased = true }
         // `plain` is sent if the node refuses `full`: older nodes do not know `refund`, and a result
         // may be nested too deeply.
         var settlement: (full: Request, plain: Request)
@@ -226,10 +228,11 @@ final class Worker<Value: Decodable & Sendable> {
                 attempts: delivery.attempts, group: delivery.group, key: delivery.key,
                 schedule: delivery.schedule,
                 scheduledAt: delivery.scheduledAt, change: delivery.change, lease: lease,
-                receipt: receipt)
-            let output = try await handle(job, until: now() + (delivery.timeLimit ?? .infinity))
+                receipt: receipt, context: context)
+            let output = try await handle(job, timeLimit: delivery.timeLimit)
             let plain = try receipt.ack(result: output == .nothing ? .nothing : .dropped)
             settlement = (try receipt.ack(result: output), plain)
+            if case .json = output { settlement.full.job = context }
             isAcknowledgement = true
         } catch let postpone as Postpone where postpone.isValid && !lease.isEnded {
             let delay = postpone.delay
@@ -249,19 +252,44 @@ final class Worker<Value: Decodable & Sendable> {
             )
         }
         guard !lease.isEnded, !cluster.isClosed else { return lease.end() }
-        lease.end()
-        // Even if the lease has expired by our clock, the cluster may still accept this.
-        let settling = spawn { [settlement, cluster] in
-            let answer = try await lease.send(settlement.full, within: cluster.timeout)
-            guard [400, 413].contains(answer.status) else { return answer }
-            return try await lease.send(settlement.plain, within: cluster.timeout)
-        }
-        settlingCount += 1
-        defer { settlingCount -= 1 }
-        changed.notify()
-        let answer = try await settling.value
+        let answer = try await settle(settlement, lease, receipt)
         if answer.status == 409, isAcknowledgement, !answer.isRetryInDoubt { throw lease.lossError }
         try answer.checked(allowing: 409)
+    }
+
+    private func settle(
+        _ settlement: (full: Request, plain: Request), _ lease: Lease, _ receipt: Receipt
+    ) async throws -> Parley.Answer {
+        // A result may have to wait for room. Its job then needs its lease, and occupies a handler.
+        let job = settlement.full.job
+        if job == nil { lease.end() }
+        var isCounted = true
+        func uncount() { if exchange(&isCounted, with: false) { settlingCount -= 1 } }
+        job?.onWait = uncount
+        defer {
+            job?.onWait = nil
+            uncount()
+            lease.end()
+        }
+        // Even if the lease has expired by our clock, the cluster may still accept this.
+        let settling = spawn { [cluster] in
+            var fallback = settlement.plain
+            do {
+                let answer = try await lease.send(settlement.full, within: cluster.timeout)
+                guard [400, 413].contains(answer.status) else { return answer }
+            } catch let error as ParleyError where error.kind == .leaseLost {
+                cluster.log("\(lease.subject) stops waiting for room, and may run again.")
+                fallback = try receipt.nack(delay: 0, refund: true)
+            }
+            return try await lease.send(fallback, within: cluster.timeout)
+        }
+        settlingCount += 1
+        changed.notify()
+        return try await withTaskCancellationHandler {
+            try await settling.value
+        } onCancel: {
+            spawn { lease.lose() }
+        }
     }
 
     /// It is not an error if the cluster has already taken the job back.
@@ -278,22 +306,24 @@ final class Worker<Value: Decodable & Sendable> {
     }
 
     /// When cancelled, this does not wait for the handler, which may never return.
-    private func handle(_ job: Parley.Job<Value>, until deadline: Double) async throws
+    private func handle(_ job: Parley.Job<Value>, timeLimit: Double?) async throws
         -> Receipt.Output
     {
         let done = AsyncCondition()
         let task = ExternalTask(notifying: done) { [handler] in
             // Other handlers may have kept Swift's pool busy for longer than the lease.
             guard !job.lost else { throw Postpone(0) }
-            return try await handler(job)
+            return try await CurrentJob.$context.withValue(job.context) { try await handler(job) }
         }
-        if deadline < .infinity { job.lease.limit(until: deadline) }
+        if let timeLimit { job.context.startTimeLimit(timeLimit) }
         job.lease.startRenewing {
             task.cancel()
             done.notify()
         }
         do {
-            try await done.wait(until: deadline) { task.result != nil || job.lost }
+            while task.result == nil, !job.lost, now() < job.context.deadline {
+                try await done.wait(until: job.context.deadline) { task.result != nil || job.lost }
+            }
             try await waitForOverdueHandler(of: job.id, done) { task.result != nil }
         } catch {
             job.lease.lose()
@@ -330,11 +360,13 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
     enum CodingKeys: String, CodingKey {
         case id, receipt, deliveries, message, attempts, group, key, schedule, backoff, provisional
         case scheduledAt = "scheduled_at"
+        case ackToken = "ack_token"
         case timeLimit = "time_limit"
     }
 
     let id: String
     let receipt: String
+    let ackToken: String?
     let count: Int
     let message: Result<Value, any Error>
     let attempts: Int?
@@ -352,6 +384,7 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
         let fields = try decoder.container(keyedBy: CodingKeys.self)
         id = try fields.decode(String.self, forKey: .id)
         receipt = try fields.decode(String.self, forKey: .receipt)
+        ackToken = try fields.decodeIfPresent(String.self, forKey: .ackToken)
         count = try fields.decode(Int.self, forKey: .deliveries)
         message = Result { try fields.decode(Value.self, forKey: .message) }
         attempts = try fields.decodeIfPresent(Int.self, forKey: .attempts)

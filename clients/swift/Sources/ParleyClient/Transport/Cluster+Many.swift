@@ -49,6 +49,7 @@ extension Cluster {
             requests[index].isInDoubt =
                 whole.isRetryInDoubt || answers?[index].mayBeDone ?? !Bulk.isRefused(whole)
         }
-        return answers?.map { $0.isTemporary ? nil : $0 } ?? none
+        let job = requests[0].job
+        return answers?.map { $0.isTemporary || job?.needsRoom($0) == true ? nil : $0 } ?? none
     }
 }

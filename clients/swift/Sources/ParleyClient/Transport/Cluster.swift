@@ -66,11 +66,31 @@ final class Cluster {
         let waitDeadline = now() + request.wait
         let needsPermit = !request.keepsLease && request.wait == 0
         if needsPermit, try await !semaphore.acquire(until: retry.deadline) { throw retry.failure }
-        defer { if needsPermit { semaphore.release() } }
+        var hasPermit = needsPermit
+        defer { if hasPermit { semaphore.release() } }
         let slot = request.needsKey ? IdempotencySlot.take() : nil
         defer { slot?.release() }
         var request = request
         if let slot { request.headers["Idempotency-Key"] = slot.key }
+        var isWaiting = false
+        defer { if isWaiting { request.job?.endWait() } }
+        while true {
+            let answer = try await tryNodes(request, &retry, waitDeadline: waitDeadline)
+            guard let job = request.job, job.needsRoom(answer) else { return answer }
+            if job.claimHeadroom(for: &request) { continue }
+            try job.checkWait(after: answer)
+            if !exchange(&isWaiting, with: true) { job.beginWait(after: answer) }
+            if exchange(&hasPermit, with: false) { semaphore.release() }
+            try await retry.pauseForRoom(timeout: request.timeout ?? timeout)
+            try job.checkWait(after: answer)
+            if needsPermit { hasPermit = try await semaphore.acquire(until: retry.deadline) }
+            guard hasPermit == needsPermit else { throw retry.failure }
+        }
+    }
+
+    private func tryNodes(_ request: Request, _ retry: inout RetryState, waitDeadline: Double)
+        async throws -> Parley.Answer
+    {
         var mayRenewToken = token.isRenewable
         while true {
             let node = try await retry.node(within: min(5, request.attemptTimeout))
@@ -98,7 +118,7 @@ final class Cluster {
                 }
                 let isSkewed = answer.status == 401 && hasWrongClock(node, answer.problem.detail)
                 if isSkewed, !answer.isForeign { mayBeDone = false }
-                guard answer.isTemporary || isSkewed else {
+                guard answer.isTemporary || isSkewed, request.job?.needsRoom(answer) != true else {
                     node.lastFailure = nil
                     return answer
                 }

@@ -29,6 +29,8 @@ struct Request: Sendable {
     var attemptTimeout = 10.0
     /// Such a request is never queued behind others.
     var keepsLease = false
+    /// The job whose handler makes the request.
+    var job = CurrentJob.context
 
     /// The route table says where each parameter goes. Nil parameters are omitted.
     init(_ id: String, _ name: String? = nil, _ parameters: [String: Any?] = [:]) throws {

@@ -15,6 +15,7 @@ struct RetryState {
     private var backoff = Backoff()
     private var failures = 0
     private var lastNode: Node?
+    private var latestDeadline = Double.infinity
     var deadline: Double
     var maxBackoff = Double.infinity
     /// The status of the last response.
@@ -41,8 +42,16 @@ struct RetryState {
 
     mutating func markInDoubt() {
         // The cluster forgets a `dedup` after five minutes, and would then apply a retry again.
-        if !isInDoubt { deadline = min(deadline, now() + 240) }
+        latestDeadline = min(latestDeadline, now() + 240)
+        deadline = min(deadline, latestDeadline)
         isInDoubt = true
+    }
+
+    /// Waits before a request that found no room is repeated, and then grants it `timeout` again.
+    mutating func pauseForRoom(timeout: Double) async throws {
+        try await cluster.sleep(until: now() + backoff.next() / 2)
+        deadline = min(now() + timeout, latestDeadline)
+        guard now() < deadline else { throw failure }
     }
 
     /// Fails over, and backs off after each round of the nodes. Throws when time is up.

@@ -1,0 +1,67 @@
+"""Lets the requests of a job use the headroom of a full cluster, and wait if that is used up.
+
+A request names its job only after a refusal, because it then cannot share a bulk.
+"""
+
+import contextlib
+from collections.abc import Iterator
+from contextvars import ContextVar
+
+from ._arguments import log
+from ._errors import AttemptError, ParleyError
+
+JOB_HEADER = "Parley-Job"
+#: The limits that draining a backlog can lift.
+ROOM_LIMITS = (
+    *("job_memory", "job_disk", "state", "state_share", "disk", "disk_headroom"),
+    *("pending_growth", "compaction"),
+)
+
+
+class NoRoom(AttemptError):
+    """A node has refused a job's request because of one of `ROOM_LIMITS`."""
+
+    def __init__(self, refusal: ParleyError) -> None:
+        super().__init__(refusal.detail, status=refusal.status)
+        self.refusal = refusal
+
+
+class JobContext:
+    """The job on whose behalf requests are made. Its methods run on the background loop."""
+
+    subject: str
+    ack_token: str
+    #: Its worker has let go of it. What the handler has left running counts as a producer.
+    is_released = False
+    _waits = 0
+    _has_waited = False
+
+    def check_wait(self, refusal: ParleyError) -> None:
+        """Raises if the request must not wait any longer."""
+        if self.is_released:
+            raise refusal
+
+    @contextlib.contextmanager
+    def waiting(self, refusal: ParleyError) -> Iterator[None]:
+        """Several requests of one job may wait at once."""
+        if not self._has_waited:
+            log.warning("The %s waits for room in the cluster: %s", self.subject, refusal)
+        if not self._waits:
+            self._pause_time_limit()
+        self._waits += 1
+        self._has_waited = True
+        try:
+            yield
+        finally:
+            self._waits -= 1
+            if not self._waits:
+                self._resume_time_limit()
+
+    def _pause_time_limit(self) -> None:
+        raise NotImplementedError
+
+    def _resume_time_limit(self) -> None:
+        raise NotImplementedError
+
+
+current_job = ContextVar[JobContext | None]("current_job", default=None)
