@@ -25,7 +25,7 @@ WRITES = ["send", "send_many", "set", "batch", "commit", "commit_result", "resul
 CONCURRENCY = 8
 TIME_LIMIT = 4
 #: The sizes of values that fill the cluster, and of some that also take nearly all of its headroom.
-FULL, EXHAUSTED = (700_000, 400_000), (900_000, 1_040_000)
+FULL, EXHAUSTED = (900_000, 800_000, 500_000), (1_000_000, 950_000, 1_040_000)
 #: Only the first of these still fits then.
 SMALL, LARGE = 10, 45_000
 WAITS = "waits for room"
@@ -33,12 +33,12 @@ WAITS = "waits for room"
 
 @pytest.fixture
 def nodes(tmp_path: Path) -> Iterator[Cluster]:
-    with Cluster(tmp_path, STATE_LIMIT="1M") as cluster:
+    with Cluster(tmp_path, STATE_LIMIT="2M") as cluster:
         yield cluster
 
 
 @contextlib.contextmanager
-def ballast(nodes: Cluster, sizes: tuple[int, int]) -> Iterator[None]:
+def ballast(nodes: Cluster, sizes: tuple[int, ...]) -> Iterator[None]:
     for size in sizes:
         nodes.call("POST", f"/cache/ballast{size}", {"data": "x" * size})
     with Parley(nodes.url(1)) as producer, pytest.raises(Full):
