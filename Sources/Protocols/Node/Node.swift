@@ -85,6 +85,8 @@ public struct Node: Machine {
                 core.halt(.renamed(id))
             }
         case .peer(_, .removed): core.halt(.removed)
+        case .peer(let peer, .clusterStatus(let isLive)):
+            core.onClusterStatus(isLive: isLive, from: peer)
         case .peer(let peer, .snapshotRequest(let index)):
             if core.peering.accepts(peer) { core.onSnapshotRequest(after: index, from: peer) }
         case .peer(let peer, .applied(let index)):
@@ -112,6 +114,7 @@ public struct Node: Machine {
         case .connected(let connection): onConnected(connection)
         case .access(let connection, let access, let lasts):
             onAccess(access, of: connection, lasts: lasts)
+        case .job(let connection, let lease): core.clients.setJob(lease, of: connection)
         case .request(let connection, let request):
             if !core.delay(request, from: connection) { onRequest(request, from: connection) }
         case .disconnected(let connection): onDisconnected(connection)
@@ -188,9 +191,12 @@ public struct Node: Machine {
             // Large entries, such as batches, use more of the budget.
             budget -= 1 + entry.payload.count >> 9
             core.maintenance.logBytes += entry.size
-            let version = core.state.clusterVersion
+            let (version, stateBytes) = (core.state.clusterVersion, core.state.byteCount)
             let isMetered = core.needsLedger(adding: entry.payload.count)
             var report = core.state.apply(entry, into: &effects, isMetered: isMetered)
+            core.admission.updateHeadroom(
+                report.stateChanges, stateBytesBefore: stateBytes, after: core.state.byteCount,
+                destination: \.headroomDestination)
             core.admission.updateLedger(report.stateChanges, isMetered: isMetered)
             if version == FirstVersion.number, core.state.clusterVersion != version {
                 // Version 1 refuses a current snapshot, whereas it would silently skip newer
@@ -244,7 +250,8 @@ public struct Node: Machine {
             if core.mayAwait(ticket) { onOutcome(outcome, ticket) }
         case .nodeSessionOpened(let node, let boot, let opened):
             let configuration = core.configuration
-            if node == configuration.id, boot == configuration.boot {
+            if node == configuration.id, !core.withdrawIfOutdatedCopy(), boot == configuration.boot
+            {
                 core.session = opened
                 core.calibrateClock()
                 reviewEarlyCommands()
@@ -273,6 +280,7 @@ public struct Node: Machine {
             guard outcome != .waiting, let pending = core.requests.removeWaiting(ticket) else {
                 return
             }
+            if retryIfUnread(pending, outcome) { return }
             // The node may have been partitioned for long, and another client may hold the lock by now.
             core.submitRead(
                 .deliver(LateAnswer(ticket: ticket, command: pending, outcome: outcome)))
@@ -293,6 +301,7 @@ public struct Node: Machine {
             return agents.onOutcome(outcome, of: number, &core)
         }
         if core.mayAnswer(pending, client) {
+            if retryIfUnread(pending, outcome) { return }
             let isDeferred = core.awaitsBlocks(
                 for: LateAnswer(ticket: ticket, command: pending, outcome: outcome))
             if !isDeferred { core.answer(pending, outcome, to: client) }
@@ -333,8 +342,11 @@ public struct Node: Machine {
     mutating func handleReplacedState() {
         guard let replaced = core.replacedState.popLast() else { return }
         agents.onStateReplaced(from: replaced, &core)
-        let restored = core.state.openSession(
-            of: core.configuration.id, boot: core.configuration.boot)
+        let restored =
+            core.withdrawIfOutdatedCopy()
+            ? nil
+            : core.state.openSession(
+                of: core.configuration.id, boot: core.configuration.boot)
         if core.session != nil, core.session != restored { loseSession() }
         if core.session == nil, restored != nil { reviewEarlyCommands() }
         core.session = restored
