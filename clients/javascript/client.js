@@ -44,6 +44,7 @@ const MAX_IN_DOUBT_TIME = 240;
 const MAX_CONCURRENT_CALLS = 64;
 /** A long poll that stayed open for this many seconds was probably accepted by a node. */
 const ACCEPTED_AFTER = 1;
+const DEDUP = /([?&])dedup=[^&]*&|[?&]dedup=[^&]*$/;
 const PROBE_TIMEOUT = 2;
 export const CLOSE_TIMEOUT = 2;
 
@@ -134,8 +135,11 @@ export class Client {
     let bulkAttempts = policy.wait || policy.once || isBytes(request.body) ? 0 : 1;
     try {
       return await this.withRetries(policy, async (attempt) => {
+        // Each `dedup` would take headroom for five minutes, while a slot is used again.
+        const dropsDedup = request.hasOwnDedup && attempt.wasRefused;
+        if (dropsDedup) request = { ...request, path: request.path.replace(DEDUP, "$1") };
         // Take the key only now, or every queued call would occupy a slot.
-        if (policy.needsKey) headers["Idempotency-Key"] ??= (slot = takeKey()).key;
+        if (policy.needsKey || dropsDedup) headers["Idempotency-Key"] ??= (slot = takeKey()).key;
         // A request that gets only one attempt should not waste it on a dead node.
         if (policy.once && !await this.#isAlive(attempt, probeTimeout(this.timeout))) {
           throw new AttemptError("no answer to /health");
@@ -192,12 +196,10 @@ export class Client {
   withRetries(policy, action) {
     return this.#withPermit(policy, action).catch((error) => {
       if (!(error instanceof NoRoom)) throw error;
-      const { ackToken } = error.job;
+      const claim = { ackToken: error.job.ackToken, wasRefused: error.inDoubtSince === undefined };
       /** @param {number | undefined} inDoubtSince */
       const retry = (inDoubtSince) =>
-        this.#withPermit({ ...policy, inDoubtSince }, (attempt) => {
-          return action(Object.assign(attempt, { ackToken }));
-        });
+        this.#withPermit({ ...policy, inDoubtSince }, (at) => action(Object.assign(at, claim)));
       return waitForRoom(error, retry, policy.signal, policy.until ?? this.closing);
     });
   }

@@ -27,6 +27,7 @@ export async function send(client, queue, data, options, method) {
   // A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
   const parameters = { ...given, key, replace, dedup: dedup ?? uniqueId(), body: data };
   const request = build("queue.send", queue, parameters);
+  request.hasOwnDedup = (dedup ?? key) === undefined;
   // With an idempotency key, a retry gets the first response, and so is not a duplicate.
   const needsKey = method === "submit" && (dedup ?? key) !== undefined;
   const policy = { signal, timeout, isMutation: true };

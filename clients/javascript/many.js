@@ -1,7 +1,7 @@
 // Calls that send their own bulks: `sendMany`, `getMany` and a worker's acknowledgments.
 
 import { findOption, kindOf, warnOnce } from "./arguments.js";
-import { countFitting, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
+import { countFitting, encodeBulk, encodeOperation, MAX_OPERATIONS } from "./bulk.js";
 import { asOutcomeUnknown, encode } from "./client.js";
 import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
 import { needsRoom } from "./headroom.js";
@@ -21,6 +21,8 @@ import { checkSeconds, now } from "./time.js";
  * @property {string | ParleyError} [result]
  * @property {number} [inDoubtSince]
  */
+
+const MAX_BATCH_OPERATIONS = 64;
 
 /**
  * Returns undefined if the request is too large for a bulk.
@@ -50,6 +52,19 @@ export async function tryBulk(client, operations, policy) {
       await client.batcher.sendBulk(platform, attempt, operations, token && `Bearer ${token}`);
     return responses?.map((each) => ({ ...each, json: decode(each), node, sentAt })) ?? [];
   });
+}
+
+/**
+ * Like `tryBulk`, but all operations are applied or none.
+ * @type {typeof tryBulk}
+ */
+async function tryBatch(client, operations, policy) {
+  if (operations.length < 2) return [];
+  const { headers, bytes: body } = encodeBulk(operations, undefined);
+  const request = { method: "POST", path: "/batch", headers, body };
+  const answer = await client.request(request, policy, [400, 403, 409, 413, 503, 507]);
+  if (answer.status >= 500) return operations.map(() => answer);
+  return answer.json.answers?.map((/** @type {unknown} */ json) => ({ ...answer, json })) ?? [];
 }
 
 /**
@@ -97,13 +112,19 @@ export async function sendMany(client, queue, messages, options) {
   const items = toArray("items", messages).map((data, index) => {
     const dedup = `${prefix}-${index}`;
     const request = build("queue.send", queue, { ...parameters, dedup, body: data });
+    request.hasOwnDedup = true;
     const operation = ArrayBuffer.isView(data) ? undefined : toOperation(request);
     return { request, operation };
   });
+  const job = (await client.platform()).currentJob?.getStore();
+  // In a bulk, a small job could overtake one that lacks room, and so fail the handler.
+  const [tryTogether, limit] = job && findOption(parameters, ["group"])
+    ? [tryBatch, MAX_BATCH_OPERATIONS]
+    : [tryBulk, MAX_OPERATIONS];
   for (let first = 0; first < items.length;) {
-    const unsent = items.slice(first, first + MAX_OPERATIONS).filter(({ result }) => !result);
+    const unsent = items.slice(first, first + limit).filter(({ result }) => !result);
     const next = unsent.slice(0, Math.max(1, countFitting(unsent)));
-    await sendSome(client, next, { signal, timeout });
+    await sendSome(client, next, { signal, timeout }, tryTogether);
     const failure = next.find(({ result }) => result instanceof ParleyError)?.result;
     if (failure instanceof ParleyError) throw withResults(failure, items);
     while (items[first]?.result) first += 1;
@@ -130,8 +151,9 @@ function isAscending(ids) {
  * @param {Client} client
  * @param {Item[]} items
  * @param {import("./index.js").CallOptions} options
+ * @param {typeof tryBulk} tryTogether
  */
-async function sendSome(client, items, options) {
+async function sendSome(client, items, options, tryTogether) {
   const limits = limitsFromNow(client, options);
   /** @param {number} since */
   const onDoubt = (since) => items.forEach((item) => item.inDoubtSince ??= since);
@@ -140,7 +162,7 @@ async function sendSome(client, items, options) {
   try {
     // The nodes may have forgotten the `dedup` of an item that has been in doubt for long.
     const policy = { ...limits(), isMutation: true, onDoubt, inDoubtSince: first.inDoubtSince };
-    const answers = await tryBulk(client, operationsOf(items), policy);
+    const answers = await tryTogether(client, operationsOf(items), policy);
     const job = (await client.platform()).currentJob?.getStore();
     answers.forEach((answer, index) => needsRoom(answer, job) || record(items[index], answer));
     first = items.find(({ result }) => typeof result !== "string");

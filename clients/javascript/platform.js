@@ -11,6 +11,7 @@
  * @property {boolean} sent The node may have received the request.
  * @property {number} wait How long the node may wait for a lock or a message.
  * @property {string} [ackToken] Names the job that lets it use the headroom.
+ * @property {boolean} [wasRefused] It lacked room, and no attempt before that is in doubt.
  *
  * @typedef {Target & Progress} Attempt One attempt at one node.
  *

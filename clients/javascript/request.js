@@ -11,6 +11,7 @@ import { routes } from "./routes.js";
  * @property {unknown} [body]
  * @property {boolean} [acceptsInvalidJSON] A success with invalid JSON still counts as a node's.
  * @property {import("./headroom.js").JobContext} [job] The job that it acknowledges.
+ * @property {boolean} [hasOwnDedup] Its `dedup` only guards retries, so a key can take its place.
  */
 
 const ALL_PARAMETERS = [...new Set(["signal", "timeout", "body", "accept"].concat(

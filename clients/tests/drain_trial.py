@@ -22,16 +22,20 @@ from cluster import NODES, Cluster, until
 from parley import Full, Job, Parley
 
 TEXT = "x" * 4_000
-TIMEOUT = 240
+TIMEOUT = 60
 
 
 @pytest.fixture(params=["memory", "disk"])
 def nodes(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Cluster]:
     with contextlib.ExitStack() as stack:
         for node in NODES if request.param == "disk" else []:
-            stack.enter_context(mounted(tmp_path / f"node{node}", "tmpfs", 16))
-        limit = "2M" if request.param == "memory" else "256M"
-        yield stack.enter_context(Cluster(tmp_path, ACCESS="closed", STATE_LIMIT=limit))
+            stack.enter_context(mounted(tmp_path / f"node{node}", "tmpfs", 8))
+        limit = "1M" if request.param == "memory" else "256M"
+        nodes = stack.enter_context(Cluster(tmp_path, ACCESS="closed", STATE_LIMIT=limit))
+        # With this ballast, a few hundred jobs fill the rest.
+        for key in range(12):
+            nodes.call("POST", f"/cache/{key}", {"data": "x" * 50_000})
+        yield nodes
 
 
 def fill(send: Callable[[], Any]) -> list[Any]:
@@ -92,6 +96,9 @@ def test_a_backlog_drains(nodes: Cluster, kind: str) -> None:
             finished[job.id] = None
         return TEXT
 
+    def finish(job: Job) -> None:
+        finished[job.data["id"]] = None
+
     def send() -> str:
         return ann.send("ann1", {"text": TEXT}, attempts=1, keep=3 if kind == "results" else None)
 
@@ -99,7 +106,7 @@ def test_a_backlog_drains(nodes: Cluster, kind: str) -> None:
         backlog = fill(send)
         with (
             running(ann.work, "ann1", handle, concurrency=8),
-            running(ann.work, "ann2", lambda job: finished.setdefault(job.data["id"], None)),
+            running(ann.work, "ann2", finish, concurrency=8),
             running(produce, send),
         ):
             await_drained(nodes, "ann1", "ann2")

@@ -17,17 +17,18 @@ from celery.exceptions import SoftTimeLimitExceeded, TimeLimitExceeded
 from test_celery_safety import url_of
 
 from celery_tasks import make_app, run_worker
-from cluster import ROOT, Cluster, until
+from cluster import ROOT, Cluster, Proxy, until
 from driving import DRIVERS, TIMEOUT
+from gateway import Gateway
 from parley import Full, Parley
 
-WRITES = ["send", "send_many", "set", "batch", "commit", "commit_result", "result"]
-CONCURRENCY = 8
+WRITES = ["send", "send_many", "send_group", "set", "batch", "commit", "commit_result", "result"]
+CONCURRENCY = 9
 TIME_LIMIT = 4
 #: The sizes of values that fill the cluster, and of some that also take nearly all of its headroom.
 FULL, EXHAUSTED = (900_000, 800_000, 500_000), (1_000_000, 950_000, 1_040_000)
 #: Only the first of these still fits then.
-SMALL, LARGE = 10, 45_000
+SMALL, LARGE = 10, 42_000
 WAITS = "waits for room"
 
 
@@ -67,8 +68,9 @@ class Worker:
             path = f"/queue/{self.queue}?keep=600&attempts=1{options}"
             self.writes[self.nodes.call("POST", path, {"write": write, "size": size})["id"]] = write
 
-    def start(self, stack: contextlib.ExitStack) -> None:
+    def start(self, stack: contextlib.ExitStack, url: str = "") -> None:
         environment = self.nodes.environment | {"PYTHONPATH": str(ROOT / "clients/python")}
+        environment["PARLEY_HTTP_NODES"] = url or self.nodes.nodes
         with self.log.open("wb") as log:
             command = [*self.command, self.queue]
             self.process = subprocess.Popen(command, env=environment, stderr=log)
@@ -95,7 +97,7 @@ class Worker:
             else:
                 assert (job["state"], job["deliveries"]) == ("done", 1), (self.queue, job)
                 assert job["result"] == ("x" * size if "result" in write else None), self.queue
-        assert self.stats("-next")["sent_total"] == 5
+        assert self.stats("-next")["sent_total"] == 7
 
 
 @pytest.fixture
@@ -120,11 +122,25 @@ def test_handlers_use_the_headroom(
 ) -> None:
     for worker in workers:
         worker.send(WRITES, 1_000)
+    gateway = stack.enter_context(Gateway(nodes.url(1)))
     with ballast(nodes, FULL):
         for worker in workers:
-            worker.start(stack)
-        for worker in workers:
+            proxy = stack.enter_context(Proxy(gateway.url))
+            # The retry of a send must not add a second job.
+            proxy.lose(b'\r\n{"status":"message produced"')
+            worker.start(stack, proxy.url)
             worker.check_outcomes(1_000)
+            assert proxy.lost == 1
+    claims = [each for each in gateway.seen("-next") if "parley-job" in each.headers]
+    assert claims and not any("dedup" in each.query for each in claims)
+
+    # With room, the jobs of a group are sent in one batch, so that none can overtake.
+    for worker in workers:
+        gateway.requests.clear()
+        worker.send(["send_group"], SMALL)
+        assert worker.job([*worker.writes][-1], TIMEOUT)["state"] == "done"
+        assert gateway.seen("/batch") and not gateway.seen("-next"), worker.queue
+        assert worker.stats("-next")["sent_total"] == 9
 
 
 def test_a_wait_costs_no_attempt_result_or_time(

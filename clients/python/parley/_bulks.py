@@ -6,12 +6,14 @@ from collections.abc import Sequence
 from typing import Any, Protocol, TypeVar
 
 from ._errors import AttemptError, ParleyError
+from ._headroom import NoRoom
 from ._http import Node
 from ._requests import JSON, PROBLEM, Answer, Request, encode
 from ._retries import attempt_seconds, last_moment, probe_interval, raise_if_retryable
 from ._transport import Outcome, Transport
 
 MAX_OPERATIONS = 256
+MAX_BATCH_OPERATIONS = 64
 #: Half of what a node accepts, which leaves room for the JSON around the operations.
 _MAX_BYTES = 512 << 10
 #: How long a node that lacks the route gets only single requests. It may be updated meanwhile.
@@ -41,7 +43,8 @@ def take_bulk(waiting: deque[T], limit: int = MAX_OPERATIONS) -> list[T]:
 
 class _Bulk(Request):
     def __init__(self, requests: Sequence[Request]) -> None:
-        super().__init__("POST", "/bulk", content_type=JSON, signature="responses", job=None)
+        super().__init__("POST", "/bulk", content_type=JSON, signature="responses")
+        self.job = next((request.job for request in requests if request.job), None)
         self.requests = requests
         self.operation_count = len(requests)
         #: The indexes of the requests in the body.
@@ -79,11 +82,9 @@ async def attempt_together(
         answer = await transport.send_to(node, bulk or requests[0], seconds, interval)
         if bulk and answer.status == 200:
             return _outcomes(transport, node, bulk, answer)
-        if bulk and answer.status == 507 and any(request.job for request in requests):
-            return unsent
         return unsent if bulk and _is_refusal(node, answer.status) else [answer] * len(requests)
     except AttemptError as error:
-        if bulk and _is_refusal(node, error.status):
+        if bulk and (isinstance(error, NoRoom) or _is_refusal(node, error.status)):
             return unsent
         return [transport.on_failure(node, error)] * len(requests)
     except ParleyError:
@@ -91,6 +92,20 @@ async def attempt_together(
         return unsent
     finally:
         transport.release_permit()
+
+
+async def attempt_batch(
+    transport: Transport, requests: Sequence[Request], deadline: float
+) -> list[Outcome]:
+    """Like `attempt_together`, but all requests are applied or none."""
+    batch = Request("POST", "/batch", content_type=JSON, signature="answers", job=requests[0].job)
+    batch.body = _Bulk(requests).content()
+    [outcome] = await attempt_together(transport, [batch], deadline)
+    if not isinstance(outcome, Answer):
+        return [outcome] * len(requests)
+    if outcome.status != 200:
+        return [None] * len(requests)
+    return [_answer({"status": 200, "body": body}, outcome) for body in outcome.json()["answers"]]
 
 
 def _is_refusal(node: Node, status: int | None) -> bool:

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 
 from ._arguments import log
-from ._bulks import attempt_together, take_bulk
+from ._bulks import MAX_BATCH_OPERATIONS, MAX_OPERATIONS, attempt_batch, attempt_together, take_bulk
 from ._calls import new_key
 from ._cluster import Cluster
 from ._errors import ParleyError, interrupted_error
@@ -14,7 +14,7 @@ from ._headroom import NoRoom
 from ._requests import Answer, Parameter, Request, request_from
 from ._retries import RetryState
 from ._slots import idempotency_key
-from ._transport import Outcome, Sender, claim_headroom
+from ._transport import Outcome, Sender
 
 
 class JobID(str):
@@ -41,7 +41,9 @@ def send_request(
 ) -> Request:
     # A node checks `dedup` before `key`, so a retry cannot replace a job that was sent later.
     key = dedup if is_given(dedup) else new_key()
-    return request_from("queue.send", queue, data, {**options, "dedup": key})
+    request = request_from("queue.send", queue, data, {**options, "dedup": key})
+    request.has_own_dedup = key is not dedup and "key" not in request.query
+    return request
 
 
 async def send_deduplicated(cluster: Sender, request: Request) -> JobID:
@@ -95,7 +97,9 @@ async def send_many(cluster: Cluster, requests: list[Request]) -> list[str]:
     items = [_Item(request) for request in requests]
     waiting = deque(items)
     while waiting:
-        bulk = take_bulk(waiting)
+        bulk = take_bulk(
+            waiting, MAX_BATCH_OPERATIONS if _needs_batch(requests) else MAX_OPERATIONS
+        )
         try:
             await _send_bulk(cluster, bulk)
         except asyncio.CancelledError:
@@ -111,6 +115,11 @@ async def send_many(cluster: Cluster, requests: list[Request]) -> list[str]:
     ids = [str(item.result) for item in items]
     _check_order(ids, is_required=any("group" in request.query for request in requests))
     return ids
+
+
+def _needs_batch(requests: list[Request]) -> bool:
+    """In a bulk, a small job could overtake one that lacks room, and so fail the handler."""
+    return bool(requests[0].job) and "group" in requests[0].query
 
 
 def _check_order(ids: list[str], is_required: bool) -> None:
@@ -135,7 +144,8 @@ async def _send_bulk(cluster: Cluster, items: list[_Item]) -> None:
             # Bytes need not be JSON, and could break the bulk.
             if not all(request.content_type for request in requests):
                 return await _send_singly(cluster, pending)
-            outcomes = await attempt_together(cluster, requests, shared.deadline)
+            attempt = attempt_batch if _needs_batch(requests) else attempt_together
+            outcomes = await attempt(cluster, requests, shared.deadline)
             if not _record(cluster, shared, pending, outcomes):
                 return await _send_singly(cluster, [each for each in pending if not each.result])
     except ParleyError as error:
@@ -152,7 +162,6 @@ def _record(
         if isinstance(outcome, Answer):
             item.finish(outcome)
         elif outcome and isinstance(outcome.error, NoRoom):
-            claim_headroom(item.request)
             has_room = False
         elif outcome:
             item.retry = item.retry or RetryState(cluster)

@@ -71,6 +71,8 @@ class Request:
     accepts_invalid_json: bool = False
     #: The job whose handler makes the request.
     job: JobContext | None = field(default_factory=current_job.get)
+    #: Its `dedup` only guards retries, so an idempotency key can take its place.
+    has_own_dedup: bool = False
 
     @property
     def wait(self) -> float:

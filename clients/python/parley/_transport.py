@@ -21,6 +21,7 @@ from ._loop import background_loop
 from ._nodes import Nodes
 from ._requests import Answer, Request
 from ._retries import RetryState, raise_if_retryable
+from ._slots import idempotency_key
 from ._threads import run_detached
 
 T = TypeVar("T")
@@ -166,18 +167,30 @@ class Transport:
 
     async def send(self, request: Request, retry: RetryState | None = None) -> Answer:
         """Sends an idempotent request, and retries until a node responds."""
-        retry = retry or RetryState(self)
-        while not (answer := await self.send_once(request, retry)):
-            pass
-        return answer
+        return await self._send_alone(request, retry or RetryState(self), is_refused=False)
+
+    async def _send_alone(self, request: Request, retry: RetryState, is_refused: bool) -> Answer:
+        with contextlib.suppress(NoRoom):
+            while not is_refused:
+                if answer := await self._send_with_permit(request, retry):
+                    return answer
+        _claim_headroom(request)
+        with idempotency_key() as key:
+            # Each `dedup` would take headroom for five minutes, while a slot is used again.
+            if request.has_own_dedup and not retry.in_doubt_since:
+                del request.query["dedup"]
+                request.headers["Idempotency-Key"] = key
+            while not (answer := await self.send_once(request, retry)):
+                pass
+            return answer
 
     async def resume(self, request: Request, retry: RetryState, outcome: Outcome) -> Answer:
         """Like `send`, for a request whose first attempt had this outcome."""
         if isinstance(outcome, Answer):
             return outcome
         if outcome and isinstance(outcome.error, NoRoom):
-            claim_headroom(request)
-        elif outcome:
+            return await self._send_alone(request, retry, is_refused=True)
+        if outcome:
             retry.record(outcome.node, outcome.error, request.is_mutation)
         return await self.send(request, retry)
 
@@ -211,7 +224,7 @@ class Transport:
             return await self._send_with_permit(request, retry)
         except NoRoom as failure:
             refusal = failure.refusal
-        if claim_headroom(request):
+        if _claim_headroom(request):
             return await self.send_once(request, retry)
         return await self._wait_for_room(request, retry, refusal)
 
@@ -359,7 +372,7 @@ class Transport:
             return False
 
 
-def claim_headroom(request: Request) -> bool:
+def _claim_headroom(request: Request) -> bool:
     """Names the job in a request that was refused. False if that changes nothing."""
     if not request.job or not request.job.ack_token or JOB_HEADER in request.headers:
         return False

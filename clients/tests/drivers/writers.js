@@ -11,7 +11,8 @@ await new Parley().work(queue, async (job) => {
   const text = "x".repeat(size);
   const operations = [parley.operation("queue.send", target, { body: { text } })];
   if (write === "send") await parley.send(target, { text });
-  if (write === "send_many") await parley.sendMany(target, [{ text }, { text }], { group: "a" });
+  if (write === "send_many") await parley.sendMany(target, [{ text }, { text }]);
+  if (write === "send_group") await parley.sendMany(target, [{ text }, {}], { group: "a" });
   if (write.startsWith("set")) await parley.cache.set(target, text);
   if (write === "batch") await parley.batch(operations);
   if (write === "commit") await job.commit(operations);
@@ -21,4 +22,4 @@ await new Parley().work(queue, async (job) => {
     await new Promise((resolve) => job.signal.onabort = resolve);
   }
   return write === "result" ? text : null;
-}, { concurrency: 8, lease: 9, grace: 0 });
+}, { concurrency: 9, lease: 9, grace: 0 });

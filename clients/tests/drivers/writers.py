@@ -17,7 +17,9 @@ def write(job: Job | AsyncJob) -> Any:
         case "send":
             return parley.send(target, {"text": text})
         case "send_many":
-            return parley.send_many(target, [{"text": text}] * 2, group="a")
+            return parley.send_many(target, [{"text": text}] * 2)
+        case "send_group":
+            return parley.send_many(target, [{"text": text}, {}], group="a")
         case "set" | "set_and_hang":
             return parley.cache.set(target, text)
         case "batch":
@@ -48,6 +50,6 @@ async def handle_async(job: AsyncJob) -> object:
 
 
 if kind == "asyncio":
-    asyncio.run(AsyncParley().work(queue, handle_async, concurrency=8, lease=9, grace=0))
+    asyncio.run(AsyncParley().work(queue, handle_async, concurrency=9, lease=9, grace=0))
 else:
-    Parley().work(queue, handle, concurrency=8, lease=9, grace=0)
+    Parley().work(queue, handle, concurrency=9, lease=9, grace=0)

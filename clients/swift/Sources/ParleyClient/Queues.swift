@@ -146,7 +146,9 @@ extension Parley {
             "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit, "at": at,
         ]
         let requests = try items.map { try Request(sending: $0, to: queue, parameters) }
-        let results = await cluster.perform(all: requests) { try $0.jobID }
+        // In a bulk, a small job could overtake one that lacks room, and so fail the handler.
+        let inBatches = group != nil && CurrentJob.context != nil
+        let results = await cluster.perform(all: requests, inBatches: inBatches) { try $0.jobID }
         do {
             let ids = try results.compactMap { try $0?.get() }
             // IDs are decimal numbers that count up, so they show if a retried job was overtaken.
@@ -247,6 +249,7 @@ extension Request {
         try self.init(
             "queue.send", queue, parameters.merging(["dedup": dedup ?? uniqueName()]) { $1 })
         try setBody(data)
+        hasOwnDedup = dedup == nil && parameters["key"].flatMap { $0 } == nil
         // Raw bytes may not be one JSON value.
         mayShare = !(data is Data)
     }

@@ -38,7 +38,7 @@ enum Bulk {
         try bulk.setBody(operations: requests.map(Parley.Operation.init))
         bulk.isRead = requests[0].isRead
         bulk.operationCount = requests.count
-        bulk.job = nil
+        bulk.waitsForRoom = false
         return bulk
     }
 

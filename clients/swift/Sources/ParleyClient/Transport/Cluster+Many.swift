@@ -1,19 +1,22 @@
 extension Cluster {
+    private static let maxBatchOperations = 64
+
     /// Performs requests in order, in as few bulks as possible, and stops at the first failure.
     ///
     /// The requests must be safe to repeat, and be all reads or all changes. A result is nil if its
     /// request was not applied because of an earlier failure.
     func perform<Value: Sendable>(
-        all requests: [Request], _ read: @Sendable (Parley.Answer) throws -> Value
+        all requests: [Request], inBatches: Bool = false,
+        _ read: @Sendable (Parley.Answer) throws -> Value
     ) async -> [Result<Value, any Error>?] {
         var results: [Result<Value, any Error>?] = []
         var failure: (any Error)?
         while results.count < requests.count, failure == nil {
-            let rest = requests[results.count...]
+            let rest = requests[results.count...].prefix(inBatches ? Self.maxBatchOperations : .max)
             var chunk = Array(rest.prefix(max(1, isBatching ? Bulk.fittingCount(of: rest) : 1)))
             let answers: [Parley.Answer?]
             do {
-                answers = try await performBulk(&chunk)
+                answers = try await inBatches ? performBatch(&chunk) : performBulk(&chunk)
             } catch {
                 results += chunk.map { _ in .failure(error) }
                 break
@@ -35,6 +38,19 @@ extension Cluster {
             }
         }
         return results + Array(repeating: nil, count: requests.count - results.count)
+    }
+
+    /// Like `performBulk`, but all requests are applied or none.
+    private func performBatch(_ requests: inout [Request]) async throws -> [Parley.Answer?] {
+        guard requests.count > 1 else { return [nil] }
+        var batch = try Request(batch: requests.map(Parley.Operation.init))
+        batch.waitsForRoom = false
+        let whole = try await perform(batch)
+        for index in requests.indices { requests[index].isInDoubt = whole.isRetryInDoubt }
+        guard whole.status == 200 else { return requests.map { _ in nil } }
+        return try whole.required(whole.json["answers"].array).map {
+            Parley.Answer(status: 200, headers: [:], node: whole.node, bytes: try JSON.encode($0))
+        }
     }
 
     /// Returns nil for the requests that must be sent singly, and marks those that are in doubt.

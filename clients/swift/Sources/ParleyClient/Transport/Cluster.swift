@@ -68,7 +68,7 @@ final class Cluster {
         if needsPermit, try await !semaphore.acquire(until: retry.deadline) { throw retry.failure }
         var hasPermit = needsPermit
         defer { if hasPermit { semaphore.release() } }
-        let slot = request.needsKey ? IdempotencySlot.take() : nil
+        var slot = request.needsKey ? IdempotencySlot.take() : nil
         defer { slot?.release() }
         var request = request
         if let slot { request.headers["Idempotency-Key"] = slot.key }
@@ -76,7 +76,14 @@ final class Cluster {
         defer { if isWaiting { request.job?.endWait() } }
         while true {
             let answer = try await tryNodes(request, &retry, waitDeadline: waitDeadline)
-            guard let job = request.job, job.needsRoom(answer) else { return answer }
+            guard let job = request.job, request.waitsForRoom, job.needsRoom(answer) else {
+                return answer
+            }
+            // Each `dedup` would take headroom for five minutes, while a slot is used again.
+            if request.hasOwnDedup, slot == nil, !retry.isInDoubt {
+                slot = IdempotencySlot.take()
+                if let slot { request.replaceDedup(withKey: slot.key) }
+            }
             if job.claimHeadroom(for: &request) { continue }
             try job.checkWait(after: answer)
             if !exchange(&isWaiting, with: true) { job.beginWait(after: answer) }

@@ -31,6 +31,10 @@ struct Request: Sendable {
     var keepsLease = false
     /// The job whose handler makes the request.
     var job = CurrentJob.context
+    /// If false, the caller deals with a lack of room.
+    var waitsForRoom = true
+    /// Its `dedup` only guards retries, so an idempotency key can take its place.
+    var hasOwnDedup = false
 
     /// The route table says where each parameter goes. Nil parameters are omitted.
     init(_ id: String, _ name: String? = nil, _ parameters: [String: Any?] = [:]) throws {
@@ -92,6 +96,11 @@ struct Request: Sendable {
 
     /// Lets the cluster deduplicate retries of this request.
     mutating func addKey() { needsKey = headers["Idempotency-Key"] == nil }
+
+    mutating func replaceDedup(withKey key: String) {
+        query.removeAll { $0.hasPrefix("dedup=") }
+        headers["Idempotency-Key"] = key
+    }
 
     /// Makes a write conditional on the value's version; 0 means absent.
     mutating func expect(version: Int?) throws {
