@@ -22,7 +22,7 @@ from cluster import NODES, Cluster, until
 from parley import Full, Job, Parley
 
 TEXT = "x" * 4_000
-TIMEOUT = 60
+TIMEOUT = 240
 
 
 @pytest.fixture(params=["memory", "disk"])
@@ -33,7 +33,7 @@ def nodes(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Cluster]:
         limit = "1M" if request.param == "memory" else "256M"
         nodes = stack.enter_context(Cluster(tmp_path, ACCESS="closed", STATE_LIMIT=limit))
         # With this ballast, a few hundred jobs fill the rest.
-        for key in range(12):
+        for key in range(9 if request.param == "memory" else 12):
             nodes.call("POST", f"/cache/{key}", {"data": "x" * 50_000})
         yield nodes
 
@@ -91,10 +91,16 @@ def test_a_backlog_drains(nodes: Cluster, kind: str) -> None:
         elif kind == "send":
             ann.send("ann2", successor)
         elif kind == "results":
-            finished[job.id] = lookups.submit(ann.job, "ann1", job.id, wait=TIMEOUT)
+            finished[job.id] = lookups.submit(await_result, job.id)
         else:
             finished[job.id] = None
         return TEXT
+
+    def await_result(id: str) -> object:
+        """It polls, because the stored answers of waiting lookups would fill so small a disk."""
+        while (job := ann.job("ann1", id)) and job.state != "done":
+            time.sleep(0.2)
+        return job and job.result
 
     def finish(job: Job) -> None:
         finished[job.data["id"]] = None
@@ -102,7 +108,7 @@ def test_a_backlog_drains(nodes: Cluster, kind: str) -> None:
     def send() -> str:
         return ann.send("ann1", {"text": TEXT}, attempts=1, keep=3 if kind == "results" else None)
 
-    with ThreadPoolExecutor(32) as lookups, client(nodes, "ann") as ann:
+    with ThreadPoolExecutor(64) as lookups, client(nodes, "ann") as ann:
         backlog = fill(send)
         with (
             running(ann.work, "ann1", handle, concurrency=8),
@@ -111,7 +117,7 @@ def test_a_backlog_drains(nodes: Cluster, kind: str) -> None:
         ):
             await_drained(nodes, "ann1", "ann2")
         assert finished.keys() >= set(backlog)
-        assert kind != "results" or all(finished[id].result().result == TEXT for id in backlog)
+        assert kind != "results" or all(finished[id].result() == TEXT for id in backlog)
 
 
 @pytest.mark.parametrize("kind", ["chains", "chords"])

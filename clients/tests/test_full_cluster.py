@@ -5,6 +5,7 @@ The handlers are in drivers/writers.py, drivers/writers.js and swift/Writers.swi
 
 import contextlib
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -223,3 +224,15 @@ def test_celery_uses_the_headroom_and_waits_in_all_pools(
             each.get(TIMEOUT)
     sent = [nodes.call("GET", f"/queue/{pool}.spawned/stats")["depth"] for pool in pools]
     assert sent == [2, 2, 1, 1]
+
+
+def test_a_cold_shutdown_of_celery_refunds_a_waiting_task(nodes: Cluster) -> None:
+    (log := nodes.directory / "celery.log").touch()
+    with make_app(url := url_of(nodes, "a"), attempts=1) as app:
+        app.tasks["spawn"].delay(LARGE)
+    with ballast(nodes, EXHAUSTED), run_worker(url, "-c", "1", "-f", str(log)) as worker:
+        until(lambda: WAITS in log.read_text(), f"a wait in {log}")
+        worker.send_signal(signal.SIGQUIT)
+        worker.wait(TIMEOUT)
+        stats = nodes.call("GET", "/queue/a.celery/stats")
+        assert (stats["depth"], stats["failed_total"]) == (1, 0)
