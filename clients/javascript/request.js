@@ -10,6 +10,8 @@ import { routes } from "./routes.js";
  * @property {Record<string, string>} headers
  * @property {unknown} [body]
  * @property {boolean} [acceptsInvalidJSON] A success with invalid JSON still counts as a node's.
+ * @property {import("./headroom.js").JobContext} [job] The job that it acknowledges.
+ * @property {boolean} [hasOwnDedup] Its `dedup` only guards retries, so a key can take its place.
  */
 
 const ALL_PARAMETERS = [...new Set(["signal", "timeout", "body", "accept"].concat(

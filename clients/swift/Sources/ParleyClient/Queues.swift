@@ -20,6 +20,7 @@ extension Parley {
         public let change: RoomChange?
         let lease: Lease
         let receipt: Receipt
+        let context: JobContext
 
         /// True once the job is canceled or past its time limit, or may belong to another worker.
         /// Blocking code, which misses its cancellation, can poll this.
@@ -27,14 +28,15 @@ extension Parley {
 
         /// Stores up to 4 KiB of JSON for lookups, or throws `leaseLost`.
         public func progress(_ value: some Encodable) async throws {
-            try await lease.report(receipt.extend(progress: JSON.encode(value)))
+            try await context.report(receipt.extend(progress: JSON.encode(value)))
         }
 
         /// Applies a batch and acknowledges the job atomically, and returns the results. If you no
         /// longer hold the job, it changes nothing and throws `leaseLost`.
         @discardableResult
         public func commit(_ operations: [Operation]) async throws -> [JSON] {
-            try await lease.commit(operations, leaseCheck: receipt.ack(), isFinal: true)
+            try await lease.commit(
+                operations, leaseCheck: receipt.ack(), isFinal: true, job: context)
         }
 
         /// Commits, and stores the job's result.
@@ -43,7 +45,8 @@ extension Parley {
         {
             func commit(_ output: Receipt.Output) async throws -> [JSON] {
                 try await lease.commit(
-                    operations, leaseCheck: receipt.ack(result: output), isFinal: true)
+                    operations, leaseCheck: receipt.ack(result: output), isFinal: true, job: context
+                )
             }
             let output = receipt.encode(result: result)
             do {
@@ -143,7 +146,9 @@ extension Parley {
             "keep": keep, "time_limit": timeLimit, "backoff": backoff, "limit": limit, "at": at,
         ]
         let requests = try items.map { try Request(sending: $0, to: queue, parameters) }
-        let results = await cluster.perform(all: requests) { try $0.jobID }
+        // In a bulk, a small job could overtake one that lacks room, and so fail the handler.
+        let inBatches = group != nil && CurrentJob.context != nil
+        let results = await cluster.perform(all: requests, inBatches: inBatches) { try $0.jobID }
         do {
             let ids = try results.compactMap { try $0?.get() }
             // IDs are decimal numbers that count up, so they show if a retried job was overtaken.
@@ -244,6 +249,7 @@ extension Request {
         try self.init(
             "queue.send", queue, parameters.merging(["dedup": dedup ?? uniqueName()]) { $1 })
         try setBody(data)
+        hasOwnDedup = dedup == nil && parameters["key"].flatMap { $0 } == nil
         // Raw bytes may not be one JSON value.
         mayShare = !(data is Data)
     }
