@@ -116,6 +116,9 @@ END
 BEGIN("/clients/javascript/feed.js")
 #embed "../../../clients/javascript/feed.js"
 END
+BEGIN("/clients/javascript/headroom.js")
+#embed "../../../clients/javascript/headroom.js"
+END
 BEGIN("/clients/javascript/images.js")
 #embed "../../../clients/javascript/images.js"
 END

@@ -9,12 +9,12 @@
 2.000 client1 at node3
 2.100 client0 write r0 A
       client0 writes r0: done
-2.200 client1 read r0
-      client1 reads r0: A
 2.210 delay matched node2->node1 by 60ms for 100ms
-2.300 partition node3 | rest for 1s
-2.400 client0 write r0 B
 2.450 client1 read r0
+      client1 reads r0: A
+2.550 partition node3 | rest for 1s
+2.650 client0 write r0 B
+2.700 client1 read r0
       client1 reads r0: A
       client0 writes r0: done
       node3 is down
@@ -23,5 +23,9 @@
       node3 starts, boot 2
        the faults stop for node1 node2
        node3 is down
-       committed to 21
+       node2 is down
+       node2 starts, boot 1
+       node2 is down
+       node2 starts, boot 2
+       committed to 25
        held

@@ -1,0 +1,16 @@
+0.000 candidates node1
+      node1 starts, boot 1
+      node3 starts, boot 1
+      node2 starts, boot 1
+      node1 campaigns in term 2
+      committed to 1
+      node1 leads in term 2
+2.000 client0 at node1
+2.000 client1 at node3
+2.250 cut node1->node2 for 17s
+9.000 client0 write r0 A
+      client0 writes r0: done
+       node3 is down
+       the faults stop for node1 node2
+       committed to 20
+       held
