@@ -80,6 +80,8 @@ export class NoRoom {
  * @returns {job is JobContext}
  */
 export function needsRoom(answer, job) {
+  // Even a handler that has lost its job gets the usual retries after a 503.
+  if (answer?.status === 503 && job?.signal?.aborted) return false;
   return job?.isReleased === false && ROOM_LIMITS.includes(answer?.json?.limit);
 }
 
@@ -90,16 +92,16 @@ export function needsRoom(answer, job) {
  * @param {(inDoubtSince: number | undefined) => Promise<T>} retry
  * @param {(AbortSignal | undefined)[]} signals Those that make `retry` fail.
  */
-export async function waitForRoom({ job, inDoubtSince }, retry, ...signals) {
+export async function waitForRoom({ job, answer, inDoubtSince }, retry, ...signals) {
   let pauses = 0;
   try {
-    while (!job.signal?.aborted) {
+    while (!job.signal?.aborted || answer.status === 503) {
       try {
         return await retry(inDoubtSince);
       } catch (error) {
         if (!(error instanceof NoRoom)) throw error;
-        inDoubtSince = error.inDoubtSince;
-        if (pauses === 0) job.beginWait(refusal(error.answer));
+        ({ answer, inDoubtSince } = error);
+        if (pauses === 0) job.beginWait(refusal(answer));
       }
       await sleep(Math.min(MAX_PAUSE, backoff(pauses++) / 2), job.signal, ...signals);
     }

@@ -4,6 +4,7 @@ The handlers are in drivers/writers.py, drivers/writers.js and swift/Writers.swi
 """
 
 import contextlib
+import json
 import os
 import signal
 import subprocess
@@ -20,7 +21,7 @@ from test_celery_safety import url_of
 from celery_tasks import make_app, run_worker
 from cluster import ROOT, Cluster, Proxy, until
 from driving import DRIVERS, TIMEOUT
-from gateway import Gateway
+from gateway import Gateway, Request, page
 from parley import Full, Parley
 
 WRITES = ["send", "send_many", "send_group", "set", "batch", "commit", "commit_result", "result"]
@@ -189,6 +190,51 @@ def test_a_waiting_worker_holds_few_jobs_and_refunds_them(
             assert worker.process.wait(TIMEOUT) == 0
             jobs = {(job["state"], job["deliveries"]) for job in map(worker.job, worker.writes)}
             assert jobs == {("ready", 0)}, worker.queue
+
+
+def test_a_busy_node_hides_no_lost_lock_and_prevents_no_release(
+    nodes: Cluster, workers: list[Worker], stack: contextlib.ExitStack
+) -> None:
+    gateway = stack.enter_context(Gateway(nodes.url(1)))
+    busy = json.dumps({"title": "OVERLOADED", "status": 503, "limit": "compaction"})
+
+    def refuse(request: Request) -> bytes | None:
+        releases = sum(each.method == "DELETE" for each in gateway.seen(request.path))
+        is_early = request.method == "DELETE" and releases < 3
+        is_refused = is_early or (request.method == "PUT" and float(request.query["ttl"]) == 1)
+        return page(503, busy, "application/problem+json") if is_refused else None
+
+    gateway.intercept = refuse
+    # The handler loses its job, and then releases a lock with a lease of an hour.
+    for worker in workers:
+        worker.send(["lock"], 3_600, "&time_limit=2")
+        worker.start(stack, gateway.url)
+    for worker in workers:
+        assert worker.job([*worker.writes][-1], TIMEOUT)["state"] == "dead"
+        path = f"/lock/{worker.queue}?ttl=0.1&wait={TIMEOUT}"
+        assert nodes.request("POST", path, timeout=90)[0] == 200, worker.queue
+        # The next one cannot renew its lock.
+        worker.send(["lock"], 1)
+    for worker in workers:
+        assert worker.job([*worker.writes][-1], TIMEOUT)["state"] == "dead", worker.queue
+
+
+def test_a_process_forked_by_a_handler_is_a_producer(nodes: Cluster) -> None:
+    """It may belong to a pool, and would never learn that the job has ended."""
+    program = """if True:
+        import multiprocessing, sys, parley
+        def send():
+            parley.Parley().send("other", {})
+        def handle(job):
+            with multiprocessing.get_context("fork").Pool(1) as pool:
+                pool.apply(send)
+        parley.Parley().work(sys.argv[1], handle)"""
+    worker = Worker(nodes, "forks", [sys.executable, "-c", program])
+    worker.send(["send"], SMALL)
+    with ballast(nodes, FULL), contextlib.ExitStack() as stack:
+        worker.start(stack)
+        assert worker.job([*worker.writes][-1], TIMEOUT)["state"] == "dead"
+        assert "Full" in worker.log.read_text()
 
 
 def test_celery_uses_the_headroom_and_waits_in_all_pools(

@@ -166,6 +166,7 @@ class Settlement:
         """Ends the lease, whatever happens. A failure is logged."""
         delivery, operation_id = self.delivery, self._operation_id
         cluster, subject = delivery.cluster, delivery.subject
+        has_result = bool(self.request.job)
         try:
             answer, retry = await self._send(first_attempt)
             # Older nodes do not support `refund`, and a result may be nested too deeply.
@@ -179,7 +180,7 @@ class Settlement:
                 log.warning("The lease of %s expired too early; the job may run again.", subject)
         except ParleyError as error:
             log.warning("%s failed for %s, so it may run again: %s", operation_id, subject, error)
-            if self.request.job and (delivery.is_released or isinstance(error, Full | LeaseLost)):
+            if has_result and (delivery.is_released or isinstance(error, Full | LeaseLost)):
                 await delivery.refund().complete()
         finally:
             delivery.lease.end()

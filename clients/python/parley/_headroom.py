@@ -4,6 +4,7 @@ A request names its job only after a refusal, because it then cannot share a bul
 """
 
 import contextlib
+import os
 from collections.abc import Iterator
 from contextvars import ContextVar
 
@@ -65,3 +66,7 @@ class JobContext:
 
 
 current_job = ContextVar[JobContext | None]("current_job", default=None)
+
+if hasattr(os, "register_at_fork"):
+    # The child's copy of the job would be neither renewed nor released.
+    os.register_at_fork(after_in_child=lambda: current_job.set(None))

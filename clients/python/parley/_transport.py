@@ -235,21 +235,30 @@ class Transport:
         job, pause = request.job, _FIRST_ROOM_PAUSE
         assert job
 
-        def check() -> None:
+        def may_wait() -> bool:
             try:
                 job.check_wait(refusal)
             except ParleyError as error:
+                if refusal.status == 503:
+                    return False
                 raise retry.error(str(error)) if retry.in_doubt_since else error from None
+            return True
 
-        check()
-        with job.waiting(refusal):
-            while True:
-                await asyncio.sleep(pause * random.uniform(0.5, 1))
-                pause = min(2 * pause, _MAX_ROOM_PAUSE)
-                check()
-                retry.restart()
-                with contextlib.suppress(NoRoom):
-                    return await self._send_with_permit(request, retry)
+        if may_wait():
+            with job.waiting(refusal):
+                while True:
+                    await asyncio.sleep(pause * random.uniform(0.5, 1))
+                    pause = min(2 * pause, _MAX_ROOM_PAUSE)
+                    retry.restart()
+                    if not may_wait():
+                        break
+                    try:
+                        return await self._send_with_permit(request, retry)
+                    except NoRoom as failure:
+                        refusal = failure.refusal
+        # The node is only busy, so the request gets the usual retries. It may release a lock.
+        request.job = None
+        return await self._send_with_permit(request, retry)
 
     async def _send_with_permit(self, request: Request, retry: RetryState) -> Answer | None:
         # A long poll would hold a permit for minutes, and might block the request it waits for.

@@ -21,5 +21,10 @@ await new Parley().work(queue, async (job) => {
     await job.progress(1);
     await new Promise((resolve) => job.signal.onabort = resolve);
   }
+  if (write === "lock") {
+    await parley.lock(queue, { ttl: size, signal: job.signal }, (lock) => {
+      return new Promise((resolve) => lock.signal.onabort = resolve);
+    });
+  }
   return write === "result" ? text : null;
 }, { concurrency: 9, lease: 9, grace: 0 });

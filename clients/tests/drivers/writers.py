@@ -32,6 +32,10 @@ def write(job: Job | AsyncJob) -> Any:
 
 
 def handle(job: Job) -> object:
+    if job.data["write"] == "lock":
+        with parley.lock(queue, ttl=job.data["size"]) as lock:
+            while not lock.lost and not job.lost:
+                lock.lost.wait(0.05)
     result = write(job)
     if job.data["write"] == "set_and_hang":
         job.progress(1)
@@ -40,6 +44,9 @@ def handle(job: Job) -> object:
 
 
 async def handle_async(job: AsyncJob) -> object:
+    if job.data["write"] == "lock":
+        async with parley.lock(queue, ttl=job.data["size"]):
+            await asyncio.Event().wait()
     if job.data["write"] == "result":
         return write(job)
     await write(job)

@@ -19,6 +19,10 @@ func workOnWrites(_ queue: String) async throws {
             try await parley.cache.set(target, text)
             try await job.progress(1)
             try await Task.sleep(for: .seconds(3600))
+        case "lock":
+            try await parley.lock(queue, ttl: Double(text.count)) { _ in
+                try await Task.sleep(for: .seconds(3600))
+            }
         default: return text
         }
         return nil

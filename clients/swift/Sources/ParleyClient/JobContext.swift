@@ -49,7 +49,8 @@ final class JobContext {
     }
 
     func needsRoom(_ answer: Parley.Answer) -> Bool {
-        [503, 507].contains(answer.status) && !isReleased
+        // Even a handler that has lost its job gets the usual retries after a 503.
+        (answer.status == 507 || answer.status == 503 && !lease.isLost) && !isReleased
             && Self.roomLimits.contains(answer.json["limit"].string ?? "")
     }
 
@@ -76,7 +77,7 @@ final class JobContext {
 
     /// Throws if a request must not wait any longer.
     func checkWait(after refusal: Parley.Answer) throws {
-        guard lease.isLost else { return }
+        guard lease.isLost, refusal.status == 507 else { return }
         guard refusal.isRetryInDoubt else { throw lease.lossError }
         throw ParleyError(
             "The request may have been applied, and there was no room to retry it.",

@@ -173,7 +173,9 @@ private final class Locker {
 
     /// Renews the grant, unless its whole lease was requested recently. Nil if it has expired.
     private func confirm(_ fence: Int, grantedAfter start: Double) async throws -> Parley.Lock? {
-        let renewal = try Request("lock.renew", name, ["token": fence, "ttl": ttl])
+        var renewal = try Request("lock.renew", name, ["token": fence, "ttl": ttl])
+        // A wait for room would outlast the lease, and the holder would not be told of its loss.
+        renewal.job = nil
         let lease = Lease(
             cluster, of: "The lock \(name)", duration: ttl, from: start, renewal: renewal)
         fenceInDoubt = fence
