@@ -163,3 +163,15 @@ def test_the_doctor_names_the_clock_and_is_a_strict_client(nodes: Cluster) -> No
         return (done.returncode, len(rejected), clocks) == (1, 3, ["node1"])
 
     until(is_complete, "the diagnosis")
+
+
+def test_the_doctor_does_not_take_a_survivor_for_a_stray_node(
+    nodes: Cluster, tmp_path: Path
+) -> None:
+    with Cluster(tmp_path) as other:
+        other.kill(1)
+        other.kill(2)
+        until(lambda: not other.is_ready(3), "the loss of the quorum")
+        addresses = f"{nodes.url(2)},{other.url(3)}"
+        findings = parley(nodes, "doctor", PARLEY_HTTP_NODES=addresses).stdout
+    assert "belong to 2 clusters" in findings and "belongs to another" not in findings

@@ -224,7 +224,7 @@ struct ClusterDiagnostics {
         for node in nodes where node.report.isForeign(among: reports) {
             report.bad(
                 "\(node.name) at \(node.address) belongs to another cluster",
-                "To rejoin the others, start it with an empty data directory, and admit it when it asks to join."
+                "If it was restored by mistake, start it with an empty data directory, and admit it when it asks to join."
             )
         }
         nodes.removeAll { $0.report.isForeign(among: reports) }

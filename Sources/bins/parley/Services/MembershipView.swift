@@ -100,14 +100,15 @@ struct MembershipView {
 }
 
 extension NodeReport {
-    /// True if this node does not serve, and another cluster is the one to ask. A node that was
+    /// True if this lone node does not serve, and another cluster is the one to ask. A node that was
     /// restored beside its former cluster leads itself, and may have the highest index.
     func isForeign(among reports: [NodeReport]) -> Bool {
-        guard !isReady, let cluster, !cluster.isEmpty else { return false }
-        let isAlone = names("members").count == 1
+        guard !isReady, let cluster, !cluster.isEmpty, names("members").count == 1 else {
+            return false
+        }
         return reports.contains {
             ![nil, "", cluster].contains($0.cluster)
-                && ($0.isReady || isAlone && $0.names("members").count > 1)
+                && ($0.isReady || $0.names("members").count > 1)
         }
     }
 }
