@@ -234,10 +234,12 @@ extension LiveNode {
                 $0.field("count", Int64($1.count))
             }
             writer.field("connected", strings: node.connectedMembers.map(\.description))
-            writer.field("duplicates", objects: links.duplicates.recent(at: loop.now)) {
-                $0.field("node", "\($1.node)")
-                $0.field("linked", $1.linked)
-                $0.field("refused", $1.refused)
+            if case let duplicates = links.duplicates.recent(at: loop.now), !duplicates.isEmpty {
+                writer.field("duplicates", objects: duplicates) {
+                    $0.field("node", "\($1.node)")
+                    $0.field("linked", $1.linked)
+                    $0.field("refused", $1.refused)
+                }
             }
             writer.field("commit_index", Int64(node.raft.commitIndex.rawValue))
             writer.field("applied_index", Int64(node.state.applied.index.rawValue))

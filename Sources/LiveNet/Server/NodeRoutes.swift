@@ -99,7 +99,8 @@ enum NodeRoutes {
                 "linked": .string("The host to which this node has a link."),
                 "refused": .string("Another host that connects under that name."),
             ]),
-            "The peers that run twice, such as a virtual machine and its clone."),
+            "The peers that run twice, such as a virtual machine and its clone."
+        ).optional,
         "commit_index": .integer("The last log entry that it knows to be committed."),
         "applied_index": .integer("The last entry that it has applied."),
         "durable_index": .integer("The last entry on its disk."),

@@ -194,9 +194,7 @@ public struct Node: Machine {
             let (version, stateBytes) = (core.state.clusterVersion, core.state.byteCount)
             let isMetered = core.needsLedger(adding: entry.payload.count)
             var report = core.state.apply(entry, into: &effects, isMetered: isMetered)
-            core.admission.updateHeadroom(
-                report.stateChanges, stateBytesBefore: stateBytes, after: core.state.byteCount,
-                destination: \.headroomDestination)
+            updateHeadroom(report.stateChanges, stateBytesBefore: stateBytes)
             core.admission.updateLedger(report.stateChanges, isMetered: isMetered)
             if version == FirstVersion.number, core.state.clusterVersion != version {
                 // Version 1 refuses a current snapshot, whereas it would silently skip newer

@@ -36,10 +36,21 @@ extension Node {
         return result
     }
 
+    /// Without a queue there are no workers, so only concurrent producers can have exceeded a limit.
+    mutating func updateHeadroom(_ changes: [StateChange], stateBytesBefore: Int) {
+        var changes = changes
+        if !changes.isEmpty, core.state.services.state(of: Queues.self)?.count == 0 {
+            changes.removeAll { $0.bytes > 0 }
+        }
+        core.admission.updateHeadroom(
+            changes, stateBytesBefore: stateBytesBefore, after: core.state.byteCount,
+            destination: \.headroomDestination)
+    }
+
     /// The queue of the job that the client says it handles, if that is plausible. A finished job
     /// counts, because some workers acknowledge a job as they start it.
     private mutating func handledQueue(of connection: ConnectionID, _ queues: Queues) -> String? {
-        guard let job = core.clients.jobs[connection] else { return nil }
+        guard let job = core.clients.jobs[connection], queues.count > 0 else { return nil }
         let receipt = QueueReceipt(message: job.message, delivery: job.delivery)
         let permission = Permission(Queues.scope, job.queue, isWrite: true)
         guard [.held, .finished].contains(queues.status(of: receipt, in: job.queue)),
@@ -53,7 +64,7 @@ extension Node {
 extension ServiceKey {
     /// Each queue has its own share. Other services have one, because a handler may use a new key for
     /// each job.
-    var headroomDestination: ServiceKey {
+    fileprivate var headroomDestination: ServiceKey {
         service == Queues.number ? self : ServiceKey(service, TextKey(""))
     }
 }

@@ -99,6 +99,8 @@ extension ModelChecker {
             return false
         // The `disk-space` checker objects if these last although the data fits.
         case (.stateFull, _) where marks.contains(.diskLimitHit): return true
+        // The state was larger before the eviction at the end of this step.
+        case (.stateFull, _) where marks.contains(.blockEvicted): return true
         case (.stateFull, _):
             // Later entries of the same step may have freed some space.
             let used = node.pointee.state.byteCount + 4_096
