@@ -163,6 +163,18 @@ private struct HeadroomTests {
         #expect(try node.storeResults(in: "a").count > 2)
     }
 
+    @Test("a backlog that is replayed under a lower limit is not charged to its workers")
+    func loweredLimit() throws {
+        var node = FullNode(.open)
+        node.net = NodeNet.newest(1) {
+            $0.limits.stateBytes = $0.boot == Boot(1) ? 150_000 : 100_000
+        }
+        while node.error(FullNode.send(4_000, to: "a")) == nil {}
+        node.net.restart(1)
+        node.net.run(2_000, by: 20)
+        #expect(try node.storeResults(in: "a").count > 1)
+    }
+
     @Test("a node restarts while the headroom is in use, and its workers go on")
     func restart() throws {
         var node = FullNode(.open)

@@ -37,9 +37,12 @@ extension Node {
     }
 
     /// Without a queue there are no workers, so only concurrent producers can have exceeded a limit.
+    /// The entries that a node replays may have been admitted under a higher limit.
     mutating func updateHeadroom(_ changes: [StateChange], stateBytesBefore: Int) {
         var changes = changes
-        if !changes.isEmpty, core.state.services.state(of: Queues.self)?.count == 0 {
+        if !changes.isEmpty,
+            core.session == nil || core.state.services.state(of: Queues.self)?.count == 0
+        {
             changes.removeAll { $0.bytes > 0 }
         }
         core.admission.updateHeadroom(
