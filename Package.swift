@@ -134,8 +134,10 @@ let modules: [Target] = [
     pure("ParleyImages", "Protocols/Images", uses: "ParleyServiceKit"),
     // Compare-and-set registers.
     pure("ParleyRegisters", "Protocols/Registers", uses: "ParleyServiceKit"),
+    // Blocks in packs, local snapshots, disk space.
+    pure("ParleyStorage", "Protocols/Storage", uses: "ParleyRaft ParleyServiceKit"),
     // Replicated state, sessions, requests, membership, access.
-    pure("ParleyCore", "Protocols/Core", uses: "ParleyRaft ParleyChat ParleyImages ParleyRegisters"),
+    pure("ParleyCore", "Protocols/Core", uses: "ParleyStorage ParleyChat ParleyImages ParleyRegisters"),
     // Fan-out, presence, federation calls.
     pure("ParleyChatAgent", "Protocols/ChatAgent", uses: "ParleyCore"),
     // Uploads and their replication.

@@ -53,8 +53,8 @@ extension LiveNode {
         return .json { writer in
             writer.field("node", "\(settings.node)")
             writer.field("stored", stored)
-            writer.field("verified", core.verifiedBlockCount.map { min($0, stored) })
-            writer.field("damaged", core.damagedBlockCount)
+            writer.field("verified", core.storage.verifiedBlockCount.map { min($0, stored) })
+            writer.field("damaged", core.storage.damagedBlockCount)
             writer.field("unrecoverable", core.unrecoverableBlockCount)
             writer.field("stalled_entry", core.stalledEntry?.rawValue)
             writer.field("blocks", objects: core.damagedBlocks(limit: BlockRoutes.maxCount)) {

@@ -24,9 +24,9 @@ extension LiveNode {
         deferredSends[peer] = sends
     }
 
-    var isDiskFull: Bool { withNode { $0.core.disk.isFull } }
+    var isDiskFull: Bool { withNode { $0.core.storage.disk.isFull } }
     /// The disk is stalled only because it is full, so a restart would not help.
-    var isWaitingForSpace: Bool { withNode { $0.core.disk.usage?.isBlocked == true } }
+    var isWaitingForSpace: Bool { withNode { $0.core.storage.disk.usage?.isBlocked == true } }
 
     func onDiskUsage(_ measured: DiskUsage) {
         var usage = measured

@@ -114,7 +114,7 @@ extension LiveNode {
                 "block_repairs_total", counters[.blockRepaired],
                 "Steps that replaced a damaged block with a peer's."),
             Metric(
-                "damaged_blocks", node.core.damagedBlockCount,
+                "damaged_blocks", node.core.storage.damagedBlockCount,
                 "Blocks that this node knows to be damaged in its packs."),
             Metric(
                 "unrecoverable_blocks", node.core.unrecoverableBlockCount,

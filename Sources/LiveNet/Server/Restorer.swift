@@ -42,7 +42,7 @@ public enum Restorer {
                 token)
         }
         storage.onPersisted = { _ in loop.stop() }
-        let names = new.services.storedBlocks.map(\.name)
+        let names = new.storedBlocks.map(\.name)
         storage.perform(.blocks(.use(names, at: new.applied.index, ticket: 0)))
         storage.saveSnapshot(Snapshot(point: new.applied, chunks: new.snapshotChunks()), token)
         loop.run()

@@ -1,7 +1,7 @@
 // Turns command outcomes into replies, and delivers room events to members.
 extension ChatAgent {
     /// Notifies the room's local members of an event.
-    mutating func onRoomEvent(_ roomEvent: RoomEvent, _ node: inout NodeCore) {
+    mutating func onRoomEvent(_ roomEvent: RoomEvent, _ node: inout AgentContext) {
         switch roomEvent {
         case .message(let room, let message):
             if !fanOut.behind.isEmpty {
@@ -53,7 +53,7 @@ extension ChatAgent {
             for cursor in fanOut.behind(in: room) where cursor.next > (last ?? 0) + 1 {
                 drop(cursor.connection, &node)
             }
-            node.maintenance.scheduleResume(node.now)
+            node.scheduleResume(node.now)
         case .guestLeft(let room, _, _, _):
             // The mirror was removed along with its last local user. Drop its delivery state,
             // because a later mirror may start at another sequence number.
@@ -69,7 +69,7 @@ extension ChatAgent {
     /// The connections to notify when a user joins or leaves. In a mirror this excludes the user,
     /// who may have rejoined before the host's event arrives.
     private func others(
-        in room: UniqueID, than user: String, _ node: NodeCore
+        in room: UniqueID, than user: String, _ node: AgentContext
     ) -> [ConnectionID] {
         let isMirror = federation.host(of: room, node) != nil
         let own = isMirror ? node.state.room(room)?.connections(of: user) ?? [] : []
@@ -81,7 +81,8 @@ extension ChatAgent {
     // MARK: Answers
 
     mutating func onAnswer(
-        _ result: Result<ChatAnswer, Refusal>, to pending: PendingCommand, _ node: inout NodeCore
+        _ result: Result<ChatAnswer, Refusal>, to pending: PendingCommand,
+        _ node: inout AgentContext
     ) {
         if case .disconnect(let connection, let reason, let at) = pending.command,
             case .success(let answer) = result
@@ -99,7 +100,7 @@ extension ChatAgent {
             }
             return
         }
-        guard node.clients.touch(connection, node.now) else {
+        guard node.touch(connection) else {
             // The client disconnected during its join, so the node must end that membership.
             switch result {
             case .success(.joined), .success(.joinPending): endMemberships(of: connection, &node)
@@ -113,7 +114,7 @@ extension ChatAgent {
     private mutating func answer(
         _ pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>,
         _ connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         switch (pending.command, result) {
         case (.join(let room, _, _, _), .failure(.roomNotFound)) where federation.isActive:
@@ -163,7 +164,7 @@ extension ChatAgent {
 
     mutating func onJoined(
         _ id: UniqueID, _ pending: PendingCommand, _ connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         guard let room = node.state.room(id), case .join(_, let user, _, _) = pending.command else {
             return fail(pending, .roomNotFound, &node)
@@ -183,7 +184,7 @@ extension ChatAgent {
     /// unreachable cluster, if any.
     mutating func fail(
         _ pending: PendingCommand, _ error: RequestError, away: ClusterName? = nil,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         guard let connection = pending.connection, node.clients.isOpen(connection) else { return }
         switch pending.command {
@@ -215,7 +216,7 @@ extension ChatAgent {
 
     /// A snapshot has skipped entries. Notifies clients of the joins, leaves and deletions among
     /// them, and makes clients catch up from the histories.
-    public mutating func onStateReplaced(from old: ReplicatedState, _ node: inout NodeCore) {
+    public mutating func onStateReplaced(from old: ReplicatedState, _ node: inout AgentContext) {
         notifyRemovals(before: old, &node)
         notifyMemberChanges(before: old, &node)
         notifyRoomChanges(before: old, &node)
@@ -228,7 +229,7 @@ extension ChatAgent {
 
     /// Answers the joins that the snapshot completed, and disconnects clients that are no longer
     /// members.
-    public mutating func afterStateReplaced(_ node: inout NodeCore) {
+    public mutating func afterStateReplaced(_ node: inout AgentContext) {
         answerJoinsInState(&node)
         for connection in exchange(&uninformedListeners, with: [])
         where node.clients.isOpen(connection) {
@@ -237,7 +238,7 @@ extension ChatAgent {
         dropNonMembers(in: fanOut.subscribedRooms, includingIdle: true, &node)
     }
 
-    private func notifyMemberChanges(before: ReplicatedState, _ node: inout NodeCore) {
+    private func notifyMemberChanges(before: ReplicatedState, _ node: inout AgentContext) {
         for room in fanOut.subscribedRooms where node.state.room(room) != nil {
             let old = before.room(room)?.members ?? OrderedMap()
             let new = node.state.room(room)?.members ?? OrderedMap()
@@ -267,20 +268,20 @@ extension ChatAgent {
     }
 
     /// Ends the memberships of a disconnected client, if it may have any.
-    public mutating func onDisconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
+    public mutating func onDisconnected(_ connection: ConnectionID, _ node: inout AgentContext) {
         stopInboxes(of: connection)
         if fanOut.close(connection) { endMemberships(of: connection, &node) }
     }
 
     mutating func endMemberships(
         of connection: ConnectionID, because reason: LeaveReason = .disconnected,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         submit(.disconnect(connection: connection, reason: reason, at: node.wallTime), &node)
     }
 
     /// Closes a connection, so that its client reconnects and rejoins.
-    mutating func drop(_ connection: ConnectionID, _ node: inout NodeCore) {
+    mutating func drop(_ connection: ConnectionID, _ node: inout AgentContext) {
         node.emit(.close(connection, .serviceRestart))
         if node.close(connection) { onDisconnected(connection, &node) }
     }

@@ -5,7 +5,7 @@
 /// leader.
 extension ChatAgent {
     mutating func delete(
-        _ room: UniqueID, as user: String, for connection: ConnectionID, _ node: inout NodeCore
+        _ room: UniqueID, as user: String, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         let deletion = RoomDeletion(
             room: room, user: user, connection: connection,
@@ -15,7 +15,7 @@ extension ChatAgent {
         submit(.deleteRoom(deletion), for: connection, &node)
     }
 
-    func replyDeletionBegun(_ deletion: RoomDeletion, _ node: inout NodeCore) {
+    func replyDeletionBegun(_ deletion: RoomDeletion, _ node: inout AgentContext) {
         node.reply(
             deletion.connection,
             .deletionBegun(room: deletion.room, transaction: deletion.transaction, initiator: nil))
@@ -24,7 +24,7 @@ extension ChatAgent {
     /// Tells the requester how its deletion ended, unless it has already been told.
     mutating func replyDeletionEnded(
         of transaction: UniqueID, to connection: ConnectionID, _ end: ChatReply,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         if fanOut.stopAwaitingEnd(of: transaction, connection) { node.reply(connection, end) }
     }
@@ -32,7 +32,7 @@ extension ChatAgent {
     /// Records the decision on a deletion, and replies if the requester is a local client.
     mutating func onDecided(
         _ room: UniqueID, _ transaction: UniqueID, _ requester: MemberConnection, isCommitted: Bool,
-        without: [ClusterName] = [], reason: String? = nil, _ node: inout NodeCore
+        without: [ClusterName] = [], reason: String? = nil, _ node: inout AgentContext
     ) {
         node.mark(isCommitted ? .deletionCommitted : .deletionAborted)
         node.emit(.note(.deletionDecided(room: room, isCommitted: isCommitted, without: without)))
@@ -45,7 +45,7 @@ extension ChatAgent {
 
     private mutating func replyDeletionEnded(
         of transaction: UniqueID, _ room: UniqueID, isCommitted: Bool, reason: String? = nil,
-        to connection: ConnectionID, _ node: inout NodeCore
+        to connection: ConnectionID, _ node: inout AgentContext
     ) {
         replyDeletionEnded(
             of: transaction, to: connection,
@@ -57,7 +57,7 @@ extension ChatAgent {
 
     /// Notifies clients of the rooms that were deleted and the deletions that ended within an
     /// installed snapshot.
-    mutating func notifyDeletions(before: ReplicatedState, _ node: inout NodeCore) {
+    mutating func notifyDeletions(before: ReplicatedState, _ node: inout AgentContext) {
         for (room, deletion) in before.rooms.deletions
         where deletion.requester.session == node.session {
             replyWithDecision(
@@ -77,7 +77,7 @@ extension ChatAgent {
     /// progress.
     mutating func replyWithDecision(
         on room: UniqueID, _ transaction: UniqueID, to connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         let known = node.state.room(room)
         guard known?.deletion?.transaction != transaction else { return }

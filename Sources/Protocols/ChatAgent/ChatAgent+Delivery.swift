@@ -3,7 +3,7 @@ extension ChatAgent {
     /// Confirms a join or a watch of an existing room with `reply`, and starts sending the history.
     mutating func beginDelivery(
         of id: UniqueID, from start: DeliveryStart, wantsUpdates: Bool, to connection: ConnectionID,
-        _ reply: (JoinReply) -> ChatReply, _ node: inout NodeCore
+        _ reply: (JoinReply) -> ChatReply, _ node: inout AgentContext
     ) {
         guard let room = node.state.room(id), let summary = node.state.summary(of: id) else {
             preconditionFailure("a client subscribes to a missing room")
@@ -35,7 +35,7 @@ extension ChatAgent {
         if wantsUpdates { confirmation.revision = revision }
         // Count the size of the member list: thousands may join a room of thousands at once, and
         // every member is notified of each join.
-        node.answeredBytes += 50 * confirmation.members.count
+        node.recordAnswer(bytes: 50 * confirmation.members.count)
         node.charge(confirmation.members.count / 32, to: connection)
         node.reply(connection, reply(confirmation))
         fanOut.subscribe(connection, to: id, from: from, revision: revision, node.now)
@@ -43,17 +43,17 @@ extension ChatAgent {
     }
 
     /// Sends the next batch of history to connections that are behind and ready for more.
-    mutating func sendHistory(_ node: inout NodeCore) {
+    mutating func sendHistory(_ node: inout AgentContext) {
         while fanOut.budget > 0, let cursor = fanOut.nextReader(node.now) {
             fanOut.budget -= 1
             sendBatch(from: cursor, &node)
         }
-        if let next = fanOut.nextBatchAt { node.maintenance.scheduleResume(max(next, node.now)) }
+        if let next = fanOut.nextBatchAt { node.scheduleResume(max(next, node.now)) }
     }
 
     /// Sends the batch whose blocks a client has waited for, before they are evicted again.
     package mutating func resumeDelivery(
-        of room: UniqueID, to connection: ConnectionID, isLoaded: Bool, _ node: inout NodeCore
+        of room: UniqueID, to connection: ConnectionID, isLoaded: Bool, _ node: inout AgentContext
     ) {
         guard let cursor = fanOut.behind[Pair(room, connection)] else { return }
         // Another node may have an intact copy.
@@ -62,7 +62,7 @@ extension ChatAgent {
         sendHistory(&node)
     }
 
-    private mutating func sendBatch(from start: FanOut.HistoryCursor, _ node: inout NodeCore) {
+    private mutating func sendBatch(from start: FanOut.HistoryCursor, _ node: inout AgentContext) {
         // Keep each batch to a small fraction of the client's backlog limit.
         let maxBytes = max(1, node.configuration.limits.clientBacklog / 32)
         let maxCount = node.configuration.limits.historyBatch
@@ -107,7 +107,7 @@ extension ChatAgent {
     /// the first one that is.
     private func awaitsBlocks(
         of sequences: Range<UInt64>, in history: History, _ maxBytes: Int,
-        for cursor: FanOut.HistoryCursor, _ node: inout NodeCore
+        for cursor: FanOut.HistoryCursor, _ node: inout AgentContext
     ) -> Bool {
         var needed: [BlockReference] = []
         if let first = sequences.first {
@@ -126,7 +126,7 @@ extension ChatAgent {
     /// Fills the rest of a batch with the changes that a follower has missed.
     private mutating func sendChanges(
         _ cursor: inout FanOut.HistoryCursor, of history: History, count: Int, bytes: Int,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         let changed = history.sequences(changedAfter: cursor.revision, limit: count)
         var bytes = bytes
@@ -144,13 +144,13 @@ extension ChatAgent {
     }
 
     /// Resumes the history of a client that has read everything sent to it.
-    public mutating func onBacklogCleared(by connection: ConnectionID, _ node: inout NodeCore) {
+    public mutating func onBacklogCleared(by connection: ConnectionID, _ node: inout AgentContext) {
         fanOut.wake(connection)
         sendHistory(&node)
     }
 
     /// Resumes sending histories, once per tick.
-    public mutating func resume(_ node: inout NodeCore) {
+    public mutating func resume(_ node: inout AgentContext) {
         fanOut.budget = node.configuration.limits.historyPerTick
         sendHistory(&node)
     }

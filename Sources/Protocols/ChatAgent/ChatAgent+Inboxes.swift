@@ -15,13 +15,15 @@ extension ChatAgent {
     var inboxDeadline: Instant { inboxes.resumeAt + .milliseconds(5) }
 
     /// For the simulator: false if no notice about the room can follow without a further change.
-    package func mayNotifyInbox(of user: TextKey, about room: UniqueID, _ node: NodeCore) -> Bool {
+    package func mayNotifyInbox(of user: TextKey, about room: UniqueID, _ node: AgentContext)
+        -> Bool
+    {
         inboxes.hasWork || node.isWaitingForBlocks(.inbox(room, user))
     }
 
     /// The client's first notice tells it to read the inbox, which covers all earlier changes.
     mutating func listenForInbox(
-        of user: String, _ connection: ConnectionID, _ node: inout NodeCore
+        of user: String, _ connection: ConnectionID, _ node: inout AgentContext
     ) {
         inboxes.setListening(true, as: TextKey(user), connection)
         node.deliver(.inboxChanged(InboxNotice(user: user, needsReload: true)), to: [connection])
@@ -34,7 +36,7 @@ extension ChatAgent {
         }
     }
 
-    mutating func markInboxes(for event: RoomEvent, _ node: inout NodeCore) {
+    mutating func markInboxes(for event: RoomEvent, _ node: inout AgentContext) {
         switch event {
         case .message(let room, _), .messageChanged(let room, _), .notice(let room, .changed):
             guard let users = node.state.rooms.table.read(room, { $0.users }) ?? nil else { return }
@@ -52,7 +54,7 @@ extension ChatAgent {
         }
     }
 
-    mutating func sendInboxNotices(_ node: inout NodeCore) {
+    mutating func sendInboxNotices(_ node: inout AgentContext) {
         guard node.now >= inboxes.resumeAt else { return }
         let examined = inboxes.expand(limit: node.configuration.state.itemsPerSlice)
         var pause = Self.pausePerExaminedUser * Int64(examined)
@@ -64,7 +66,7 @@ extension ChatAgent {
 
     /// Sends the entry whose last message was loaded, before that is evicted again.
     package mutating func resumeNotice(
-        of room: UniqueID, to user: TextKey, isLoaded: Bool, _ node: inout NodeCore
+        of room: UniqueID, to user: TextKey, isLoaded: Bool, _ node: inout AgentContext
     ) {
         let listener = InboxListeners.Listener(
             connections: inboxes.connections(of: user), rooms: [room], needsReload: !isLoaded)
@@ -73,7 +75,7 @@ extension ChatAgent {
 
     /// Returns the pause that the notice deserves. Rooms that do not fit wait for the user's next turn.
     private mutating func notify(
-        _ user: TextKey, _ listener: InboxListeners.Listener, _ node: inout NodeCore
+        _ user: TextKey, _ listener: InboxListeners.Listener, _ node: inout AgentContext
     ) -> Interval {
         guard let first = listener.connections.first else { return .zero }
         let budget = min(node.configuration.limits.clientBacklog / 32, 128 << 10)

@@ -1,7 +1,7 @@
 // The `ServiceAgent` requirements that the other files do not implement.
 extension ChatAgent: ServiceAgent {
     @inline(__always)
-    public func deadline(_ node: NodeCore) -> Instant? {
+    public func deadline(_ node: AgentContext) -> Instant? {
         inboxes.hasWork ? earliest(federation.wakeAt, inboxDeadline) : federation.wakeAt
     }
 
@@ -9,15 +9,14 @@ extension ChatAgent: ServiceAgent {
 
     /// Calls from other clusters have their own limits.
     public mutating func handleIfExempt(
-        _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
-        _ node: inout NodeCore
+        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Bool {
         guard case .chat(.call(let call, let context)) = request else { return false }
-        federation.onCall(call, context, from: connection, pendingCount, &node)
+        federation.onCall(call, context, from: connection, node.pendingCount + waitingCount, &node)
         return true
     }
 
-    public func requestInfo(of request: ClientRequest, _ node: inout NodeCore) -> RequestInfo? {
+    public func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo? {
         guard case .chat(let request) = request else { return nil }
         var facts = RequestInfo(validationError: request.validationError)
         switch request {
@@ -50,9 +49,9 @@ extension ChatAgent: ServiceAgent {
     }
 
     /// True if the state is nearly full and already has this message, so the retry needs no space.
-    private func isDuplicate(_ message: MemberMessage, _ node: NodeCore) -> Bool {
+    private func isDuplicate(_ message: MemberMessage, _ node: AgentContext) -> Bool {
         guard
-            node.state.byteCount >= StateLedger.start(limit: node.stateLimit),
+            node.state.byteCount >= Reserve.meteringStart(limit: node.stateLimit),
             let clientMessageID = message.clientMessageID
         else { return false }
         let keys = node.state.room(message.room)?.keys
@@ -63,7 +62,7 @@ extension ChatAgent: ServiceAgent {
 
     public func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         guard info.messages.contains(where: { $0.service == Chat.number }),
             info.validationError == nil, case .service(let message, let numbering) = request
@@ -76,7 +75,7 @@ extension ChatAgent: ServiceAgent {
 
     public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> Rejection? {
         if case .chat(let request) = request { return refusal(of: request, from: connection, node) }
         for message in info.messages where message.service == Chat.number {
@@ -94,19 +93,19 @@ extension ChatAgent: ServiceAgent {
     /// current.
     public mutating func handleRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> Bool {
         guard refusal == .unavailable, case .chat(let request) = request,
             let query = request.roomQuery, query.isGlobal,
             node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
         else { return false }
-        node.clients.adjustPendingLists(1, of: connection)
+        node.adjustPendingLists(1, of: connection)
         listKnownRooms(query, for: connection, &node)
         return true
     }
 
     public mutating func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout NodeCore
+        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) {
         if case .chat(let request) = request { onRequest(request, from: connection, &node) }
     }
@@ -115,7 +114,7 @@ extension ChatAgent: ServiceAgent {
 
     // MARK: Events
 
-    public mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
+    public mutating func onEvent(_ event: NodeEvent, _ node: inout AgentContext) {
         switch event {
         case .called(let id, let result): onCalled(id, result, &node)
         case .peer(_, .signal(let signal, let index)): onPeerSignal(signal, after: index, &node)
@@ -123,7 +122,7 @@ extension ChatAgent: ServiceAgent {
         }
     }
 
-    public mutating func onStateEvent(_ event: StateEffect, _ node: inout NodeCore) {
+    public mutating func onStateEvent(_ event: StateEffect, _ node: inout AgentContext) {
         guard let event = event.roomEvent else { return }
         onRoomEvent(event, &node)
         if !inboxes.isEmpty { markInboxes(for: event, &node) }
@@ -131,7 +130,7 @@ extension ChatAgent: ServiceAgent {
 
     // MARK: Inspection
 
-    public func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+    public func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
         [
             ("members", fanOut.members.count),
             ("subscriptions", fanOut.subscribedRooms.count),

@@ -13,10 +13,10 @@ extension ChatAgent {
     /// Idle time counts from a client's last request or the answer to it, whichever is later. A
     /// client that waits for an outcome is not idle. Pings and received messages do not count as
     /// activity.
-    mutating func removeIdleMembers(_ node: inout NodeCore) {
+    mutating func removeIdleMembers(_ node: inout AgentContext) {
         let limits = node.configuration.limits
         let timeout = limits.inactivityTimeout
-        guard timeout > .zero, let session = node.session, !node.maintenance.isDraining,
+        guard timeout > .zero, let session = node.session, !node.isDraining,
             node.now - idleCheckedAt >= limits.cleanupInterval
         else { return }
         let time = node.now - timeout
@@ -38,7 +38,7 @@ extension ChatAgent {
     /// other members are notified through the entry's events.
     mutating func onMembershipsEnded(
         of connection: ConnectionID, _ reason: LeaveReason, _ at: WallTime,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         guard reason == .inactive else { return }
         for ended in fanOut.finishExpiring(of: connection) {
@@ -56,7 +56,7 @@ extension ChatAgent {
     /// and must start over. Clients that are being removed as idle get their own notification, and
     /// are skipped unless `includingIdle`.
     mutating func dropNonMembers(
-        in rooms: [UniqueID], includingIdle: Bool = false, _ node: inout NodeCore
+        in rooms: [UniqueID], includingIdle: Bool = false, _ node: inout AgentContext
     ) {
         guard let session = node.session else { return }
         for room in rooms {
@@ -74,7 +74,7 @@ extension ChatAgent {
 
     /// Logs the takeover if this node now administers the rooms of a member whose session has
     /// ended.
-    public func onPeerSessionEnded(_ node: inout NodeCore) {
+    public func onPeerSessionEnded(_ node: inout AgentContext) {
         let state = node.state
         guard node.session != nil, state.fallbackAdmin == node.configuration.id else { return }
         var orphans = SortedMap<NodeID, Int>()
@@ -88,7 +88,7 @@ extension ChatAgent {
     }
 }
 
-extension NodeCore {
+extension AgentContext {
     fileprivate func memberships(
         of connection: ConnectionID, _ session: SessionID
     ) -> [Membership] {

@@ -3,7 +3,7 @@ extension ChatAgent {
     /// The most rooms and read positions that a node compares when it installs a snapshot.
     private static let maxComparedPositions = 20_000
 
-    func deliver(_ position: ReadPosition, in id: UniqueID, _ node: inout NodeCore) {
+    func deliver(_ position: ReadPosition, in id: UniqueID, _ node: inout AgentContext) {
         let listeners = fanOut.followers.positionListeners[TextKey(position.user)]
         guard let first = listeners.first, let room = node.state.room(id) else { return }
         node.charge(listeners.count, to: first)
@@ -16,7 +16,7 @@ extension ChatAgent {
 
     /// Delivers the positions that have moved within an installed snapshot. In a large state, the
     /// listeners are closed instead, so that they reconnect and read their inboxes.
-    mutating func notifyReadPositions(before old: ReplicatedState, _ node: inout NodeCore) {
+    mutating func notifyReadPositions(before old: ReplicatedState, _ node: inout AgentContext) {
         let listeners = fanOut.followers.positionListeners
         guard !listeners.isEmpty else { return }
         var cost = 0

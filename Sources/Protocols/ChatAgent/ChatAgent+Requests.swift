@@ -2,12 +2,12 @@
 extension ChatAgent {
     /// Handles a request that has passed admission.
     mutating func onRequest(
-        _ request: ChatRequest, from connection: ConnectionID, _ node: inout NodeCore
+        _ request: ChatRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) {
         let at = node.wallTime
         switch request {
         case .listRooms, .discoverRooms, .findRooms:
-            node.clients.adjustPendingLists(1, of: connection)
+            node.adjustPendingLists(1, of: connection)
             read(request.roomQuery ?? RoomQuery(), for: connection, &node)
         case .createRoom(let name, let creator, let description):
             let creation = RoomCreation(
@@ -51,7 +51,7 @@ extension ChatAgent {
     }
 
     private mutating func send(
-        _ message: MemberMessage, for connection: ConnectionID, _ node: inout NodeCore
+        _ message: MemberMessage, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         let (room, user, name) = (message.room, message.user, message.clientMessageID)
         if message.data == nil, !message.marksRead, let host = federation.host(of: room, node) {
@@ -67,7 +67,7 @@ extension ChatAgent {
 
     private mutating func join(
         _ room: UniqueID, as user: String, from start: DeliveryStart, wantsUpdates: Bool,
-        for connection: ConnectionID, _ node: inout NodeCore
+        for connection: ConnectionID, _ node: inout AgentContext
     ) {
         fanOut.expectMembership(of: connection)
         let at = node.wallTime
@@ -91,7 +91,7 @@ extension ChatAgent {
     /// Room and member limits are checked here rather than when the entry is applied, because nodes
     /// may be configured with different limits but must apply the log identically.
     func refusal(
-        of request: ChatRequest, from connection: ConnectionID, _ node: NodeCore
+        of request: ChatRequest, from connection: ConnectionID, _ node: AgentContext
     ) -> Rejection? {
         switch request {
         case .createRoom(let name, _, _), .createPrivateRoom(let name, _, _, _),
@@ -131,7 +131,7 @@ extension ChatAgent {
     /// Why a client's command, one of `count` in its request, must be refused, if at all.
     func refusal(
         of command: RoomCommand, for key: String, among count: Int, from connection: ConnectionID,
-        _ node: NodeCore
+        _ node: AgentContext
     ) -> Rejection? {
         guard !command.needsUser || node.hasValidActingUser(command.requester.user, connection)
         else { return .error(.invalidRequest) }
@@ -149,7 +149,7 @@ extension ChatAgent {
     }
 }
 
-extension NodeCore {
+extension AgentContext {
     /// True if the request or its token names a user that can appear in chat. A token's `sub` may
     /// be any string.
     @inline(__always)  // A call would copy the node.

@@ -1,7 +1,9 @@
 extension ChatAgent {
     /// Why a new room must be refused, if at all. `isKeyed` means that it is requested with a
     /// service command, which this agent does not track.
-    func refusal(ofRoom name: String, by caller: TextKey?, isKeyed: Bool = false, _ node: NodeCore)
+    func refusal(
+        ofRoom name: String, by caller: TextKey?, isKeyed: Bool = false, _ node: AgentContext
+    )
         -> Limit?
     {
         let limit = node.configuration.limits.roomLimit
@@ -12,7 +14,8 @@ extension ChatAgent {
 
     /// With `closed` access, refuses a new room if it would use the last tenth of `ROOM_LIMIT`,
     /// which is reserved for callers with few rooms (see `Reserve`).
-    private func reserveRefusal(for caller: TextKey?, isKeyed: Bool, _ node: NodeCore) -> Limit? {
+    private func reserveRefusal(for caller: TextKey?, isKeyed: Bool, _ node: AgentContext) -> Limit?
+    {
         let limit = node.configuration.limits.roomLimit
         guard node.configuration.access == .closed, let caller,
             node.state.effectiveVersion.supports(.callers)

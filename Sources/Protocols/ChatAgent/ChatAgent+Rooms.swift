@@ -14,7 +14,7 @@ extension ChatAgent {
     // MARK: Commands
 
     mutating func submitRoomCommand(
-        of request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
+        of request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         guard let (key, command) = request.roomCommand else {
             preconditionFailure("\(request) is not a room command")
@@ -27,8 +27,8 @@ extension ChatAgent {
             RoomRequest(connection: connection, request: request)
     }
 
-    func onRoomOutcome(_ outcome: Outcome, of pending: RoomRequest, _ node: inout NodeCore) {
-        guard node.clients.touch(pending.connection, node.now) else { return }
+    func onRoomOutcome(_ outcome: Outcome, of pending: RoomRequest, _ node: inout AgentContext) {
+        guard node.touch(pending.connection) else { return }
         let reply: ChatReply
         switch (pending.request, outcome.ofChat) {
         case (_, .failure(let refusal)): return fail(pending, RequestError(refusal), &node)
@@ -49,7 +49,7 @@ extension ChatAgent {
         node.reply(pending.connection, reply)
     }
 
-    func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout NodeCore) {
+    func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout AgentContext) {
         guard node.clients.isOpen(pending.connection) else { return }
         node.emit(.reply(pending.connection, pending.request.failure(error)))
     }
@@ -58,21 +58,21 @@ extension ChatAgent {
 
     /// Continues with the request once everything committed before it is applied.
     mutating func catchUp(
-        before request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
+        before request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         // The query tells the node which blocks to load first.
         var query: ServiceMessage?
         if case .getHistory(let room, _, let range) = request {
             query = ServiceMessage(Chat.self, "\(room)", query: ChatQuery(.history(range), by: nil))
         }
-        let number = node.submitRead(.notifyAgent(loading: query), by: node.caller(of: connection))
+        let number = node.submitRead(loading: query, by: node.caller(of: connection))
         roomReads[number] = RoomRequest(connection: connection, request: request)
     }
 
     /// Continues after `catchUp`, which failed unless `isCaughtUp`.
-    mutating func onRoomRead(_ pending: RoomRequest, isCaughtUp: Bool, _ node: inout NodeCore) {
+    mutating func onRoomRead(_ pending: RoomRequest, isCaughtUp: Bool, _ node: inout AgentContext) {
         let connection = pending.connection
-        guard node.clients.touch(connection, node.now) else { return }
+        guard node.touch(connection) else { return }
         let error: RequestError?
         switch pending.request {
         case _ where !isCaughtUp: error = .unavailable
@@ -90,7 +90,7 @@ extension ChatAgent {
 
     private func sendPage(
         _ range: HistoryRange, of room: UniqueID, as user: String?, to connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> RequestError? {
         let requester = node.requester(.read, of: room, as: user, connection)
         if let failure = node.state.rooms.failure(for: requester, in: room) {
@@ -100,7 +100,7 @@ extension ChatAgent {
             return .roomNotFound
         }
         let reply = ServerMessage.chat(.history(room: room, page))
-        node.answeredBytes += reply.estimatedSize
+        node.recordAnswer(bytes: reply.estimatedSize)
         node.charge(page.messages.reduce(0) { $0 + $1.decodingWork }, to: connection)
         node.emit(.reply(connection, reply))
         return nil
@@ -110,7 +110,7 @@ extension ChatAgent {
 
     private mutating func watch(
         _ room: UniqueID, as user: String?, from start: DeliveryStart, for connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> RequestError? {
         let requester = node.requester(.read, of: room, as: user, connection)
         if let failure = node.state.rooms.failure(for: requester, in: room) {
@@ -126,7 +126,9 @@ extension ChatAgent {
         return nil
     }
 
-    mutating func unwatch(_ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore) {
+    mutating func unwatch(
+        _ room: UniqueID, for connection: ConnectionID, _ node: inout AgentContext
+    ) {
         var lastWatch: UInt64?
         for (number, pending) in roomReads where pending.connection == connection {
             if case .watchRoom(room, _, _) = pending.request { lastWatch = number }
@@ -144,7 +146,7 @@ extension ChatAgent {
     }
 
     private mutating func confirmUnwatch(
-        _ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore
+        _ room: UniqueID, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         if fanOut.isWatching(connection, room) { fanOut.endWatch(of: connection, in: room) }
         node.reply(connection, .unwatched(room: room))
@@ -152,19 +154,19 @@ extension ChatAgent {
 
     // MARK: Changes of the room itself
 
-    func deliver(_ notice: RoomNotice, in room: UniqueID, _ node: inout NodeCore) {
+    func deliver(_ notice: RoomNotice, in room: UniqueID, _ node: inout AgentContext) {
         let (reply, receivers) = (
             ChatReply.roomNotice(room: room, notice), fanOut.followers.connections(in: room)
         )
         if node.chargesCallers {
             let bytes = ServerMessage.chat(reply).estimatedSize
-            node.workSinceTick.deliveries += Work.delivering(bytes, to: receivers.count)
+            node.recordDeliveries(work: Work.delivering(bytes, to: receivers.count))
         }
         node.deliver(reply, to: receivers)
     }
 
     /// Delivers the net changes within an installed snapshot.
-    func notifyRoomChanges(before old: ReplicatedState, _ node: inout NodeCore) {
+    func notifyRoomChanges(before old: ReplicatedState, _ node: inout AgentContext) {
         guard node.state.clusterVersion.supports(.roomUpdates) else { return }
         for id in fanOut.subscribedRooms {
             guard let before = old.room(id), let room = node.state.room(id), room.host == nil,
@@ -189,7 +191,7 @@ extension ChatAgent {
     /// Ends the delivery to a removed user, before any later event of the same entry.
     mutating func onUserRemoved(
         _ event: MemberEvent, from room: UniqueID, _ connections: [MemberConnection],
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         let watchers = fanOut.followers.watchers(as: event.user, of: room)
         endWatches(of: watchers, in: room, &node) { $0.utf8.elementsEqual(event.user.utf8) }
@@ -203,7 +205,7 @@ extension ChatAgent {
 
     /// Ends the delivery to the users whom an installed snapshot has removed. It must come before
     /// anything else of that snapshot reaches the clients.
-    mutating func notifyRemovals(before old: ReplicatedState, _ node: inout NodeCore) {
+    mutating func notifyRemovals(before old: ReplicatedState, _ node: inout AgentContext) {
         for id in fanOut.subscribedRooms {
             guard let room = node.state.room(id), room.isPrivate else { continue }
             endWatches(of: fanOut.followers.connections(in: id), in: id, &node) { !room.lists($0) }
@@ -230,7 +232,7 @@ extension ChatAgent {
 
     /// Ends the watches that depend on the list entry of a removed user.
     private mutating func endWatches(
-        of connections: [ConnectionID], in room: UniqueID, _ node: inout NodeCore,
+        of connections: [ConnectionID], in room: UniqueID, _ node: inout AgentContext,
         where isRemoved: (String) -> Bool
     ) {
         for connection in connections {
@@ -244,7 +246,7 @@ extension ChatAgent {
 
     /// Returns true if this has unsubscribed the connection.
     private mutating func endDelivery(
-        to user: String, via connection: ConnectionID, in room: UniqueID, _ node: inout NodeCore
+        to user: String, via connection: ConnectionID, in room: UniqueID, _ node: inout AgentContext
     ) -> Bool {
         fanOut.followers.setUpdates(false, for: user, connection, in: room)
         guard fanOut.hasJoined(connection, room), !node.hasMembership(connection, in: room) else {
@@ -255,7 +257,7 @@ extension ChatAgent {
     }
 }
 
-extension NodeCore {
+extension AgentContext {
     /// On whose behalf an admitted request uses a room.
     @inline(__always)  // A call would copy the node.
     func requester(

@@ -19,7 +19,7 @@ extension ChatAgent {
 
     mutating func onSignal(
         _ signal: Signal, of request: ChatRequest, from connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         if case .room(let room) = signal.target,
             node.state.rooms.table.read(room, { $0.isPrivate }) != false
@@ -30,7 +30,7 @@ extension ChatAgent {
     }
 
     /// Sends the signal of a request to the receivers at all nodes.
-    mutating func send(_ pending: RoomRequest, after index: LogIndex, _ node: inout NodeCore) {
+    mutating func send(_ pending: RoomRequest, after index: LogIndex, _ node: inout AgentContext) {
         guard let requested = pending.request.carriedSignal else {
             preconditionFailure("\(pending.request) is not a signal")
         }
@@ -55,7 +55,7 @@ extension ChatAgent {
             guard localSignals.spend(bytes, of: caller, node.now) else {
                 return fail(pending, node.reject(.limit(.signals), connection), &node)
             }
-            for peer in node.peering.accepted {
+            for peer in node.connectedPeers {
                 node.emit(.send(peer, .signal(signal, after: index)))
             }
             deliver(signal, to: listeners, &node)
@@ -68,7 +68,8 @@ extension ChatAgent {
         }
     }
 
-    mutating func onPeerSignal(_ signal: Signal, after index: LogIndex, _ node: inout NodeCore) {
+    mutating func onPeerSignal(_ signal: Signal, after index: LogIndex, _ node: inout AgentContext)
+    {
         deliverHeldSignals(&node)
         guard node.state.applied.index < index else { return deliver(fromPeer: signal, &node) }
         guard heldSignals.count < Self.maxHeldSignals else { return }
@@ -83,7 +84,7 @@ extension ChatAgent {
     }
 
     /// Delivers the held signals for which the node has caught up, and drops those that are stale.
-    mutating func deliverHeldSignals(_ node: inout NodeCore) {
+    mutating func deliverHeldSignals(_ node: inout AgentContext) {
         for held in exchange(&heldSignals, with: []) where held.deadline > node.now {
             if held.index <= node.state.applied.index {
                 deliver(fromPeer: held.signal, &node)
@@ -101,7 +102,7 @@ extension ChatAgent {
     }
 
     /// The message does not name the caller, so its user stands for it.
-    private mutating func deliver(fromPeer signal: Signal, _ node: inout NodeCore) {
+    private mutating func deliver(fromPeer signal: Signal, _ node: inout AgentContext) {
         let listeners = listeners(of: signal, except: nil)
         let owner = node.configuration.access == .closed ? signal.user : nil
         if peerSignals.spend(listeners.count * SignalBudget.bytesPerReceiver, of: owner, node.now) {
@@ -109,7 +110,9 @@ extension ChatAgent {
         }
     }
 
-    private func deliver(_ signal: Signal, to candidates: [ConnectionID], _ node: inout NodeCore) {
+    private func deliver(
+        _ signal: Signal, to candidates: [ConnectionID], _ node: inout AgentContext
+    ) {
         // A signal is not worth disconnecting a slow reader for.
         let maxBacklog = node.configuration.limits.clientBacklog / 16
         let receivers = candidates.filter { connection in

@@ -8,8 +8,9 @@ extension ChatAgent {
     private static let longMessageBytes = 1_024
 
     /// Reserves what a command will cause, as far as this node can tell.
-    func reserveWork(for message: ServiceMessage, _ info: inout RequestInfo, _ node: inout NodeCore)
-    {
+    func reserveWork(
+        for message: ServiceMessage, _ info: inout RequestInfo, _ node: inout AgentContext
+    ) {
         guard node.chargesCallers, message.service == Chat.number, !message.isQuery else { return }
         reserveWork(
             bytes: message.body.count, in: fanOut.rooms.isEmpty ? nil : UniqueID(message.key),
@@ -17,7 +18,7 @@ extension ChatAgent {
     }
 
     func reserveWork(
-        bytes: Int, in room: UniqueID?, _ info: inout RequestInfo, _ node: inout NodeCore
+        bytes: Int, in room: UniqueID?, _ info: inout RequestInfo, _ node: inout AgentContext
     ) {
         guard node.chargesCallers else { return }
         let receivers = room.flatMap { id in fanOut.rooms.read(id) { $0.live.count } } ?? 0
@@ -29,13 +30,13 @@ extension ChatAgent {
     }
 }
 
-extension NodeCore {
+extension AgentContext {
     /// Sends a new or changed message to clients.
     mutating func deliver(
         _ event: ChatReply, with message: ChatMessage, to receivers: [ConnectionID]
     ) {
         if chargesCallers {
-            workSinceTick.deliveries += Work.delivering(message.payloadBytes, to: receivers.count)
+            recordDeliveries(work: Work.delivering(message.payloadBytes, to: receivers.count))
         }
         deliver(event, to: receivers)
     }

@@ -77,7 +77,7 @@ public struct ChatAgent: Equatable, Sendable {
     // MARK: Commands and reads
 
     mutating func submit(
-        _ command: ChatCommand, for connection: ConnectionID? = nil, _ node: inout NodeCore
+        _ command: ChatCommand, for connection: ConnectionID? = nil, _ node: inout AgentContext
     ) {
         let pending = PendingCommand(connection: connection, command: command)
         submit(command, for: pending, by: node.caller(of: connection), &node)
@@ -86,7 +86,7 @@ public struct ChatAgent: Equatable, Sendable {
     /// Submits a command on behalf of `pending`, whose original command may be a different one.
     mutating func submit(
         _ command: ChatCommand, for pending: PendingCommand, by caller: TextKey? = nil,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         var info = RequestInfo(caller: caller)
         if caller != nil, case .send(let message) = command {
@@ -97,7 +97,7 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     mutating func read(
-        _ query: RoomQuery, for connection: ConnectionID, _ node: inout NodeCore
+        _ query: RoomQuery, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         // The legacy client leaves a room, immediately requests a list, and expects the answers in
         // that order.
@@ -113,7 +113,9 @@ public struct ChatAgent: Equatable, Sendable {
             connection: connection, query: query)
     }
 
-    public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
+    public mutating func onOutcome(
+        _ outcome: Outcome, of number: UInt64, _ node: inout AgentContext
+    ) {
         guard let pending = pendingCommands.removeValue(forKey: number) else {
             if let pending = roomCommands.removeValue(forKey: number) {
                 return onRoomOutcome(outcome, of: pending, &node)
@@ -125,7 +127,7 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     /// Starts the list reads that were deferred until the leave was answered.
-    private mutating func readLists(after pending: PendingCommand, _ node: inout NodeCore) {
+    private mutating func readLists(after pending: PendingCommand, _ node: inout AgentContext) {
         guard let connection = pending.connection, node.clients.isOpen(connection) else { return }
         for query in pending.lists {
             reads[node.submitRead()] = PendingRead(connection: connection, query: query)
@@ -134,7 +136,7 @@ public struct ChatAgent: Equatable, Sendable {
 
     /// Handles an abandoned command that was applied after all.
     public mutating func onLateOutcome(
-        of number: UInt64, _ outcome: Outcome, _ node: inout NodeCore
+        of number: UInt64, _ outcome: Outcome, _ node: inout AgentContext
     ) {
         guard let room = lateLeaves.removeValue(forKey: number), case .answered = outcome else {
             return
@@ -147,7 +149,7 @@ public struct ChatAgent: Equatable, Sendable {
     /// Returns true to keep waiting for a command that has timed out. A proposed deletion may still
     /// be applied, so it must not be reported as failed.
     public mutating func shouldKeepRetrying(
-        _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore
+        _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout AgentContext
     ) -> Bool {
         guard mayHaveHappened, let pending = pendingCommands[number],
             case .deleteRoom(let deletion) = pending.command,
@@ -160,7 +162,7 @@ public struct ChatAgent: Equatable, Sendable {
 
     /// Fails a command whose outcome the node no longer waits for.
     public mutating func onAbandoned(
-        _ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore
+        _ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext
     ) {
         guard let pending = pendingCommands.removeValue(forKey: number) else {
             if let pending = roomCommands.removeValue(forKey: number) {
@@ -190,7 +192,7 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     /// Performs a read, now that everything committed before it has been applied.
-    public mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore) {
+    public mutating func onReadReady(_ number: UInt64, _ node: inout AgentContext) {
         guard let read = reads.removeValue(forKey: number) else {
             if let pending = roomReads.removeValue(forKey: number) {
                 return onRoomRead(pending, isCaughtUp: true, &node)
@@ -207,7 +209,7 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     /// No leader confirmed the read in time.
-    public mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {
+    public mutating func onReadFailed(_ number: UInt64, _ node: inout AgentContext) {
         guard let read = reads.removeValue(forKey: number) else {
             if let pending = roomReads.removeValue(forKey: number) {
                 return onRoomRead(pending, isCaughtUp: false, &node)
@@ -216,13 +218,13 @@ public struct ChatAgent: Equatable, Sendable {
         }
         guard node.clients.isOpen(read.connection) else { return }
         if read.query.isGlobal { return listKnownRooms(read.query, for: read.connection, &node) }
-        node.clients.adjustPendingLists(-1, of: read.connection)
+        node.adjustPendingLists(-1, of: read.connection)
         node.emit(.reply(read.connection, .failed(.unavailable)))
     }
 
     // MARK: Maintenance
 
-    public mutating func afterStep(_ node: inout NodeCore) {
+    public mutating func afterStep(_ node: inout AgentContext) {
         federate(&node)
         sendLists(&node)
         if !heldSignals.isEmpty { deliverHeldSignals(&node) }
@@ -231,9 +233,9 @@ public struct ChatAgent: Equatable, Sendable {
 
     /// Periodically removes idle members. The leader also proposes its history limits if the log
     /// has different ones.
-    public mutating func runPeriodicWork(_ node: inout NodeCore) {
+    public mutating func runPeriodicWork(_ node: inout AgentContext) {
         removeIdleMembers(&node)
-        guard node.raft.role == .leader, node.session != nil,
+        guard node.isLeader, node.session != nil,
             let configured = node.configuration.limits.history,
             configured != node.state.historyLimits
         else { return }
@@ -264,7 +266,7 @@ public struct ChatAgent: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension AgentContext {
     mutating func reply(_ connection: ConnectionID, _ reply: ChatReply) {
         emit(.reply(connection, .chat(reply)))
     }

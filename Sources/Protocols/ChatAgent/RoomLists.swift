@@ -38,14 +38,14 @@ struct RoomLists: Equatable, Sendable {
 extension ChatAgent {
     /// Queues a request that is ready to be answered. A lookup by name is cheap and does not wait
     /// for a round.
-    mutating func enqueue(_ request: RoomLists.Request, _ node: inout NodeCore) {
+    mutating func enqueue(_ request: RoomLists.Request, _ node: inout AgentContext) {
         guard request.query.name != nil, !lists.isWaiting(request.connection) else {
             return lists.waiting.append(request)
         }
         if node.clients.isOpen(request.connection) {
             let filter = RoomFilter(request.query, of: request.connection, node)
             let page = RoomPage(request.query, filter, foreign: lists.foreign, node)
-            node.clients.adjustPendingLists(-1, of: request.connection)
+            node.adjustPendingLists(-1, of: request.connection)
             node.reply(request.connection, reply(with: page, to: request))
         }
         forgetForeignRooms()
@@ -53,7 +53,7 @@ extension ChatAgent {
 
     /// Lists the rooms that this node knows, for use when there is no leader.
     mutating func listKnownRooms(
-        _ query: RoomQuery, for connection: ConnectionID, _ node: inout NodeCore
+        _ query: RoomQuery, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         enqueue(RoomLists.Request(connection: connection, query: query, isOutdated: true), &node)
     }
@@ -67,9 +67,9 @@ extension ChatAgent {
     }
 
     /// Answers a round of waiting clients, if the pause is over.
-    mutating func sendLists(_ node: inout NodeCore) {
-        guard lists.count > 0, node.halted == nil else { return }
-        guard lists.nextAt <= node.now else { return node.maintenance.scheduleResume(lists.nextAt) }
+    mutating func sendLists(_ node: inout AgentContext) {
+        guard lists.count > 0, !node.isHalted else { return }
+        guard lists.nextAt <= node.now else { return node.scheduleResume(lists.nextAt) }
         var pages: [SharedPage] = []
         var cost = 0
         var callers = OrderedMap<TextKey, Nothing>()
@@ -106,7 +106,7 @@ extension ChatAgent {
             }
         }
         for page in pages {
-            for receiver in page.receivers { node.clients.adjustPendingLists(-1, of: receiver) }
+            for receiver in page.receivers { node.adjustPendingLists(-1, of: receiver) }
             if page.receivers.count == 1 {
                 node.reply(page.receivers[0], page.reply)
             } else {
@@ -117,7 +117,7 @@ extension ChatAgent {
         cost += lists.count
         let pause = max(cost / RoomLists.roomsPerMillisecond, lists.count > 0 ? 1 : 0)
         lists.nextAt = node.now + .milliseconds(Int64(pause))
-        if lists.count > 0 { node.maintenance.scheduleResume(lists.nextAt) }
+        if lists.count > 0 { node.scheduleResume(lists.nextAt) }
         forgetForeignRooms()
     }
 

@@ -4,7 +4,7 @@ struct RoomFilter: Equatable, Sendable {
     /// The acting user.
     let user: TextKey?
 
-    init(_ query: RoomQuery, of connection: ConnectionID, _ node: NodeCore) {
+    init(_ query: RoomQuery, of connection: ConnectionID, _ node: AgentContext) {
         let authorizer = node.authorizer(of: connection)
         visibility = authorizer.visibility(as: query.user)
         user = authorizer.actingUser(query.user).map { TextKey($0) }
@@ -24,7 +24,7 @@ struct RoomPage {
 
     /// Builds the page for a query. `foreign` holds the rooms of other clusters.
     init(
-        _ query: RoomQuery, _ filter: RoomFilter, foreign: [[HostedRoom]], _ node: NodeCore
+        _ query: RoomQuery, _ filter: RoomFilter, foreign: [[HostedRoom]], _ node: AgentContext
     ) {
         var cursor = query.after.flatMap { RoomCursor($0) } ?? RoomCursor()
         let limit = Int(min(query.limit ?? .max, UInt64(ChatAgent.maximumList)))
@@ -46,7 +46,7 @@ struct RoomPage {
     /// Adds rooms of this cluster; false if some did not fit.
     private mutating func addHosted(
         _ query: RoomQuery, _ filter: RoomFilter, limit: Int, bytes: Int,
-        _ cursor: inout RoomCursor, _ node: NodeCore
+        _ cursor: inout RoomCursor, _ node: AgentContext
     ) -> Bool {
         let user = filter.user?.text
         let matches = RoomSelection(

@@ -1,5 +1,5 @@
 /// The open client connections, with their permissions.
-package struct Clients: Equatable, Sendable {
+public struct Clients: Equatable, Sendable {
     package struct Client: Equatable, Sendable {
         /// Unsent bytes, as last reported by the driver.
         package var backlog = 0

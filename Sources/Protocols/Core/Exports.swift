@@ -1,4 +1,4 @@
 @_exported import ParleyChat
 @_exported import ParleyImages
-@_exported import ParleyRaft
 @_exported import ParleyRegisters
+@_exported import ParleyStorage

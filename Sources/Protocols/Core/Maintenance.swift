@@ -3,16 +3,6 @@ package struct Maintenance: Equatable, Sendable {
     /// The node should bootstrap a cluster by itself: its disk is empty and it has no configured
     /// peers, or an operator requested it.
     package var mustBootstrap = false
-    /// The bytes of log applied since the last snapshot.
-    package var logBytes = 0
-    /// The part of `logBytes` that the snapshot in progress covers.
-    var encodedLogBytes = 0
-    /// The value of `logBytes` when the last snapshot part was encoded.
-    var partLogBytes = 0
-    /// The size of the last snapshot.
-    var snapshotBytes: Int
-    /// When to continue taking or restoring a snapshot.
-    var snapshotAt: Instant?
     /// Set while the node is draining.
     package var drain: Drain?
     /// Whether the disk was last logged as stalled.
@@ -31,14 +21,7 @@ package struct Maintenance: Equatable, Sendable {
     private(set) var nextPeriodAt: Instant
     /// The newest version that all members support, and since when this leader has known that.
     var pendingUpgrade: PendingUpgrade?
-    /// The log index of the last leadership transfer request that this node handled.
-    package var lastTransferRequest: UInt64 = 0
-    /// The commit point one period ago, in this leader's term. A learner that has it has caught up.
-    var committedBefore = SnapshotPoint.zero
-    /// The change of the voters that this leader makes once the next voters have responded.
-    package var voterChange: VoterChange?
-    /// What blocks the membership change that this leader is making.
-    package var memberObstacle: MemberObstacle?
+    package var membership = MembershipChanges()
     /// The number of the node's last request that announces a member.
     var announcement: UInt64?
     /// The number of the node's last `expireSessions` request.
@@ -48,23 +31,15 @@ package struct Maintenance: Equatable, Sendable {
     /// When to resume deferred work.
     private(set) var resumeAt: Instant?
 
-    package struct VoterChange: Equatable, Sendable {
-        let voters: [NodeID]
-        /// When the change became possible, and the commit index then. That includes its request.
-        let since: Instant
-        let index: LogIndex
-    }
-
     struct PendingUpgrade: Equatable, Sendable {
         let version: UInt32
         let at: Instant
     }
 
     /// How often the periodic work is due.
-    static let period = Interval.milliseconds(250)
+    static let period = NodeStorage.period
 
-    init(_ now: Instant, snapshotBytes: Int) {
-        self.snapshotBytes = snapshotBytes
+    init(_ now: Instant) {
         renewedAt = now
         leaderSeenAt = now
         nextPeriodAt = now
@@ -73,10 +48,6 @@ package struct Maintenance: Equatable, Sendable {
     package var isDraining: Bool { drain != nil }
 
     mutating func renewed(_ now: Instant) { renewedAt = now }
-    /// Makes the next snapshot due, by counting the log as large enough.
-    package mutating func forceSnapshot(atLeast bytes: Int) {
-        logBytes += max(bytes, snapshotBytes)
-    }
     package mutating func scheduleResume(_ time: Instant) { resumeAt = min(resumeAt ?? time, time) }
 
     /// Clears the resume time once it has passed. Work that still cannot finish schedules it again.
@@ -96,7 +67,6 @@ package struct Maintenance: Equatable, Sendable {
         var earliest = nextPeriodAt
         if let resumeAt { earliest = min(earliest, resumeAt) }
         if let drain { earliest = min(earliest, drain.deadline) }
-        if let snapshotAt { earliest = min(earliest, snapshotAt) }
         if let expiryAt { earliest = min(earliest, expiryAt) }
         return earliest
     }
@@ -163,7 +133,10 @@ extension NodeCore {
             stepRaft(.propose(.checkpoint, payload: checkpoint.encoded()))
         }
         raiseVersion()
-        changeMembers()
+        var marks = MarkSet()
+        let event = maintenance.membership.nextStep(membershipView, &marks)
+        merge(marks)
+        if let event { stepRaft(event) }
     }
 
     /// Raises the cluster version once all members have supported a newer one for `upgradeDelay`.

@@ -9,10 +9,7 @@ extension NodeCore {
         check(
             "buffered commands are proposed at once",
             proposals.count == 0 || proposals.since.map { wakeAt <= $0 } == true)
-        check(
-            "a purge ends only with a snapshot above the closed segments",
-            storage.purge.needsSnapshot || raft.purgeThrough == .zero || !raft.canTakeSnapshot
-                || raft.snapshot?.point.index ?? .zero > raft.purgeThrough)
+        storage.checkInvariants(&check)
         guard let drain = maintenance.drain else { return }
         check("a drain ends on time", wakeAt <= drain.until)
         check("a drain closes each connection on time", wakeAt <= drain.closing.next ?? wakeAt)
@@ -20,56 +17,11 @@ extension NodeCore {
 
     /// The invariants of the node's own tables. Takes linear time.
     package func checkTableInvariants(_ check: inout Invariants, wakeAt: Instant) {
-        checkRequests(&check, wakeAt: wakeAt)
+        requests.checkInvariants(&check, wakeAt: wakeAt)
         checkRetries(&check)
         checkClients(&check, wakeAt: wakeAt)
         admission.checkInvariants(&check, clients: clients)
-        checkPeers(&check)
-    }
-
-    /// The indexes, the timeouts, and the totals by which admission decides.
-    private func checkRequests(_ check: inout Invariants, wakeAt: Instant) {
-        var (loads, bytes, rewriteBytes, endingWaits) = (CallerLoads(), 0, 0, 0)
-        for (number, command) in requests.commands {
-            check(
-                "a command times out on time",
-                number <= requests.noTimeoutThrough || wakeAt <= command.deadline)
-            check(
-                "an outcome finds its command",
-                command.numbering.map { requests.numbers[$0.ticket] == number }
-                    ?? requests.sessionCommands.contains(number))
-            let size = command.operation.estimatedSize
-            loads.change(command.caller, pending: 1, pendingBytes: size, pendingWork: command.work)
-            bytes += size
-            rewriteBytes += command.rewriteBytes
-            if command.endsWait { endingWaits += 1 }
-        }
-        for (_, read) in requests.reads {
-            check("a read times out on time", wakeAt <= read.deadline)
-            loads.change(read.caller, pending: 1, pendingWork: read.work)
-            if read.late != nil { endingWaits += 1 }
-        }
-        let waiting = requests.waiting
-        var waitingBytes = 0
-        for (ticket, command) in waiting.commands {
-            check(
-                "a wait times out", waiting.deadlines.time(of: ticket).map { wakeAt <= $0 } == true)
-            check(
-                "a wait ends with its connection",
-                command.client.map { waiting.clients.contains(Pair($0, ticket)) } == true)
-            loads.change(command.caller, waiting: 1, waitingBytes: command.operation.estimatedSize)
-            waitingBytes += command.operation.estimatedSize
-        }
-        check(
-            "an ended request is in no index",
-            requests.numbers.count + requests.sessionCommands.count == requests.commands.count
-                && waiting.deadlines.count == waiting.count
-                && waiting.clients.count == waiting.count)
-        check(
-            "the sizes of the requests add up",
-            requests.bytes == bytes && requests.rewriteBytes == rewriteBytes
-                && requests.endingWaits == endingWaits && waiting.bytes == waitingBytes)
-        check("callers are charged for their requests", requests.loads == loads)
+        peering.checkInvariants(&check, state, latestMembers: raft.latestMembers)
     }
 
     /// Any message may be lost, so a request that nothing repeats would wait for its timeout.
@@ -79,7 +31,7 @@ extension NodeCore {
             check(
                 "a command is proposed until its outcome is known",
                 requests.proposalRetries.willRetry(number, attemptedAt: command.proposedAt)
-                    || requests.heldBack.contains(number) || blocks.preloads.isHeld(number))
+                    || requests.heldBack.contains(number) || preloading.contains(number))
             if command.numbering == nil, command.mayHaveHappened {
                 check(
                     "the session can keep the outcomes of all proposed commands",
@@ -122,22 +74,72 @@ extension NodeCore {
             "a token's deadline ends with its connection",
             (tokens.longLived + tokens.shortLived).allSatisfy(clients.isOpen))
     }
+}
 
-    private func checkPeers(_ check: inout Invariants) {
-        for peer in peering.accepted {
-            guard let hello = peering.hellos[peer] else {
+extension Requests {
+    /// The indexes, the timeouts, and the totals by which admission decides.
+    fileprivate func checkInvariants(_ check: inout Invariants, wakeAt: Instant) {
+        var (loads, bytes, rewriteBytes, endingWaits) = (CallerLoads(), 0, 0, 0)
+        for (number, command) in commands {
+            check(
+                "a command times out on time",
+                number <= noTimeoutThrough || wakeAt <= command.deadline)
+            check(
+                "an outcome finds its command",
+                command.numbering.map { numbers[$0.ticket] == number }
+                    ?? sessionCommands.contains(number))
+            let size = command.operation.estimatedSize
+            loads.change(command.caller, pending: 1, pendingBytes: size, pendingWork: command.work)
+            bytes += size
+            rewriteBytes += command.rewriteBytes
+            if command.endsWait { endingWaits += 1 }
+        }
+        for (_, read) in reads {
+            check("a read times out on time", wakeAt <= read.deadline)
+            loads.change(read.caller, pending: 1, pendingWork: read.work)
+            if read.late != nil { endingWaits += 1 }
+        }
+        var waitingBytes = 0
+        for (ticket, command) in waiting.commands {
+            check(
+                "a wait times out", waiting.deadlines.time(of: ticket).map { wakeAt <= $0 } == true)
+            check(
+                "a wait ends with its connection",
+                command.client.map { waiting.clients.contains(Pair($0, ticket)) } == true)
+            loads.change(command.caller, waiting: 1, waitingBytes: command.operation.estimatedSize)
+            waitingBytes += command.operation.estimatedSize
+        }
+        check(
+            "an ended request is in no index",
+            numbers.count + sessionCommands.count == commands.count
+                && waiting.deadlines.count == waiting.count
+                && waiting.clients.count == waiting.count)
+        check(
+            "the sizes of the requests add up",
+            self.bytes == bytes && self.rewriteBytes == rewriteBytes
+                && self.endingWaits == endingWaits && waiting.bytes == waitingBytes)
+        check("callers are charged for their requests", self.loads == loads)
+    }
+}
+
+extension Peering {
+    fileprivate func checkInvariants(
+        _ check: inout Invariants, _ state: ReplicatedState, latestMembers: [Member]
+    ) {
+        for peer in accepted {
+            guard let hello = hellos[peer] else {
                 return check("an accepted peer has sent a hello", false)
             }
             check(
                 "an accepted peer belongs to no other cluster",
-                hello.founders.isEmpty || hello.founders == peering.founders)
+                hello.founders.isEmpty || hello.founders == founders)
             check(
                 "an accepted peer shares a version with this node",
-                hello.oldestVersion <= peering.versions.upperBound
-                    && hello.newestVersion >= peering.versions.lowerBound)
+                hello.oldestVersion <= versions.upperBound
+                    && hello.newestVersion >= versions.lowerBound)
         }
         check(
             "no peer is accepted under the ID of another data directory",
-            peering.misidentifiedPeers(state, latestMembers: raft.latestMembers).isEmpty)
+            misidentifiedPeers(state, latestMembers: latestMembers).isEmpty)
     }
 }

@@ -93,20 +93,15 @@ extension NodeCore {
         requests.readIndexRequested(number, at: now)
         let query = requests.reads.read(number) { $0.query } ?? nil
         // A closure would copy the node.
-        let isLocal = if let query { allowsLocalReads(query) } else { false }
+        let isLocal = if let query { state.allowsLocalReads(query) } else { false }
         stepRaft(.read(ReadID(boot: configuration.boot, sequence: number), alone: isLocal))
-    }
-
-    /// True if both the service and the cluster version support local reads.
-    private func allowsLocalReads(_ query: ServiceMessage) -> Bool {
-        state.services.allowsLocalReads(query) && state.effectiveVersion.supports(.localReads)
     }
 
     /// Answers a query locally under a read lease if possible, and otherwise through the leader.
     package mutating func read(
         _ query: ServiceMessage, for connection: ConnectionID, by caller: TextKey? = nil
     ) {
-        guard allowsLocalReads(query) else {
+        guard state.allowsLocalReads(query) else {
             submitRead(.answer(query, to: connection), by: caller)
             return
         }
@@ -123,7 +118,7 @@ extension NodeCore {
     package mutating func answer(_ query: ServiceMessage, to connection: ConnectionID) {
         guard clients.isOpen(connection) else { return }
         var work = 0
-        guard let answer = localAnswer(query, at: now, work: &work) else {
+        guard let answer = state.answer(query, at: clusterTime(at: now), work: &work) else {
             return refuse(query, .invalidRequest, to: connection)
         }
         charge(work, to: connection)
@@ -135,26 +130,6 @@ extension NodeCore {
     /// readers and to deliver messages from other members.
     public var isReplyBudgetSpent: Bool {
         answeredBytes > 4 << 20 || workSinceTick.requests > workPerTick
-    }
-
-    /// Answers a query from the local state; nil if no service can decode it.
-    package func localAnswer(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
-        var work = 0
-        return localAnswer(query, at: now, work: &work)
-    }
-
-    /// Adds the query's `Work` to `work`.
-    func localAnswer(_ query: ServiceMessage, at now: Instant, work: inout Int) -> ServiceMessage? {
-        if query.service == Bulk.service { return localAnswer(bulk: query, at: now, work: &work) }
-        if let chatQuery = query.chatQuery {
-            let answer = ChatAnswer.room(state.answer(chatQuery, of: query.key, work: &work))
-                .encoded()
-            work += Work.escaping(answer.count)
-            return query.answered(answer)
-        }
-        let answer = state.services.answer(query, at: clusterTime(at: now))
-        work += state.services.work(of: query, answerBytes: answer?.count ?? 0)
-        return answer.map(query.answered)
     }
 
     /// An estimate of the current cluster time. Between entries it advances with the local clock.

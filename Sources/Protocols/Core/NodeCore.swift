@@ -1,8 +1,7 @@
-/// The parts of a node that its agents share: Raft, the replicated state, the clients and their
-/// requests.
+/// Connects Raft, storage and the replicated state with the clients and their requests.
 ///
-/// `Node` passes it to everything that runs in a step. During the step it holds the current time
-/// and collects the effects.
+/// During a step it holds the current time and collects the effects. Agents see only its
+/// `AgentContext`.
 public struct NodeCore: Equatable, Sendable {
     public let configuration: NodeConfiguration
     public internal(set) var raft: Raft
@@ -25,16 +24,13 @@ public struct NodeCore: Equatable, Sendable {
     /// The node's exactly-once session, once it is open.
     package var session: SessionID?
     package var maintenance: Maintenance
-    package var storage = NodeStorage()
-    package var disk = DiskSpace()
-    var blocks = NodeBlocks()
+    package var storage: NodeStorage
+    /// The commands that wait for their blocks, and all later ones, which keep their order.
+    var preloading = OrderedMap<UInt64, Nothing>()
+    var rewrites = RewriteQueue()
     // Large values that are rarely present are stored as arrays of at most one, to keep a node
     // small.
 
-    /// The snapshot that is being taken.
-    package var encoder: [StateEncoder] = []
-    /// A fully encoded snapshot that waits for the local log to be durable up to its index.
-    package var encodedSnapshot: Snapshot?
     /// The leader's snapshot that is being restored.
     package var restoration: [Restoration] = []
     /// The state that a snapshot replaced, until the agents have been notified.
@@ -72,9 +68,9 @@ public struct NodeCore: Equatable, Sendable {
         let keepsChunks =
             tailBytes == 0 || FirstVersionSnapshot.matches(durable.snapshot?.chunks ?? [])
         durable = try FirstVersion.open(durable)
-        state = try NodeCore.state(
-            of: &durable.snapshot, keepsChunks: keepsChunks, services, configuration)
-        let founders = try NodeCore.founders(state, durable)
+        state = try ReplicatedState(
+            taking: &durable.snapshot, keepsChunks: keepsChunks, services, configuration)
+        let founders = try durable.founders(state)
         // A member that is not a founder was added later.
         if let founder = founders.first(where: { $0.id == configuration.id }),
             founder.incarnation != configuration.incarnation
@@ -89,14 +85,16 @@ public struct NodeCore: Equatable, Sendable {
             stampFloor: state.stamp,
             seed: prng.next(), now: now)
         if tailBytes > 0 { raft.keepOnDisk(tailBytes: tailBytes) }
-        raft.condition.isIncomplete = state.services.blockSizes.stored > 0
+        storage = NodeStorage(
+            StorageConfiguration(configuration), state: state,
+            snapshotBytes: durable.snapshot?.size ?? 0)
+        raft.condition = storage.condition
         self.prng = prng
         appliedAt = now
         peering = Peering(configuration, founders: founders)
-        maintenance = Maintenance(now, snapshotBytes: durable.snapshot?.size ?? 0)
+        maintenance = Maintenance(now)
         if founders.isEmpty, configuration.members.count == 1 { maintenance.mustBootstrap = true }
-        if raft.condition.isIncomplete { beginFetchForState() }
-        beginPeerCheck(at: now)
+        if isRestoredAlone { splitBrain.beginCheck(of: peering.missing, at: now) }
     }
 
     public var wallTime: WallTime { wall.read(now) }
@@ -133,6 +131,7 @@ public struct NodeCore: Equatable, Sendable {
     package mutating func nextDeadline() -> Instant {
         var earliest = maintenance.deadline
         if let time = raft.deadline { earliest = min(earliest, time) }
+        if let time = storage.nextPartAt { earliest = min(earliest, time) }
         if let time = requests.deadline { earliest = min(earliest, time) }
         if let time = proposals.since { earliest = min(earliest, time) }
         if let time = watches.deadline { earliest = min(earliest, time) }
@@ -160,14 +159,19 @@ public struct NodeCore: Equatable, Sendable {
             case .send(let peer, let message):
                 if peering.accepts(peer) { emit(.send(peer, .raft(message))) }
             case .persist(let write, let token):
-                for entry in write.entries { disk.writtenBytes += entry.size }
+                for entry in write.entries { storage.recordWritten(bytes: entry.size) }
                 emit(.persist(write, token))
             case .saveSnapshot(let snapshot, let token):
-                if snapshot.stored?.source == .leader { willSaveReceivedSnapshot() }
+                if snapshot.stored?.source == .leader { stepStorage(.snapshotReceived) }
                 emit(.saveSnapshot(snapshot, token))
             case .compactLog(let index): emit(.compactLog(through: index))
             case .restore(let snapshot): restore(snapshot)
-            case .storage(let request): forward(request)
+            case .storage(let request):
+                stepStorage(.raftRequest(request))
+                let kept = state.byteCount + (restoration.first?.size ?? 0)
+                if case .writeSnapshot = request, !configuration.limits.mayRestore(beside: kept) {
+                    raft.evictIncomingChunks()
+                }
             case .readReady(let read, let index): requests.confirm(read.sequence, at: index)
             case .readFailed:
                 // Retried when a leader is known, or after a delay; see `readsToRetry`.
@@ -190,8 +194,7 @@ public struct NodeCore: Equatable, Sendable {
         defer { if halted == nil { checkCluster(of: peer, hello) } }
         switch peering.handleHello(hello, from: peer, state, latestMembers: raft.latestMembers) {
         case .accepted:
-            forgetRepairReplies(of: peer)
-            sendDiskBudget(to: peer)
+            stepStorage(.peerUp(peer))
             stepRaft(.peerUp(peer))
         case .waiting: emit(.note(.waitingForMembers(peering.missing)))
         case .refused(let refusal):

@@ -33,6 +33,8 @@ package struct Peering: Equatable, Sendable {
     package private(set) var founders: [Member]
     /// The hellos of the connected peers.
     private(set) var hellos: SortedMap<NodeID, PeerHello> = [:]
+    /// The `newestVersion` of each of them.
+    private(set) var linkedVersions: SortedMap<NodeID, UInt32> = [:]
     /// Hellos that were refused before the bootstrap. Their senders may turn out to be members.
     private var refusedHellos: SortedMap<NodeID, PeerHello> = [:]
     /// The newest version that each peer last announced. Keyed by node number, because a node with
@@ -87,7 +89,7 @@ package struct Peering: Equatable, Sendable {
 
     /// Ignores the peer until its next hello.
     package mutating func forget(_ peer: NodeID) {
-        hellos[peer] = nil
+        (hellos[peer], linkedVersions[peer]) = (nil, nil)
         refusedHellos[peer] = nil
         accepted.removeAll { $0 == peer }
     }
@@ -109,7 +111,7 @@ package struct Peering: Equatable, Sendable {
         }
         guard hello.newestVersion >= versions.lowerBound, hello.oldestVersion <= versions.upperBound
         else { return .refused(.versions) }
-        hellos[peer] = hello
+        (hellos[peer], linkedVersions[peer]) = (hello, hello.newestVersion)
         if founders.isEmpty { return handleHelloBeforeBootstrap(hello) }
         guard hello.founders.isEmpty || hello.founders == founders else {
             let cluster = ClusterID(founders: hello.founders)

@@ -52,7 +52,8 @@ extension NodeCore {
     package mutating func checkDisk() {
         // If the write that waits for space is a snapshot's, the log may have none in progress: the
         // node drops entries while it compacts.
-        let isBlocked = disk.blockedAt.map { now - $0 >= configuration.raft.diskStall } ?? false
+        let isBlocked =
+            storage.disk.blockedAt.map { now - $0 >= configuration.raft.diskStall } ?? false
         let isStalled = isBlocked || raft.isDiskStalled(at: now)
         guard isStalled != maintenance.isDiskStalled else { return }
         maintenance.isDiskStalled = isStalled

@@ -94,7 +94,7 @@ package struct Requests: Equatable, Sendable {
     /// The total size of `commands`, which excludes `waiting`.
     package private(set) var bytes = 0
     /// The size of the stored blocks that `commands` change.
-    private(set) var rewriteBytes = 0
+    package private(set) var rewriteBytes = 0
     /// The share of each caller.
     private(set) var loads = CallerLoads()
     /// The commands and reads that end a wait. They count as waits, not as new requests: when thousands of waits

@@ -1,12 +1,12 @@
 // The local copies of images: storing pieces as they arrive, and fetching those that were missed.
 extension ImageAgent {
     /// True if the local disk has the image up to `end`.
-    func has(_ id: String, through end: UInt64, _ node: NodeCore) -> Bool {
+    func has(_ id: String, through end: UInt64, _ node: AgentContext) -> Bool {
         let known = node.state.images[id]?.holders[node.configuration.id] ?? 0
         return copies[TextKey(id)]?.synced ?? known >= end
     }
 
-    func copy(of id: String, _ node: NodeCore) -> LocalCopy {
+    func copy(of id: String, _ node: AgentContext) -> LocalCopy {
         let image = node.state.images[id]
         let known = image?.holders[node.configuration.id] ?? 0
         return copies[TextKey(id)]
@@ -14,7 +14,7 @@ extension ImageAgent {
     }
 
     /// Stores a piece that a client sent to `writer`, which may be this node.
-    mutating func store(_ piece: StoredPiece, for writer: NodeID, _ node: inout NodeCore) {
+    mutating func store(_ piece: StoredPiece, for writer: NodeID, _ node: inout AgentContext) {
         // A delayed piece from an earlier lease must not overwrite safe bytes.
         let known = node.state.images[piece.id]
         let lease = max(copies[TextKey(piece.id)]?.lease ?? 0, known?.lease ?? 0)
@@ -47,13 +47,13 @@ extension ImageAgent {
 
     /// False if the disk is so far behind that further pending writes would use too much memory,
     /// or if the node has restarted and may not yet know which leases have ended.
-    private func mayWrite(_ node: NodeCore) -> Bool {
+    private func mayWrite(_ node: AgentContext) -> Bool {
         node.session != nil && pendingWriteBytes < 2 * node.configuration.limits.imageBytes
     }
 
     private mutating func write(
         _ id: String, _ lease: UInt64, _ offset: UInt64, _ bytes: [UInt8], for writer: NodeID?,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         // List the files first: a new file would hide the loss of the old one.
         listFiles(&node)
@@ -66,7 +66,7 @@ extension ImageAgent {
 
     private mutating func reportStored(
         _ id: String, _ lease: UInt64, _ through: UInt64, isBehind: Bool, to writer: NodeID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         if writer == node.configuration.id {
             onStored(id, lease, by: writer, through, isBehind, &node)
@@ -81,7 +81,7 @@ extension ImageAgent {
     /// Handles the completion or failure of a write.
     mutating func onWritten(
         _ id: String, _ lease: UInt64, _ range: Range<UInt64>, for writer: NodeID?,
-        _ result: ImageFileResult, _ node: inout NodeCore
+        _ result: ImageFileResult, _ node: inout AgentContext
     ) {
         guard var copy = copies[TextKey(id)], copy.lease == lease else { return }
         // Ignore writes that follow a failed one.
@@ -107,7 +107,7 @@ extension ImageAgent {
 
     /// Handles a change to an image in the log. Safe pieces that are missing locally are usually in
     /// transit, so fetching is left to the next periodic check, unless a writer is waiting.
-    mutating func changed(_ key: TextKey, _ node: inout NodeCore) {
+    mutating func changed(_ key: TextKey, _ node: inout AgentContext) {
         let image = node.state.images[key.text]
         if let image { beginLease(image.lease, of: key, at: image.offset) }
         if image == nil || has(key.text, through: image?.length ?? 0, node)
@@ -119,7 +119,7 @@ extension ImageAgent {
 
     /// Begins the leases that were granted within a snapshot. Their starts are unknown, so only the
     /// bytes that the log records for this node can be trusted.
-    mutating func beginSkippedLeases(_ node: NodeCore) {
+    mutating func beginSkippedLeases(_ node: AgentContext) {
         for (key, _) in copies {
             guard let image = node.state.images[key.text] else { continue }
             beginLease(image.lease, of: key, at: image.holders[node.configuration.id] ?? 0)
@@ -139,7 +139,7 @@ extension ImageAgent {
 
     /// Brings the local copy in line with the log: fetches missing safe pieces, reports what this
     /// node holds, and deletes the file of a removed image.
-    mutating func reconcile(at key: TextKey, _ node: inout NodeCore) {
+    mutating func reconcile(at key: TextKey, _ node: inout AgentContext) {
         guard let image = node.state.images[key.text] else {
             // This node may not yet have applied the entry that began the upload.
             let applied = node.state.epoch << 40 + node.state.applied.index.rawValue
@@ -172,22 +172,22 @@ extension ImageAgent {
             image.isComplete || isPaused(image, node) || !image.isHeld(by: node.members)
             || !image.isHeld(by: node.remainingMembers)
         // Without a leader, reports would pile up. The next periodic check retries.
-        if mustReport, node.raft.leader != nil {
+        if mustReport, node.hasLeader {
             pendingHolds[key] = Nothing()
             _ = submit(.hold(localID, through: image.offset), key.text, for: .hold(key.text), &node)
         }
     }
 
     /// True if the upload has made no progress for `imageStallTimeout`.
-    private func isPaused(_ image: Image, _ node: NodeCore) -> Bool {
+    private func isPaused(_ image: Image, _ node: AgentContext) -> Bool {
         guard let expiresAt = image.expiresAt else { return false }
-        return node.clusterTime(at: node.now) + node.configuration.state.uploadExpiry - expiresAt
+        return node.clusterTime + node.configuration.state.uploadExpiry - expiresAt
             >= node.imageStallTimeout
     }
 
     /// Obtains the next safe piece that is missing locally, one at a time. Tries the local file
     /// first, then the other members.
-    private mutating func fetchNextPiece(_ id: String, _ node: inout NodeCore) {
+    private mutating func fetchNextPiece(_ id: String, _ node: inout AgentContext) {
         var copy = copy(of: id, node)
         guard copy.written == copy.synced,
             copy.fetchedAt.map({ node.now - $0 >= node.imageStallTimeout }) ?? true,
@@ -210,7 +210,7 @@ extension ImageAgent {
     }
 
     mutating func onFetched(
-        _ id: String, _ offset: UInt64, _ bytes: [UInt8], _ node: inout NodeCore
+        _ id: String, _ offset: UInt64, _ bytes: [UInt8], _ node: inout AgentContext
     ) {
         let end = offset + UInt64(bytes.count)
         // Serve the clients that wait for this piece.
@@ -228,15 +228,15 @@ extension ImageAgent {
         write(id, copy.lease, offset, bytes, for: nil, &node)
     }
 
-    private func mayCopyMore(_ node: NodeCore) -> Bool {
+    private func mayCopyMore(_ node: AgentContext) -> Bool {
         copies.count + pendingHolds.count < node.configuration.limits.imageCopies
     }
 
     /// Scans many images at once while any are missing locally, so that a new member catches up
     /// quickly.
-    private mutating func scanMissingImages(_ node: inout NodeCore) {
+    private mutating func scanMissingImages(_ node: inout AgentContext) {
         let localID = node.configuration.id
-        guard node.raft.leader != nil else { return }
+        guard node.hasLeader else { return }
         scanUploads(&node)
         guard node.state.images.missingCount(at: localID) > 0 else { return }
         var images = node.state.images.images(from: missingCursor)
@@ -252,7 +252,7 @@ extension ImageAgent {
     }
 
     /// Scans for uploads whose safe bytes are on too few members, because some holders have left.
-    private mutating func scanUploads(_ node: inout NodeCore) {
+    private mutating func scanUploads(_ node: inout AgentContext) {
         let remainingMembers = node.remainingMembers
         var uploads = node.state.images.uploads(from: uploadCursor)
         for _ in 0..<16 * node.imageBatch where mayCopyMore(node) {
@@ -275,14 +275,14 @@ extension ImageAgent {
     // MARK: Maintenance
 
     /// Lists the files on disk, once after startup and before the first write.
-    mutating func listFiles(_ node: inout NodeCore) {
+    mutating func listFiles(_ node: inout AgentContext) {
         guard !hasListed else { return }
         hasListed = true
         performFileStep(.list, for: .listing, &node)
     }
 
     /// Periodically retries stalled work, and scrubs one piece by checking it against its hash.
-    public mutating func runPeriodicWork(_ node: inout NodeCore) {
+    public mutating func runPeriodicWork(_ node: inout AgentContext) {
         guard isActive(node), node.session != nil else { return }
         abortStalledUploads(&node)
         for reader in readers where node.now - reader.since >= node.imageStallTimeout {

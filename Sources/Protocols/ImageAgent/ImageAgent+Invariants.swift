@@ -1,7 +1,7 @@
 // What is true of the image agent between two steps.
 
 extension ImageAgent {
-    package func checkInvariants(_ check: inout Invariants, _ node: NodeCore) {
+    package func checkInvariants(_ check: inout Invariants, _ node: AgentContext) {
         check(
             "only the winner of an election names itself",
             (bully.role == .coordinator) == (bully.coordinator == node.configuration.id))
@@ -21,10 +21,10 @@ extension ImageAgent {
     }
 
     /// Each of these flags blocks further work until its command ends.
-    private func checkCommands(_ check: inout Invariants, _ node: NodeCore) {
+    private func checkCommands(_ check: inout Invariants, _ node: AgentContext) {
         var holds = 0
         for (number, purpose) in pendingCommands {
-            check("the agent learns how a command ends", node.requests.commands.contains(number))
+            check("the agent learns how a command ends", node.isPending(number))
             guard case .hold(let id) = purpose else { continue }
             check("a report is not repeated", pendingHolds.contains(TextKey(id)))
             holds += 1
@@ -36,9 +36,9 @@ extension ImageAgent {
     }
 
     /// Until a majority has a piece, it may have to be sent again.
-    private func checkBuffers(_ check: inout Invariants, _ node: NodeCore) {
+    private func checkBuffers(_ check: inout Invariants, _ node: AgentContext) {
         // While all founders are members, no earlier majority was smaller than theirs.
-        let founders = node.peering.founders.map(\.id)
+        let founders = node.founders.map(\.id)
         guard founders.allSatisfy(node.members.contains) else { return }
         for (_, upload) in uploads {
             for piece in upload.pieces where piece.bytes.isEmpty {

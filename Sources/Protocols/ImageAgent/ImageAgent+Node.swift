@@ -1,28 +1,27 @@
 // The `ServiceAgent` requirements that the other files do not implement.
 extension ImageAgent: ServiceAgent {
     @inline(__always)
-    public func deadline(_ node: NodeCore) -> Instant? { isActive(node) ? bully.deadline : nil }
+    public func deadline(_ node: AgentContext) -> Instant? { isActive(node) ? bully.deadline : nil }
 
     // MARK: Requests
 
     /// Pieces are exempt from the request limits, because the node has asked for them.
     public mutating func handleIfExempt(
-        _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
-        _ node: inout NodeCore
+        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Bool {
         guard case .images(let request) = request, request.isExpected else { return false }
         onRequest(request, from: connection, &node)
         return true
     }
 
-    public func requestInfo(of request: ClientRequest, _ node: inout NodeCore) -> RequestInfo? {
+    public func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo? {
         guard case .images = request else { return nil }
         return RequestInfo(since: Images.since)
     }
 
     public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> Rejection? {
         var length: UInt64?
         for message in info.messages {
@@ -47,24 +46,26 @@ extension ImageAgent: ServiceAgent {
     }
 
     public mutating func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout NodeCore
+        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) {
         if case .images(let request) = request { onRequest(request, from: connection, &node) }
     }
 
     // MARK: Events
 
-    public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
+    public mutating func onOutcome(
+        _ outcome: Outcome, of number: UInt64, _ node: inout AgentContext
+    ) {
         onCommandEnded(of: number, outcome, &node)
     }
 
     public mutating func onAbandoned(
-        _ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore
+        _ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext
     ) {
         onCommandEnded(of: number, nil, &node)
     }
 
-    public mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
+    public mutating func onEvent(_ event: NodeEvent, _ node: inout AgentContext) {
         switch event {
         case .peer(let peer, .images(let message)): onMessage(message, from: peer, &node)
         case .imageFile(let number, let result): onFile(number, result, &node)
@@ -72,24 +73,23 @@ extension ImageAgent: ServiceAgent {
         }
     }
 
-    public mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout NodeCore) {
+    public mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout AgentContext) {
         for key in keys where key.service == Images.number { changed(key.key, &node) }
-        if keys.contains(where: { $0.service == Images.number }) { node.updateDiskLimits() }
     }
 
     /// Schedules a comparison of the files with the new state.
-    public mutating func afterStateReplaced(_ node: inout NodeCore) {
+    public mutating func afterStateReplaced(_ node: inout AgentContext) {
         hasListed = false
         beginSkippedLeases(node)
     }
 
     // MARK: Inspection
 
-    public func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+    public func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
         [("uploads", uploads.count), ("copies", copies.count)]
     }
 
-    public func orphanedWork(_ node: NodeCore) -> StaticString? {
+    public func orphanedWork(_ node: AgentContext) -> StaticString? {
         let isIdle = uploads.contains { connection, upload in
             !node.clients.isOpen(connection) && upload.lease != nil && upload.pieces.isEmpty
         }
@@ -105,7 +105,7 @@ extension ImageAgent: ServiceAgent {
     }
 }
 
-extension NodeCore {
+extension AgentContext {
     var imageStallTimeout: Interval { configuration.limits.imageStallTimeout }
     var imageBatch: Int { configuration.limits.imageBatch }
 }

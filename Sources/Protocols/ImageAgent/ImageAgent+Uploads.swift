@@ -1,7 +1,7 @@
 // The upload path, from a client's pieces to the log entry that makes them safe.
 extension ImageAgent {
     mutating func onRequest(
-        _ request: ImageRequest, from connection: ConnectionID, _ node: inout NodeCore
+        _ request: ImageRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) {
         switch request {
         case .append(let id, let offset, let hasChecksum):
@@ -44,7 +44,7 @@ extension ImageAgent {
     /// True if an image has far more pieces than its size requires. Every piece takes space in the
     /// state, however small it is, so such an upload cannot continue when the state is full. Other
     /// uploads can.
-    private func hasSmallPieces(_ id: String, _ node: NodeCore) -> Bool {
+    private func hasSmallPieces(_ id: String, _ node: AgentContext) -> Bool {
         guard let image = node.state.images[id] else { return false }
         let smallest = max(
             1,
@@ -54,7 +54,7 @@ extension ImageAgent {
     }
 
     /// Pieces that have arrived are still made safe, so that the client can resume after them.
-    public mutating func onDisconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
+    public mutating func onDisconnected(_ connection: ConnectionID, _ node: inout AgentContext) {
         readers.removeAll { $0.connection == connection }
         guard let upload = uploads[connection] else { return }
         if upload.hasChecksum, !upload.isFinished {
@@ -67,7 +67,7 @@ extension ImageAgent {
 
     /// Handles the answer to the request for an upload lease.
     mutating func onLease(
-        _ answer: ImageAnswer?, for connection: ConnectionID, _ node: inout NodeCore
+        _ answer: ImageAnswer?, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         guard let upload = uploads[connection] else { return }
         if let owner = upload.requiredOwner,
@@ -113,7 +113,7 @@ extension ImageAgent {
     }
 
     /// Lets the client send its next piece. The more uploads there are, the smaller the pieces.
-    private mutating func requestPiece(_ connection: ConnectionID, _ node: inout NodeCore) {
+    private mutating func requestPiece(_ connection: ConnectionID, _ node: inout AgentContext) {
         uploads.update(connection) { $0.isThrottled = false }
         let sharers = min(max(sharerCount(of: connection), 8), ImageAgent.maxSharers)
         let count = ImageAgent.maxBufferedPieces * sharers
@@ -124,7 +124,7 @@ extension ImageAgent {
     }
 
     private mutating func add(
-        _ bytes: [UInt8], _ hash: [UInt8], from connection: ConnectionID, _ node: inout NodeCore
+        _ bytes: [UInt8], _ hash: [UInt8], from connection: ConnectionID, _ node: inout AgentContext
     ) {
         guard let upload = uploads[connection], let lease = upload.lease else { return }
         let offset = upload.pieces.last?.end ?? lease.start
@@ -146,7 +146,7 @@ extension ImageAgent {
         // A member that is far behind gets an empty piece, which makes it report its progress. It
         // fetches the bytes once they are safe.
         let window = UInt64(node.configuration.limits.imageBytes / 8)
-        for peer in node.peering.accepted {
+        for peer in node.connectedPeers {
             let isNear = offset <= (upload.stored[peer] ?? upload.offset) + window
             send(.store(stored(piece, of: upload, lease, isNear ? bytes : [])), to: peer, &node)
         }
@@ -169,7 +169,7 @@ extension ImageAgent {
     /// Records that a member has the image on disk up to `through`.
     mutating func onStored(
         _ id: String, _ lease: UInt64, by member: NodeID, _ through: UInt64, _ isBehind: Bool,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         let found = uploads.first { $0.value.id == id && $0.value.lease?.number == lease }
         guard let (connection, upload) = found, let lease = upload.lease else { return }
@@ -191,7 +191,9 @@ extension ImageAgent {
     }
 
     /// Frees the pieces that a majority has on disk, and resumes a throttled client.
-    private mutating func releaseStoredPieces(_ connection: ConnectionID, _ node: inout NodeCore) {
+    private mutating func releaseStoredPieces(
+        _ connection: ConnectionID, _ node: inout AgentContext
+    ) {
         uploads.update(connection) { upload in
             let safe = upload.majorityOffset(node)
             for index in upload.pieces.indices where upload.pieces[index].end <= safe {
@@ -207,7 +209,7 @@ extension ImageAgent {
 
     /// Submits an entry for the pieces that a majority has on disk, or tells the client that
     /// everything is safe.
-    mutating func advanceUpload(_ connection: ConnectionID, _ node: inout NodeCore) {
+    mutating func advanceUpload(_ connection: ConnectionID, _ node: inout AgentContext) {
         releaseStoredPieces(connection, &node)
         guard let upload = uploads[connection], let lease = upload.lease, !upload.isAdding else {
             return
@@ -237,7 +239,8 @@ extension ImageAgent {
 
     /// Handles the answer to an `add` command.
     mutating func onAdded(
-        _ answer: ImageAnswer?, _ count: Int, for connection: ConnectionID, _ node: inout NodeCore
+        _ answer: ImageAnswer?, _ count: Int, for connection: ConnectionID,
+        _ node: inout AgentContext
     ) {
         uploads.update(connection) { $0.isAdding = false }
         switch answer {
@@ -259,7 +262,7 @@ extension ImageAgent {
     }
 
     /// Aborts uploads that have stalled because too few members are reachable or have space.
-    mutating func abortStalledUploads(_ node: inout NodeCore) {
+    mutating func abortStalledUploads(_ node: inout AgentContext) {
         let epoch = node.state.images.coordinator?.epoch ?? 0
         for (connection, upload) in uploads {
             // With a checksum, pieces are not added until the end, so they may sit on disk for as
@@ -286,7 +289,7 @@ extension ImageAgent {
     // MARK: Reading
 
     /// Reads the entire piece, so that it can be verified against its hash.
-    mutating func read(_ reader: Reader, _ node: inout NodeCore) {
+    mutating func read(_ reader: Reader, _ node: inout AgentContext) {
         guard let (start, piece) = node.state.images[reader.id]?.piece(at: reader.offset) else {
             return reply(.notFound, to: reader.connection, &node)
         }
@@ -300,7 +303,7 @@ extension ImageAgent {
 
     /// Redirects reads that have waited too long for the local disk to other members. Whichever
     /// source returns the piece first serves the client.
-    mutating func redirectStalledReads(_ node: inout NodeCore) {
+    mutating func redirectStalledReads(_ node: inout AgentContext) {
         for (number, purpose) in fileOperations {
             guard case .client(var reader, let start) = purpose,
                 node.now - reader.since >= node.imageStallTimeout
@@ -314,14 +317,14 @@ extension ImageAgent {
     }
 
     func serve(
-        _ reader: Reader, _ bytes: [UInt8], from start: UInt64, _ node: inout NodeCore
+        _ reader: Reader, _ bytes: [UInt8], from start: UInt64, _ node: inout AgentContext
     ) {
         let rest = bytes[Int(reader.offset - start)...].prefix(Int(min(reader.count, 1 << 30)))
         reply(.bytes(Array(rest)), to: reader.connection, &node)
     }
 
     /// Serves a read from another member, because the local piece is missing or corrupt.
-    mutating func readFromPeers(for reader: Reader, _ node: inout NodeCore) {
+    mutating func readFromPeers(for reader: Reader, _ node: inout AgentContext) {
         guard let (start, piece) = node.state.images[reader.id]?.piece(at: reader.offset) else {
             return reply(.notFound, to: reader.connection, &node)
         }
@@ -331,10 +334,10 @@ extension ImageAgent {
 
     /// Requests the piece from a member that has it.
     mutating func fetchFromPeer(
-        for id: String, _ start: UInt64, _ length: UInt64, _ node: inout NodeCore
+        for id: String, _ start: UInt64, _ length: UInt64, _ node: inout AgentContext
     ) {
         let holders = node.state.images[id]?.holders(of: start + length) ?? []
-        let candidates = node.peering.accepted.filter(holders.contains)
+        let candidates = node.connectedPeers.filter(holders.contains)
         guard !candidates.isEmpty else {
             // Release the fetch budget, so that this image does not block others.
             copies.update(TextKey(id)) { $0.fetchBytes = 0 }

@@ -50,7 +50,7 @@ public struct ImageAgent: Equatable, Sendable {
         /// The offset up to which a majority has the image on disk. While members are leaving, a
         /// majority of the remaining members is required as well, unless that stalls the upload for
         /// `shortTimeout`.
-        func majorityOffset(_ node: NodeCore) -> UInt64 {
+        func majorityOffset(_ node: AgentContext) -> UInt64 {
             func majorityOffset(_ members: [NodeID]) -> UInt64 {
                 members.map { stored[$0] ?? 0 }.sorted(by: >)[members.count / 2]
             }
@@ -172,7 +172,7 @@ public struct ImageAgent: Equatable, Sendable {
     mutating func submit(
         _ command: ImageCommand, _ id: String, for purpose: CommandPurpose = .other,
         by caller: TextKey? = nil,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> UInt64 {
         let number = node.submit(.service(.image(id, command)), RequestInfo(caller: caller))
         pendingCommands[number] = purpose
@@ -180,21 +180,21 @@ public struct ImageAgent: Equatable, Sendable {
     }
 
     mutating func performFileStep(
-        _ step: ImageFileStep, for purpose: FilePurpose = .nothing, _ node: inout NodeCore
+        _ step: ImageFileStep, for purpose: FilePurpose = .nothing, _ node: inout AgentContext
     ) {
         lastFileOperation += 1
         fileOperations[lastFileOperation] = purpose
         node.emit(.imageFile(lastFileOperation, step))
     }
 
-    func send(_ message: ImageMessage, to peer: NodeID, _ node: inout NodeCore) {
+    func send(_ message: ImageMessage, to peer: NodeID, _ node: inout AgentContext) {
         node.emit(.send(peer, .images(message)))
     }
 
     // MARK: The coordinator
 
     /// Restarts the election with the new members.
-    public mutating func onMembersChanged(_ node: NodeCore) {
+    public mutating func onMembersChanged(_ node: AgentContext) {
         let members = node.members
         guard bully.members != members else { return }
         bully = Bully(id: node.configuration.id, members: members)
@@ -202,11 +202,11 @@ public struct ImageAgent: Equatable, Sendable {
 
     /// True for a voter, once the cluster version supports images.
     @inline(__always)
-    func isActive(_ node: NodeCore) -> Bool {
-        node.state.effectiveVersion.supports(.images) && node.raft.isVoter
+    func isActive(_ node: AgentContext) -> Bool {
+        node.state.effectiveVersion.supports(.images) && node.isVoter
     }
 
-    mutating func stepElection(_ event: Bully.Event, _ node: inout NodeCore) {
+    mutating func stepElection(_ event: Bully.Event, _ node: inout AgentContext) {
         var out = Outbox<Bully.Effect>()
         bully.step(event, at: node.now, into: &out)
         for effect in out.effects {
@@ -219,7 +219,7 @@ public struct ImageAgent: Equatable, Sendable {
     }
 
     /// Proposes this node as the coordinator for as long as it regards itself as elected.
-    private mutating func appoint(_ node: inout NodeCore) {
+    private mutating func appoint(_ node: inout AgentContext) {
         let localID = node.configuration.id
         guard bully.coordinator == localID else {
             wasAppointed = false
@@ -239,12 +239,13 @@ public struct ImageAgent: Equatable, Sendable {
     // MARK: Events
 
     /// Advances the election when its deadline has passed.
-    public mutating func afterStep(_ node: inout NodeCore) {
+    public mutating func afterStep(_ node: inout AgentContext) {
         guard let due = bully.deadline, due <= node.now, isActive(node) else { return }
         stepElection(.tick, &node)
     }
 
-    mutating func onMessage(_ message: ImageMessage, from peer: NodeID, _ node: inout NodeCore) {
+    mutating func onMessage(_ message: ImageMessage, from peer: NodeID, _ node: inout AgentContext)
+    {
         guard isActive(node) else { return }
         switch message {
         case .bully(let message): stepElection(.received(peer, message), &node)
@@ -263,7 +264,8 @@ public struct ImageAgent: Equatable, Sendable {
     }
 
     /// Handles the outcome of a command; nil means that it is unknown.
-    mutating func onCommandEnded(of number: UInt64, _ outcome: Outcome?, _ node: inout NodeCore) {
+    mutating func onCommandEnded(of number: UInt64, _ outcome: Outcome?, _ node: inout AgentContext)
+    {
         if appointing == number {
             appointing = nil
             wasAppointed = outcome != nil
@@ -290,7 +292,7 @@ public struct ImageAgent: Equatable, Sendable {
         }
     }
 
-    mutating func onFile(_ number: UInt64, _ result: ImageFileResult, _ node: inout NodeCore) {
+    mutating func onFile(_ number: UInt64, _ result: ImageFileResult, _ node: inout AgentContext) {
         if overdueRead == number {
             overdueRead = nil
             // The disk has recovered, so reads that arrived meanwhile need not wait for other
@@ -358,7 +360,7 @@ public struct ImageAgent: Equatable, Sendable {
     /// Returns the bytes if they match the piece's hash. Otherwise returns none, and marks the
     /// local copy as damaged so that it is fetched again.
     private mutating func verifiedBytes(
-        _ result: ImageFileResult, of id: String, at start: UInt64, _ node: inout NodeCore
+        _ result: ImageFileResult, of id: String, at start: UInt64, _ node: inout AgentContext
     ) -> [UInt8] {
         guard let (_, piece) = node.state.images[id]?.piece(at: start) else { return [] }
         if case .bytes(let bytes, let hash) = result, hash == piece.hash { return bytes }
@@ -382,13 +384,13 @@ public struct ImageAgent: Equatable, Sendable {
         readers.removeAll { $0.connection == connection }
     }
 
-    func reply(_ reply: ImageReply, to connection: ConnectionID, _ node: inout NodeCore) {
+    func reply(_ reply: ImageReply, to connection: ConnectionID, _ node: inout AgentContext) {
         if node.clients.isOpen(connection) { node.emit(.reply(connection, .images(reply))) }
     }
 
     /// Removes the upload and sends the client its final reply.
     mutating func end(
-        _ connection: ConnectionID, _ last: ImageReply, _ node: inout NodeCore
+        _ connection: ConnectionID, _ last: ImageReply, _ node: inout AgentContext
     ) {
         guard uploads.removeValue(forKey: connection) != nil else { return }
         reply(last, to: connection, &node)

@@ -10,18 +10,18 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
     }
 
     @inline(__always)
-    func deadline(_ node: NodeCore) -> Instant? {
+    func deadline(_ node: AgentContext) -> Instant? {
         earliest(first.deadline(node), rest.deadline(node))
     }
-    mutating func afterStep(_ node: inout NodeCore) {
+    mutating func afterStep(_ node: inout AgentContext) {
         first.afterStep(&node)
         rest.afterStep(&node)
     }
-    mutating func runPeriodicWork(_ node: inout NodeCore) {
+    mutating func runPeriodicWork(_ node: inout AgentContext) {
         first.runPeriodicWork(&node)
         rest.runPeriodicWork(&node)
     }
-    mutating func resume(_ node: inout NodeCore) {
+    mutating func resume(_ node: inout AgentContext) {
         first.resume(&node)
         rest.resume(&node)
     }
@@ -29,103 +29,57 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
     // MARK: Requests
 
     mutating func handleIfExempt(
-        _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
-        _ node: inout NodeCore
+        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Bool {
-        first.handleIfExempt(request, from: connection, pendingCount, &node)
-            || rest.handleIfExempt(request, from: connection, pendingCount, &node)
+        first.handleIfExempt(request, from: connection, &node)
+            || rest.handleIfExempt(request, from: connection, &node)
     }
-    func requestInfo(of request: ClientRequest, _ node: inout NodeCore) -> RequestInfo? {
+    func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo? {
         first.requestInfo(of: request, &node) ?? rest.requestInfo(of: request, &node)
     }
     func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         first.resolve(&request, &info, from: connection, &node)
         rest.resolve(&request, &info, from: connection, &node)
     }
     func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> Rejection? {
         first.refusal(of: request, info, from: connection, &node)
             ?? rest.refusal(of: request, info, from: connection, &node)
     }
-    mutating func handleRefused(
-        _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
-        _ node: inout NodeCore
-    ) -> Bool {
-        first.handleRefused(request, refusal, from: connection, &node)
-            || rest.handleRefused(request, refusal, from: connection, &node)
-    }
     mutating func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout NodeCore
+        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) {
         first.onRequest(request, from: connection, &node)
         rest.onRequest(request, from: connection, &node)
     }
-    var waitingCount: Int { first.waitingCount + rest.waitingCount }
-    func isWaiting(_ connection: ConnectionID) -> Bool {
-        first.isWaiting(connection) || rest.isWaiting(connection)
-    }
 
-    // MARK: Results of commands and reads
+    // MARK: Results of commands
 
-    mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
+    mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout AgentContext) {
         first.onOutcome(outcome, of: number, &node)
         rest.onOutcome(outcome, of: number, &node)
     }
-    mutating func onLateOutcome(of number: UInt64, _ outcome: Outcome, _ node: inout NodeCore) {
-        first.onLateOutcome(of: number, outcome, &node)
-        rest.onLateOutcome(of: number, outcome, &node)
-    }
-    mutating func shouldKeepRetrying(
-        _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore
-    ) -> Bool {
-        first.shouldKeepRetrying(number, mayHaveHappened, &node)
-            || rest.shouldKeepRetrying(number, mayHaveHappened, &node)
-    }
-    mutating func onAbandoned(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore) {
+    mutating func onAbandoned(_ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext) {
         first.onAbandoned(number, mayHaveHappened: mayHaveHappened, &node)
         rest.onAbandoned(number, mayHaveHappened: mayHaveHappened, &node)
-    }
-    mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore) {
-        first.onReadReady(number, &node)
-        rest.onReadReady(number, &node)
-    }
-    mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {
-        first.onReadFailed(number, &node)
-        rest.onReadFailed(number, &node)
     }
 
     // MARK: Events
 
-    mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
+    mutating func onEvent(_ event: NodeEvent, _ node: inout AgentContext) {
         first.onEvent(event, &node)
         rest.onEvent(event, &node)
     }
-    mutating func onStateEvent(_ effect: StateEffect, _ node: inout NodeCore) {
-        first.onStateEvent(effect, &node)
-        rest.onStateEvent(effect, &node)
-    }
-    mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout NodeCore) {
+    mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout AgentContext) {
         first.onKeysChanged(keys, &node)
         rest.onKeysChanged(keys, &node)
     }
-    mutating func onMembersChanged(_ node: NodeCore) {
-        first.onMembersChanged(node)
-        rest.onMembersChanged(node)
-    }
-    mutating func onPeerSessionEnded(_ node: inout NodeCore) {
-        first.onPeerSessionEnded(&node)
-        rest.onPeerSessionEnded(&node)
-    }
-    mutating func onBacklogCleared(by connection: ConnectionID, _ node: inout NodeCore) {
-        first.onBacklogCleared(by: connection, &node)
-        rest.onBacklogCleared(by: connection, &node)
-    }
-    mutating func onDisconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
+    mutating func onDisconnected(_ connection: ConnectionID, _ node: inout AgentContext) {
         first.onDisconnected(connection, &node)
         rest.onDisconnected(connection, &node)
     }
@@ -133,29 +87,18 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
         first.forget(connection)
         rest.forget(connection)
     }
-    mutating func onStateReplaced(from old: ReplicatedState, _ node: inout NodeCore) {
-        first.onStateReplaced(from: old, &node)
-        rest.onStateReplaced(from: old, &node)
-    }
-    mutating func afterStateReplaced(_ node: inout NodeCore) {
+    mutating func afterStateReplaced(_ node: inout AgentContext) {
         first.afterStateReplaced(&node)
         rest.afterStateReplaced(&node)
     }
 
     // MARK: Inspection
 
-    func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+    func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
         first.resourceCounts(node) + rest.resourceCounts(node)
-    }
-    func orphanedWork(_ node: NodeCore) -> StaticString? {
-        first.orphanedWork(node) ?? rest.orphanedWork(node)
     }
     func digest(into digest: inout Digest) {
         first.digest(into: &digest)
         rest.digest(into: &digest)
-    }
-    func abstractDigest(into digest: inout Digest) {
-        first.abstractDigest(into: &digest)
-        rest.abstractDigest(into: &digest)
     }
 }

@@ -94,7 +94,7 @@ public struct Backup: Equatable, Sendable {
         let closed = state.rooms.closedBlocks.sorted {
             ($0.closedAt, $0.name) < ($1.closedAt, $1.name)
         }
-        let order = closed.map(\.name) + state.services.storedBlocks.map(\.name) + manifest
+        let order = closed.map(\.name) + state.storedBlocks.map(\.name) + manifest
         var backup = self
         backup.manifest = order.filter { rest.remove($0) != nil }
         return backup

@@ -153,7 +153,7 @@ package struct BackupReplay: Sendable {
         if losses?.isEmpty == false {
             losses?.append("each batch since the last snapshot that changes one of those messages")
         }
-        for reference in state.services.storedBlocks {
+        for reference in state.storedBlocks {
             guard let block = try store.read(reference.name) else {
                 try giveUp(reference)
                 continue
@@ -171,12 +171,12 @@ package struct BackupReplay: Sendable {
 
     private mutating func loadBlocks(for entry: Entry, from store: inout some BlockStore) throws {
         for reference in state.blocks(readBy: entry).flatMap(\.blocks)
-        where state.services.isEvicted(reference) {
+        where state.isEvicted(reference) {
             if let block = try store.read(reference.name) {
                 state.services.load(block, into: reference)
                 loadedBytes += block.bytes.count
             }
-            if state.services.isEvicted(reference) { try giveUp(reference) }
+            if state.isEvicted(reference) { try giveUp(reference) }
         }
     }
 
@@ -184,10 +184,10 @@ package struct BackupReplay: Sendable {
         loadedBytes = 0
         var sweep = BlockSweep()
         while true {
-            let found = state.services.sweep(&sweep, maxBytes: 2 << 20) { _, _ in true }
+            let found = state.sweep(&sweep, maxBytes: 2 << 20) { _, _ in true }
             for (_, block) in found.written { try store.write(block) }
             for reference in found.evictable + found.written.map(\.reference) {
-                state.services.evict(reference)
+                state.evict(reference)
             }
             if found.isLast { return }
         }

@@ -4,7 +4,7 @@ extension ClientRequest {
     /// A cluster version without refunds gets a plain `giveBack`. On a closed node, the command for
     /// a new image carries the node's quota, so that uploads started at several nodes at once
     /// cannot exceed it together. So it does on any node if the disks allow less than the quota.
-    func adapted(to node: NodeCore) -> ClientRequest {
+    func adapted(to node: inout AgentContext) -> ClientRequest {
         let knowsOwners = node.state.effectiveVersion.supports(.callers)
         let lacksRefunds = node.clusterLacks(.refunds)
         var quota =
@@ -25,17 +25,6 @@ extension ClientRequest {
                 }
                 return .image(command.key, .makeWithin(new, quota: quota))
             }, request: numbering)
-    }
-}
-
-extension NodeCore {
-    /// True if commands may be reduced to what a cluster below this version understands.
-    ///
-    /// A node without a session or a leader may have missed an upgrade, and would hold the reduced
-    /// command until it has caught up. It leaves the command intact, so that admission refuses it.
-    @inline(__always)  // A call would copy the node.
-    func clusterLacks(_ feature: ClusterFeature) -> Bool {
-        !state.effectiveVersion.supports(feature) && session != nil && raft.leader != nil
     }
 }
 

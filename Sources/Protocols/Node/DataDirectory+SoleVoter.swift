@@ -19,6 +19,6 @@ extension DataDirectory {
         let configuration = NodeConfiguration(
             id: id, members: [id], incarnation: found.identity.incarnation, boot: found.boot,
             seed: 0)
-        return NodeCore.voters(in: found.durable, Services.empty, configuration) == [id]
+        return found.durable.voters(Services.empty, configuration) == [id]
     }
 }

@@ -7,7 +7,7 @@ extension MemberAgent: ServiceAgent {
 
     public func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> Rejection? {
         // A lazy sequence would keep a copy of the whole node.
         for message in info.messages where message.service == Members.number {
@@ -17,7 +17,7 @@ extension MemberAgent: ServiceAgent {
     }
 
     /// The remaining members must have a quorum.
-    private func refusal(of message: ServiceMessage, _ node: NodeCore) -> RequestError? {
+    private func refusal(of message: ServiceMessage, _ node: AgentContext) -> RequestError? {
         let leaver: NodeID?
         switch message.command(to: Members.self) {
         case .remove?: leaver = NodeID(name: message.key)

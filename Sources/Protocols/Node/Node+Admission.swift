@@ -22,9 +22,9 @@ extension Node {
     mutating func prepare(_ request: ClientRequest, from connection: ConnectionID, isCaughtUp: Bool)
         -> Candidate
     {
-        let request = request.adapted(to: core)
+        let request = core.withContext { request.adapted(to: &$0) }
         var info = requestInfo(of: request)
-        info.changedBlocks = core.changedBlocks(of: request)
+        info.changedBlocks = core.state.changedBlocks(of: request)
         guard core.configuration.access != .open else {
             return Candidate(request: request, info: info)
         }
@@ -49,12 +49,13 @@ extension Node {
     /// Checks the caller's token and limits, and then the node's.
     mutating func admit(_ candidate: inout Candidate, from connection: ConnectionID) -> Verdict {
         if candidate.mustCatchUp { return .wait }
-        let load = core.load(of: candidate.info.caller, agentRequests: agents.waitingCount)
+        let load = core.load(of: candidate.info.caller, agentRequests: agents.chat.waitingCount)
         if let requirements = candidate.requirements {
             if let error = refusal(of: requirements, from: connection) {
                 return .refuse(.error(error))
             }
-            let runs = hourlyRuns(of: candidate.info.caller)
+            let isLimited = core.configuration.limits.callerRate > 0
+            let runs = isLimited ? core.state.services.hourlyRuns(of: candidate.info.caller) : 0
             if let limit = core.admission.checkCaller(
                 candidate.info, load, hourlyRuns: runs, core.now)
             {
@@ -62,10 +63,13 @@ extension Node {
             }
         }
         // Only after authorization, because it may take time.
-        agents.resolve(&candidate.request, &candidate.info, from: connection, &core)
-        if agents.handleIfExempt(candidate.request, from: connection, pendingCount, &core) {
-            return .handled
+        core.withContext {
+            agents.resolve(&candidate.request, &candidate.info, from: connection, &$0)
         }
+        let isHandled = core.withContext {
+            agents.handleIfExempt(candidate.request, from: connection, &$0)
+        }
+        if isHandled { return .handled }
         return rejection(of: candidate.request, candidate.info, load, from: connection).map(
             Verdict.refuse) ?? .admit
     }
@@ -92,17 +96,21 @@ extension Node {
         // oldest version, which every cluster supports.
         if info.since > core.state.effectiveVersion { return .error(.unavailable) }
         if let limit = core.admission.checkRequests(info, load) { return .limit(limit) }
-        if let limit = core.admission.checkSpace(info, load), !isAnswered(info.idempotencyKey),
+        if let limit = core.admission.checkSpace(info, load),
+            !core.state.services.hasAnswered(info),
             let limit = checkHeadroom(after: limit, info, load, from: connection)
         {
             return .limit(limit)
         }
         if core.needsDamagedBlock(info) { return .limit(.damagedData) }
-        if !info.changedBlocks.isEmpty, !core.admitsRewrite(info), !isAnswered(info.idempotencyKey)
+        if !info.changedBlocks.isEmpty,
+            !core.storage.admitsRewrite(
+                info.changedBlocks.totalLength, after: info.precedingRewriteBytes,
+                inFlight: core.requests.rewriteBytes), !core.state.services.hasAnswered(info)
         {
             return .limit(.rewrites)
         }
-        return agents.refusal(of: request, info, from: connection, &core)
+        return core.withContext { agents.refusal(of: request, info, from: connection, &$0) }
     }
 
     /// Handles a request again once this node has caught up.
@@ -110,18 +118,12 @@ extension Node {
         for request: ClientRequest, _ info: RequestInfo, _ connection: ConnectionID
     ) {
         // A deferred request counts against the limits like any other.
-        let load = core.load(of: info.caller, agentRequests: agents.waitingCount)
+        let load = core.load(of: info.caller, agentRequests: agents.chat.waitingCount)
         if let rejection = rejection(of: request, info, load, from: connection) {
             return core.refuse(request, rejection, to: connection)
         }
         core.mark(.accessJudgedAgain)
         core.submitRead(.retry(request, from: connection), by: info.caller)
-    }
-
-    private mutating func hourlyRuns(of caller: TextKey?) -> Int {
-        guard core.configuration.limits.callerRate > 0, let caller else { return 0 }
-        return core.state.services.state(of: Queues.self)?.schedules.hourlyRuns(of: caller.text)
-            ?? 0
     }
 
     private mutating func requestInfo(of request: ClientRequest) -> RequestInfo {
@@ -136,14 +138,18 @@ extension Node {
                 requestInfo.validationError = .invalidRequest
             }
             return requestInfo
-        default: return agents.requestInfo(of: request, &core) ?? RequestInfo()
+        default: return core.withContext { agents.requestInfo(of: request, &$0) } ?? RequestInfo()
         }
     }
+}
 
-    /// True if this idempotency key has a stored answer, so the request adds nothing to the state.
-    @inline(__always)  // A call would copy the node.
-    private func isAnswered(_ key: String?) -> Bool {
-        guard let key else { return false }
-        return core.state.services.state(of: IdempotencyKeys.self)?.table[TextKey(key)] != nil
+extension ServiceTable {
+    fileprivate func hourlyRuns(of caller: TextKey?) -> Int {
+        caller.flatMap { state(of: Queues.self)?.schedules.hourlyRuns(of: $0.text) } ?? 0
+    }
+
+    /// True if the request's idempotency key has a stored answer, so it adds nothing to the state.
+    fileprivate func hasAnswered(_ info: RequestInfo) -> Bool {
+        info.idempotencyKey.flatMap { state(of: IdempotencyKeys.self)?.table[TextKey($0)] } != nil
     }
 }

@@ -5,33 +5,31 @@ extension Node {
 
     private static let maxBulkBytes = 48 << 20
 
-    func evictedPayloads(readBy query: ServiceMessage) -> [BlockReference] {
-        guard core.state.services.payloadSizes.evicted > 0 else { return [] }
-        let blocks = core.state.blocks(readBy: query)
-        return blocks.filter { $0.owner == .payloads && core.state.services.isEvicted($0) }
-    }
-
     /// Nil unless a stale read of this query needs jobs that are evicted.
     package func deferredAnswer(to query: ServiceMessage, at now: Instant) -> DeferredAnswer? {
-        let missing = evictedPayloads(readBy: query)
+        let missing = core.state.evictedPayloads(readBy: query)
         guard !missing.isEmpty else { return nil }
         return DeferredAnswer(
             missing: missing, query: query, services: core.state.services,
             time: core.clusterTime(at: now))
     }
 
-    mutating func onBlocks(_ result: BlockResult) {
+    mutating func onStorage(_ result: StorageResult) {
         func reportDamage(to client: ConnectionID?) {
             if let client, core.clients.isOpen(client) {
                 _ = core.reject(.limit(.damagedData), client)
             }
         }
-        for (waiter, isLoaded) in core.onBlocks(result) {
+        for (waiter, isLoaded) in core.stepStorage(.disk(result)) {
             switch waiter {
             case .delivery(let room, let connection):
-                agents.first.resumeDelivery(of: room, to: connection, isLoaded: isLoaded, &core)
+                core.withContext {
+                    agents.chat.resumeDelivery(of: room, to: connection, isLoaded: isLoaded, &$0)
+                }
             case .inbox(let room, let user):
-                agents.first.resumeNotice(of: room, to: user, isLoaded: isLoaded, &core)
+                core.withContext {
+                    agents.chat.resumeNotice(of: room, to: user, isLoaded: isLoaded, &$0)
+                }
             case .read(let number):
                 guard !isLoaded else { continue }
                 reportDamage(to: core.requests.reads[number]?.client)

@@ -25,7 +25,7 @@ extension Node {
             }
             candidates.append(candidate)
         }
-        applyRulesOfBulks(to: &candidates, isQuery: message.isQuery)
+        Bulk.applyRules(to: &candidates, isQuery: message.isQuery)
         var (admitted, next) = (bulk, 0)
         var blocks = BulkBlocks()
         for index in admitted.items.indices where admitted.items[index].error == nil {
@@ -40,23 +40,6 @@ extension Node {
             next += 1
         }
         submit(admitted, total, replacing: message, from: connection)
-    }
-
-    /// Marks as invalid what would be valid only as a separate request.
-    private func applyRulesOfBulks(to candidates: inout [Candidate], isQuery: Bool) {
-        var grants = 0
-        for index in candidates.indices where candidates[index].info.validationError == nil {
-            let isPlain =
-                candidates[index].info.maxWait == .zero
-                && candidates[index].info.messages.allSatisfy {
-                    $0.isQuery == isQuery && Bulk.accepts($0)
-                }
-            let count = isPlain ? candidates[index].info.grants.count : 0
-            grants += count
-            if !isPlain || count > 0 && grants > Bulk.maxGrants {
-                candidates[index].info.validationError = .invalidRequest
-            }
-        }
     }
 
     /// Returns the operation as it is logged, or its refusal. `total` describes the operations that
@@ -87,7 +70,7 @@ extension Node {
         total.work = min(total.work + candidate.info.work, 2 * core.state.limits.workPerEntry)
         if candidate.info.growth != .none { total.size += candidate.info.size }
         if candidate.info.idempotencyKey == nil { total.grants += candidate.info.grants }
-        return .message(scoped(operation, candidate.info))
+        return .message(candidate.info.scoping(operation))
     }
 
     private mutating func submit(
@@ -118,6 +101,23 @@ extension Node {
 }
 
 extension Bulk {
+    /// Marks as invalid what would be valid only as a separate request.
+    fileprivate static func applyRules(to candidates: inout [Node.Candidate], isQuery: Bool) {
+        var grants = 0
+        for index in candidates.indices where candidates[index].info.validationError == nil {
+            let isPlain =
+                candidates[index].info.maxWait == .zero
+                && candidates[index].info.messages.allSatisfy {
+                    $0.isQuery == isQuery && Bulk.accepts($0)
+                }
+            let count = isPlain ? candidates[index].info.grants.count : 0
+            grants += count
+            if !isPlain || count > 0 && grants > Bulk.maxGrants {
+                candidates[index].info.validationError = .invalidRequest
+            }
+        }
+    }
+
     /// False for a command or query that must be a separate request.
     ///
     /// A proxy that blocks the routes of operators would not block a bulk, and the limits of images

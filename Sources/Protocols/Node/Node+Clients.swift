@@ -33,7 +33,10 @@ extension Node {
         case .handled: break
         case .refuse(let rejection):
             let error = core.reject(rejection, connection)
-            if !agents.handleRefused(candidate.request, error, from: connection, &core) {
+            let isAnswered = core.withContext {
+                agents.chat.handleRefused(candidate.request, error, from: connection, &$0)
+            }
+            if !isAnswered {
                 core.emit(.reply(connection, candidate.request.failure(error)))
             }
         }
@@ -54,18 +57,12 @@ extension Node {
         case .service(let command, let numbering):
             logAdministration(info, by: connection)
             core.submit(
-                .service(scoped(command, info)), numbering: numbering, for: connection, info)
+                .service(info.scoping(command)), numbering: numbering, for: connection, info)
         case .watch(let query, let known, let wait):
             core.watch(query, known: known, wait: wait, for: connection)
         // Agents handle all other requests.
-        default: agents.onRequest(request, from: connection, &core)
+        default: core.withContext { agents.onRequest(request, from: connection, &$0) }
         }
-    }
-
-    /// The command with its idempotency key prefixed by its caller.
-    mutating func scoped(_ command: ServiceMessage, _ info: RequestInfo) -> ServiceMessage {
-        let isScoped = info.caller != nil && info.idempotencyKey != nil
-        return isScoped ? ServiceMessage(Batch(info.messages, key: info.idempotencyKey)) : command
     }
 
     /// Writes an audit log line for each administrative command.
@@ -81,7 +78,7 @@ extension Node {
 
     mutating func onDisconnected(_ connection: ConnectionID) {
         guard core.close(connection) else { return }
-        agents.onDisconnected(connection, &core)
+        core.withContext { agents.onDisconnected(connection, &$0) }
     }
 
     mutating func onBacklog(_ bytes: Int, of connection: ConnectionID) {
@@ -92,7 +89,7 @@ extension Node {
             return drop(connection, .tooSlow)
         }
         core.clients.setBacklog(bytes, of: connection)
-        if bytes == 0 { agents.onBacklogCleared(by: connection, &core) }
+        if bytes == 0 { core.withContext { agents.chat.onBacklogCleared(by: connection, &$0) } }
     }
 
     /// Closes a client's connection and releases what it held.
@@ -108,5 +105,13 @@ extension Node {
             _ = core.forget(connection)
             agents.forget(connection)
         }
+    }
+}
+
+extension RequestInfo {
+    /// The command with its idempotency key prefixed by its caller.
+    func scoping(_ command: ServiceMessage) -> ServiceMessage {
+        let isScoped = caller != nil && idempotencyKey != nil
+        return isScoped ? ServiceMessage(Batch(messages, key: idempotencyKey)) : command
     }
 }

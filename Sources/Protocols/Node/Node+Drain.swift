@@ -32,7 +32,7 @@ extension Node {
         while let (connection, _) = core.maintenance.drain?.closing.popFirst(through: now) {
             core.clients.refuseRequests(of: connection)
             core.endWatch(of: connection)
-            if core.requests.isWaiting(connection) || agents.isWaiting(connection)
+            if core.requests.isWaiting(connection) || agents.chat.isWaiting(connection)
                 || core.isDelayed(connection)
             {
                 core.maintenance.drain?.closing.schedule(connection, at: now + Node.drainRetry)

@@ -7,7 +7,7 @@ extension Node {
     @inlinable public var halted: HaltReason? { core.halted }
     /// The number of unanswered requests, excluding those that wait in a service.
     @inline(__always)  // A call would copy the node.
-    public var pendingCount: Int { core.requests.count + agents.waitingCount }
+    public var pendingCount: Int { core.requests.count + agents.chat.waitingCount }
     /// The number of client requests to services that are in flight or waiting, including watches.
     public var servedCount: Int {
         core.requests.clientCommands.count + core.requests.clientReads.count
@@ -30,7 +30,11 @@ extension Node {
     /// The members that receive the log but do not vote yet.
     public var learners: [NodeID] { core.state.learners.map(\.id) }
     /// The nodes that ask to join and that no operator has added.
-    public var newcomers: [NodeID] { core.desiredMembers.map(core.newcomers) ?? [] }
+    public var newcomers: [NodeID] {
+        let rows = core.desiredMembers?.rows ?? []
+        return rows.filter { $0.desiredState == .none && state.incarnation(of: $0.id) == nil }.map(
+            \.id)
+    }
     /// The members that are marked for removal.
     public var leavers: [NodeID] {
         members.filter { core.desiredMembers?[$0]?.desiredState == .leaves }
@@ -54,7 +58,7 @@ extension Node {
     /// node is itself marked for removal.
     public var lastTransferRequest: UInt64? {
         core.desiredMembers?[configuration.id]?.desiredState == .leaves
-            ? nil : core.maintenance.lastTransferRequest
+            ? nil : core.maintenance.membership.lastTransferRequest
     }
     /// The connected peers that this node accepts.
     public var connectedMembers: [NodeID] { core.peering.accepted }
@@ -71,17 +75,17 @@ extension Node {
     /// Answers a query from the local state, which may be stale; nil if no service can decode it,
     /// or if it needs jobs that are evicted.
     public func answer(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
-        evictedPayloads(readBy: query).isEmpty ? core.localAnswer(query, at: now) : nil
+        var work = 0
+        guard state.evictedPayloads(readBy: query).isEmpty else { return nil }
+        return state.answer(query, at: core.clusterTime(at: now), work: &work)
     }
 
     // The next members are read after most steps. They are `mutating` only to get the node by
     // reference: their callers would copy it.
 
-    package mutating func hasSpace(for message: RaftMessage) -> Bool { core.hasSpace(for: message) }
-
     /// False if no notice about the room can follow without a further change.
     package mutating func mayNotifyInbox(of user: TextKey, about room: UniqueID) -> Bool {
-        agents.first.mayNotifyInbox(of: user, about: room, core)
+        core.withContext { agents.chat.mayNotifyInbox(of: user, about: room, $0) }
     }
 
     /// The limits that requests hit in the last step.
@@ -90,7 +94,7 @@ extension Node {
     /// The size of the next snapshot. Nil while the node still replays its log, because its state
     /// may be much smaller than it will be.
     package var expectedSnapshotBytes: Int? {
-        mutating get { core.session == nil ? nil : core.nextSnapshotBytes }
+        mutating get { core.session == nil ? nil : core.storage.nextSnapshotBytes }
     }
 
     /// How stale the local state may be. Nil until the node first catches up.
@@ -111,7 +115,7 @@ extension Node {
     public var orphanedWork: StaticString? {
         let isOpen = core.clients.isOpen
         if !core.requests.waiting.hasOnlyClients(where: isOpen) { return "a wait queue entry" }
-        return agents.orphanedWork(core)
+        return agents.images.orphanedWork(AgentContext(core))
     }
 
     /// The node's resources by name, for leak checks. All counts return to zero once all clients
@@ -124,10 +128,13 @@ extension Node {
             ("bytes of requests", pendingBytes + waitingBytes),
             ("numbered requests", core.requests.numberedCount),
             ("watches", core.watches.count),
-            ("snapshots in progress", core.encoder.count + core.restoration.count),
+            (
+                "snapshots in progress",
+                (core.storage.encoder == nil ? 0 : 1) + core.restoration.count
+            ),
             ("tickets", state.sessions.tickets.waitingCount),
             ("client sessions", state.sessions.clientCount),
-        ] + agents.resourceCounts(core) + raft.resourceCounts
+        ] + agents.resourceCounts(AgentContext(core)) + raft.resourceCounts
     }
 
     /// Hashes the whole state.
@@ -135,7 +142,7 @@ extension Node {
         controlDigest(into: &digest)
         raft.log.digest(into: &digest)
         state.digest(into: &digest)
-        digest.combine(core.encoder.first?.work ?? 0)
+        digest.combine(core.storage.encoder?.work ?? 0)
         digest.combine(core.restoration.first?.decoder.work ?? 0)
     }
 
@@ -166,7 +173,7 @@ extension Node {
         raft.abstractDigest(at: now, names: names, into: &digest)
         digest.combine(state.applied.index.rawValue)
         digestLocalState(into: &digest)
-        agents.abstractDigest(into: &digest)
+        agents.chat.abstractDigest(into: &digest)
         for (number, pending) in core.requests.commands {
             digest.combine(number)
             digest.combine(pending.proposedAt == nil)

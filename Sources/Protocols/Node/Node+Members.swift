@@ -2,8 +2,8 @@ extension Node {
     /// What blocks the current membership change, if this node leads.
     public var memberObstacle: MemberObstacle? {
         guard core.raft.role == .leader else { return nil }
-        guard case .images(let leaver, _) = core.maintenance.memberObstacle else {
-            return core.maintenance.memberObstacle
+        guard case .images(let leaver, _) = core.maintenance.membership.obstacle else {
+            return core.maintenance.membership.obstacle
         }
         // Counting is expensive, so it is only done when an operator asks.
         let rest = members.filter { $0 != leaver }

@@ -9,12 +9,12 @@ extension Node {
         if raft.isContradicted { return .contradicted }
         let missing = raft.unheardForRepair
         if !missing.isEmpty { return .waitingForRepair(missing) }
-        if core.isFetchingBlocks || core.awaitsSnapshot { return .fetchingBlocks }
-        if core.isEntryStalled { return .entryStalled }
+        if core.storage.isFetchingBlocks || core.storage.awaitsSnapshot { return .fetchingBlocks }
+        if core.storage.isEntryStalled { return .entryStalled }
         if !raft.quorum.voters.isEmpty, !raft.isVoter { return .notAdded }
         if raft.leader == nil { return .noLeader }
         if core.session == nil { return .noSession }
-        return core.disk.isFull ? .diskFull : nil
+        return core.storage.disk.isFull ? .diskFull : nil
     }
 
     public var isReady: Bool { notReady == nil }

@@ -17,7 +17,7 @@ extension Node {
         core.state.services.state(of: Queues.self)?.checkInvariants(&check)
         core.state.services.state(of: Cache.self)?.checkInvariants(&check)
         core.checkTableInvariants(&check, wakeAt: deadline ?? .distantFuture)
-        agents.rest.first.checkInvariants(&check, core)
+        agents.images.checkInvariants(&check, AgentContext(core))
     }
 
     /// Limits the blocks of the log, sessions, rooms, queues and cache to `length` items, from 2 to

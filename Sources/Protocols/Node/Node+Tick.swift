@@ -2,10 +2,10 @@ extension Node {
     mutating func onTick() {
         core.maintenance.didResume(core.now)
         (core.answeredBytes, core.workSinceTick) = (0, TickWork())
-        core.purgeIfDue()
+        core.runStorage(.purge)
         core.stepRaft(.tick)
         core.checkDisk()
-        core.resumeSnapshot()
+        core.runStorage(.snapshotPart)
         guard core.halted == nil else { return }
         handleReplacedState()
         expireRequests()
@@ -15,18 +15,19 @@ extension Node {
         // Entries and reads have a budget of their own, so that watches cannot starve them.
         (core.answeredBytes, core.workSinceTick.requests) = (0, 0)
         endExpiredAccess()
-        agents.resume(&core)
+        core.withContext { agents.resume(&$0) }
         continueDraining()
         guard core.halted == nil else { return }
         core.expireState()
         guard core.maintenance.isDue(core.now) else { return }
         core.admission.removeIdleCallers(core.now)
         core.recordRaftDemand()
-        core.checkForSplitBrain()
+        core.splitBrain.endCheckIfDue(core.now)
+        core.sendClusterStatus()
         releaseWaiters()
         core.maintainSession()
         core.announceMembers()
-        agents.runPeriodicWork(&core)
+        core.withContext { agents.runPeriodicWork(&$0) }
         core.proposePending(before: core.now - core.configuration.limits.proposalRetry)
         core.detectFailures()
         core.checkForRollback()
@@ -70,7 +71,10 @@ extension Node {
             guard let pending = core.requests.commands[number] else { continue }
             // A cancellation is retried until it succeeds.
             let isCancel = if case .cancel = pending.operation { true } else { false }
-            if isCancel || agents.shouldKeepRetrying(number, pending.mayHaveHappened, &core) {
+            let isKept = core.withContext {
+                isCancel || agents.chat.shouldKeepRetrying(number, pending.mayHaveHappened, &$0)
+            }
+            if isKept {
                 core.requests.disableTimeout(number)
                 continue
             }
@@ -110,7 +114,7 @@ extension Node {
             if core.clients.isOpen(client) {
                 core.emit(.reply(client, request.failure(.unavailable)))
             }
-        case .notifyAgent: agents.onReadFailed(number, &core)
+        case .notifyAgent: core.withContext { agents.chat.onReadFailed(number, &$0) }
         }
     }
 
@@ -118,6 +122,8 @@ extension Node {
     mutating func abandon(_ number: UInt64) {
         guard let pending = core.requests.removeCommand(number) else { return }
         core.fail(pending, pending.mayHaveHappened ? .outcomeUnknown : .unavailable)
-        agents.onAbandoned(number, mayHaveHappened: pending.mayHaveHappened, &core)
+        core.withContext {
+            agents.onAbandoned(number, mayHaveHappened: pending.mayHaveHappened, &$0)
+        }
     }
 }

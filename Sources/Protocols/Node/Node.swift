@@ -53,16 +53,18 @@ public struct Node: Machine {
         afterEvent(since: before)
         let isTick = if case .tick = event { true } else { false }
         if isTick, core.halted == nil { releaseDelayed() }
-        if core.halted == nil { agents.afterStep(&core) }
+        if core.halted == nil { core.withContext { agents.afterStep(&$0) } }
         if isTick, core.halted == nil { core.flushProposals() }
-        if core.halted == nil { core.finishBlockWork(isTick: isTick) }
+        if isTick, core.halted == nil { core.runStorage(.retries) }
+        if core.halted == nil { core.runStorage(.blocks(isTick: isTick)) }
         core.end(&out)
         updateDeadline()
     }
 
     /// The deadline is stored because a computed property would copy the node after each step.
     private mutating func updateDeadline() {
-        deadline = core.halted == nil ? earliest(core.nextDeadline(), agents.deadline(core)) : nil
+        guard core.halted == nil else { return deadline = nil }
+        deadline = earliest(core.nextDeadline(), core.withContext { agents.deadline($0) })
     }
 
     private mutating func handle(_ event: NodeEvent) {
@@ -71,13 +73,16 @@ public struct Node: Machine {
         case .peerUp(let peer): core.emit(.send(peer, .hello(core.peering.hello)))
         case .peerDown(let peer):
             core.peering.forget(peer)
-            core.forgetRepairReplies(of: peer)
+            core.stepStorage(.peerDown(peer))
         case .peer(let peer, .hello(let hello)): core.onHello(hello, from: peer)
         case .peer(let peer, .raft(let message)):
             core.failureDetector.recordContact(from: peer, at: core.now)
-            guard core.hasSpace(for: message) else { return }
-            guard core.peering.accepts(peer), !core.holdsBack(message, from: peer) else { return }
-            core.stepRaft(.message(peer, message))
+            guard core.storage.hasSpace(for: message, at: core.now), core.peering.accepts(peer)
+            else { return }
+            guard case .snapshotChunk = message.body else {
+                return core.stepRaft(.message(peer, message))
+            }
+            core.stepStorage(.snapshotChunk(peer, message))
         case .peer(let peer, .assignID(let id)):
             // The node may have adopted the peer's cluster before the new ID arrived.
             let isBlank = core.peering.founders.isEmpty
@@ -87,30 +92,18 @@ public struct Node: Machine {
         case .peer(_, .removed): core.halt(.removed)
         case .peer(let peer, .clusterStatus(let isLive)):
             core.onClusterStatus(isLive: isLive, from: peer)
-        case .peer(let peer, .snapshotRequest(let index)):
-            if core.peering.accepts(peer) { core.onSnapshotRequest(after: index, from: peer) }
-        case .peer(let peer, .applied(let index)):
-            if core.peering.accepts(peer) { core.onApplied(index, by: peer) }
-        case .peer(let peer, .blocksUnavailable(let names)):
-            if core.peering.accepts(peer) { core.onUnavailable(names, from: peer) }
         case .peer(let peer, .deliveries(let caller, let work)):
             if core.peering.accepts(peer) { core.charge(deliveries: Int(work), to: caller) }
-        case .peer(let peer, .diskBudget(let budget)):
-            if core.peering.accepts(peer) { core.onDiskBudget(budget, of: peer) }
-        case .peer(let peer, .blockRequest(let names)):
-            if core.peering.accepts(peer) { core.onBlockRequest(names, from: peer) }
-        case .peer(let peer, .blocks(let blocks)):
-            if core.peering.accepts(peer) { core.onBlocks(blocks) }
-        case .peer(let peer, .repairRequest(let request)):
-            if core.peering.accepts(peer) { core.onRepairRequest(request, from: peer) }
-        case .peer(let peer, .repairReply(let reply)):
-            if core.peering.accepts(peer) { core.onRepairReply(reply, from: peer) }
-        case .peer(let peer, _): if core.peering.accepts(peer) { agents.onEvent(event, &core) }
+        case .peer(let peer, let message):
+            guard core.peering.accepts(peer) else { return }
+            guard let message = NodeStorage.Message(message) else {
+                return core.withContext { agents.onEvent(event, &$0) }
+            }
+            core.stepStorage(.message(peer, message))
         case .persisted(let token): core.stepRaft(.persisted(token))
         case .snapshotSaved(let token): core.stepRaft(.snapshotSaved(token))
-        case .storage(.blocks(let result)): onBlocks(result)
-        case .storage(let result): core.onStorage(result)
-        case .diskUsage(let usage): core.onDiskUsage(usage)
+        case .storage(let result): onStorage(result)
+        case .diskUsage(let usage): core.stepStorage(.diskUsage(usage))
         case .connected(let connection): onConnected(connection)
         case .access(let connection, let access, let lasts):
             onAccess(access, of: connection, lasts: lasts)
@@ -123,10 +116,10 @@ public struct Node: Machine {
         case .drain: onDrain()
         case .transfer(let target): core.stepRaft(.transfer(target))
         case .found: core.maintenance.mustBootstrap = core.peering.founders.isEmpty
-        case .verifyBlocks: core.verifyBlocks()
-        case .giveUpBlocks(let names): core.giveUpBlocks(names)
+        case .verifyBlocks: core.stepStorage(.verifyBlocks)
+        case .giveUpBlocks(let names): core.stepStorage(.giveUpBlocks(names))
         // Agents handle all other events.
-        default: agents.onEvent(event, &core)
+        default: core.withContext { agents.onEvent(event, &$0) }
         }
     }
 
@@ -139,7 +132,7 @@ public struct Node: Machine {
         guard core.halted == nil else { return }
         core.updateFreshness()
         // Check even without new entries: the applied ones may only now be durable here.
-        core.takeSnapshotIfDue()
+        core.runStorage(.snapshot)
         if core.maintenance.mustPropose {
             core.maintenance.mustPropose = false
             core.proposePending(before: core.now)
@@ -184,13 +177,13 @@ public struct Node: Machine {
             guard let entry = core.raft.log.entry(at: index) else {
                 preconditionFailure("\(core.configuration.id) holds no entry \(index) to apply")
             }
-            guard core.prepareToApply(entry) else { break }
+            core.stepStorage(.prepare(entry))
+            guard core.storage.mayApply else { break }
             ApplyProbe.observer?(index)
             defer { ApplyProbe.observer?(.zero) }
             core.appliedAt = core.now
             // Large entries, such as batches, use more of the budget.
             budget -= 1 + entry.payload.count >> 9
-            core.maintenance.logBytes += entry.size
             let (version, stateBytes) = (core.state.clusterVersion, core.state.byteCount)
             let isMetered = core.needsLedger(adding: entry.payload.count)
             var report = core.state.apply(entry, into: &effects, isMetered: isMetered)
@@ -199,10 +192,9 @@ public struct Node: Machine {
             if version == FirstVersion.number, core.state.clusterVersion != version {
                 // Version 1 refuses a current snapshot, whereas it would silently skip newer
                 // entries.
-                core.maintenance.forceSnapshot(
-                    atLeast: core.configuration.limits.snapshotLogBytes)
+                core.storage.forceSnapshot()
             }
-            core.storage.changedKeys += report.changed.count
+            core.storage.recordApplied(bytes: entry.size, changedKeys: report.changed.count)
             core.merge(report.marks)
             if let index = report.mismatch { return core.halt(.diverged(at: index)) }
             if entry.kind == .clusterVersion {
@@ -219,7 +211,10 @@ public struct Node: Machine {
                 core.revalidatePeers()
             }
             core.wakeWatchers(of: report.changed)
-            agents.onKeysChanged(report.changed, &core)
+            core.withContext { agents.onKeysChanged(report.changed, &$0) }
+            if report.changed.contains(where: { $0.service == Images.number }) {
+                core.stepStorage(.imagesChanged)
+            }
             if ReplicatedState.mayRevoke(report.changed) { endRevokedAccess() }
         }
         core.expireState()
@@ -238,7 +233,7 @@ public struct Node: Machine {
 
     private mutating func onMembersChanged() {
         core.membersChanged()
-        agents.onMembersChanged(core)
+        agents.images.onMembersChanged(AgentContext(core))
     }
 
     private mutating func onStateEffect(_ effect: StateEffect) {
@@ -255,12 +250,15 @@ public struct Node: Machine {
                 reviewEarlyCommands()
                 core.proposePending(before: core.now)
             }
-            // That node is about to serve, and must not wait for the next measurement.
-            if let usage = core.disk.usage { core.updateDiskBudget(usage) }
+            core.stepStorage(.memberCaughtUp)
         case .nodeSessionEnded(_, let ended):
-            if ended == core.session { loseSession() } else { agents.onPeerSessionEnded(&core) }
+            if ended == core.session {
+                loseSession()
+            } else {
+                core.withContext { agents.chat.onPeerSessionEnded(&$0) }
+            }
         // Agents handle all other effects.
-        default: agents.onStateEvent(effect, &core)
+        default: core.withContext { agents.chat.onStateEvent(effect, &$0) }
         }
     }
 
@@ -289,14 +287,14 @@ public struct Node: Machine {
         if let number, core.continueBulk(number, after: outcome) { return }
         guard let number, let pending = core.requests.removeCommand(number) else {
             if ticket.session == core.session {
-                agents.onLateOutcome(of: ticket.sequence, outcome, &core)
+                core.withContext { agents.chat.onLateOutcome(of: ticket.sequence, outcome, &$0) }
             }
             return
         }
         core.calibrateClock(by: pending)
         if outcome == .waiting { return core.wait(ticket, pending) }
         guard let client = pending.client else {
-            return agents.onOutcome(outcome, of: number, &core)
+            return core.withContext { agents.onOutcome(outcome, of: number, &$0) }
         }
         if core.mayAnswer(pending, client) {
             if retryIfUnread(pending, outcome) { return }
@@ -327,7 +325,7 @@ public struct Node: Machine {
                     core.answer(query, to: client)
                 }
             case .retry(let request, let client): onRequest(request, from: client, isCaughtUp: true)
-            case .notifyAgent: agents.onReadReady(number, &core)
+            case .notifyAgent: core.withContext { agents.chat.onReadReady(number, &$0) }
             }
         }
         core.maintenance.scheduleResume(core.now)
@@ -339,7 +337,7 @@ public struct Node: Machine {
     /// no client sees a gap.
     mutating func handleReplacedState() {
         guard let replaced = core.replacedState.popLast() else { return }
-        agents.onStateReplaced(from: replaced, &core)
+        core.withContext { agents.chat.onStateReplaced(from: replaced, &$0) }
         let restored =
             core.withdrawIfOutdatedCopy()
             ? nil
@@ -353,7 +351,7 @@ public struct Node: Machine {
         // again.
         core.requests.resetProposals()
         answerFromSnapshot()
-        agents.afterStateReplaced(&core)
+        core.withContext { agents.afterStateReplaced(&$0) }
         endRevokedAccess()
         onMembersChanged()
         // Anything may have changed.

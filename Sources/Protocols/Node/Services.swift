@@ -25,6 +25,17 @@ typealias Agents = AgentPair<
 >
 typealias QueueAgents = AgentPair<ScheduleAgent, AgentPair<JobAgent, QueueReviewAgent>>
 
+extension Agents {
+    @inline(__always) var chat: ChatAgent {
+        _read { yield first }
+        _modify { yield &first }
+    }
+    @inline(__always) var images: ImageAgent {
+        _read { yield rest.first }
+        _modify { yield &rest.first }
+    }
+}
+
 extension ServiceMessage: CustomStringConvertible {
     public var description: String {
         if let bulk { return "bulk \(bulk.items)" }

@@ -14,6 +14,8 @@ package struct StateCondition: Equatable, Sendable {
     /// The node is still fetching the data of its snapshot, so it must not count as a copy: it does
     /// not vote, campaign or acknowledge. Without an acknowledgment, the leader keeps that snapshot.
     package var isIncomplete = false
+
+    package init() {}
 }
 
 extension Raft {

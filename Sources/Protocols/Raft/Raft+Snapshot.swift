@@ -13,6 +13,24 @@ package struct IncomingSnapshot: Equatable, Sendable {
     var isEvicted = false
     /// All chunks have arrived, and the snapshot is being written to disk.
     var isSaving = false
+
+    package var progress: SnapshotProgress {
+        SnapshotProgress(
+            point: point, count: count, term: term, next: isSaving ? nil : chunks.count, size: size)
+    }
+}
+
+/// An `IncomingSnapshot` without its chunks.
+package struct SnapshotProgress: Equatable, Sendable {
+    let point: SnapshotPoint
+    let count: Int
+    let term: Term
+    let next: Int?
+    package let size: Int
+
+    package func awaits(_ chunk: SnapshotChunk, in term: Term) -> Bool {
+        term == self.term && point == chunk.point && count == chunk.count && next == chunk.number
+    }
 }
 
 /// A snapshot that is being written to the local disk.

@@ -72,13 +72,6 @@ extension Raft {
 
     // MARK: Receiving a snapshot
 
-    /// True for the next chunk of the snapshot that is arriving.
-    package func awaits(_ chunk: SnapshotChunk, in term: Term) -> Bool {
-        guard let incoming, !incoming.isSaving, incoming.term == term else { return false }
-        return incoming.point == chunk.point && incoming.count == chunk.count
-            && incoming.chunks.count == chunk.number
-    }
-
     /// Adds the next chunk to a snapshot, and to its file.
     mutating func accept(
         _ chunk: SnapshotChunk, into arriving: inout IncomingSnapshot, _ step: inout Step

@@ -10,6 +10,9 @@ public enum Reserve {
     /// The usage at which the reserve begins.
     public static func start(limit: Int) -> Int { limit - limit / 10 }
 
+    /// The state size at which the ledger starts recording.
+    package static func meteringStart(limit: Int) -> Int { limit - limit / 5 }
+
     /// The maximum that one caller may hold once the reserve is in use.
     public static func share(used: Int, limit: Int) -> Int { max(limit - used, 0) / 8 }
 

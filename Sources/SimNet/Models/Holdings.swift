@@ -11,8 +11,10 @@ package enum Holdings {
         "raft.quorum", "raft.others",
         "raft.memberships", "raft.log", "raft.snapshot", "raft.progress", "raft.repair",
         "federation.peerStatuses", "lists.foreign", "lists.reach", "bully", "zones",
-        "core.disk", "admission.disks", "limitHits", "maxStateBytes",
-        "maxRequestBytes", "budgets.maxBytes", "blocks.survey",
+        "storage.disk", "admission.disks", "limitHits", "maxStateBytes",
+        "maxRequestBytes", "budgets.maxBytes", "storage.survey",
+        "storage.summary", "storage.log", "storage.peers", "snapshots.lastBytes",
+        "snapshots.logBytes", "snapshots.encodedLogBytes", "snapshots.partLogBytes",
         // Later charges remove the budgets that are full again.
         "budgets.fullAt", "bytesInPeriod",
         // An abandoned leave may never be applied. Their number is bounded.

@@ -123,8 +123,7 @@ extension World {
         let before = statistics.marks[refused]
         let message = RaftMessage(group: .main, term: term, body: body)
         // A node that is short of disk space drops chunks without examining them.
-        var core = nodes[host].core
-        let isExamined = core.hasSpace(for: message)
+        let isExamined = nodes[host].core.storage.hasSpace(for: message, at: .zero)
         isForging = true
         step(host, .peer(peer, .raft(message)))
         isForging = false

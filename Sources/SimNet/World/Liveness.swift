@@ -59,7 +59,7 @@ extension World {
         // During a membership change, a majority may need other voters.
         let isChanging = undamaged.contains {
             nodes[$0].raft.role == .leader
-                && (nodes[$0].core.maintenance.voterChange != nil
+                && (nodes[$0].core.maintenance.membership.voterChange != nil
                     || !isMajority(core, of: nodes[$0].raft.quorum.voters))
         }
         if isChanging || !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) {

@@ -101,7 +101,8 @@ extension World {
             found += work("entries that \(id) is behind", lag)
             // In a stalled node, their number rises and falls for as long as clients retry.
             found += work("a backlog of requests at \(id)", min(1, nodes[host].pendingCount))
-            found += work("reads of blocks for members at \(id)", nodes[host].core.blockLookupCount)
+            found += work(
+                "reads of blocks for members at \(id)", nodes[host].core.storage.blockLookupCount)
         }
         return found
     }

@@ -118,8 +118,8 @@ extension Live {
     {
         let opened = try FirstVersion.open(durable)
         var snapshot = opened.snapshot
-        var state = try NodeCore.state(
-            of: &snapshot, keepsChunks: true, Services.empty, configuration(1))
+        var state = try ReplicatedState(
+            taking: &snapshot, keepsChunks: true, Services.empty, configuration(1))
         var effects: [StateEffect] = []
         for entry in opened.entries + more { state.apply(entry, into: &effects) }
         #expect(state.clusterVersion == FirstVersion.number)

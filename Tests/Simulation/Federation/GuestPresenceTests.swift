@@ -40,8 +40,8 @@ struct GuestPresenceTests {
         let (node, after, _, bob, now) = bobLeaves()
         let told = effects(of: node, at: now) { node in
             let before = exchange(&node.core.state, with: after)
-            node.agents.first.onStateReplaced(from: before, &node.core)
-            node.agents.first.afterStateReplaced(&node.core)
+            node.core.withContext { node.agents.first.onStateReplaced(from: before, &$0) }
+            node.core.withContext { node.agents.first.afterStateReplaced(&$0) }
         }
         #expect(told == [.close(bob, .serviceRestart)])
     }
@@ -53,9 +53,11 @@ struct GuestPresenceTests {
         let told = effects(of: node, at: now) { node in
             node.agents.first.fanOut.beginExpiring(seats, of: bob)
             node.core.state = after
-            node.agents.first.onRoomEvent(
-                .guestLeft(room: tea, host: ClusterName("a"), user: "bob", reason: .inactive),
-                &node.core)
+            node.core.withContext {
+                node.agents.first.onRoomEvent(
+                    .guestLeft(room: tea, host: ClusterName("a"), user: "bob", reason: .inactive),
+                    &$0)
+            }
         }
         #expect(told == [.close(bob, .serviceRestart)])
     }

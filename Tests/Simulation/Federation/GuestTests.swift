@@ -249,7 +249,7 @@ struct GuestTests {
         node.agents.first.federation.joins = [waiting, waiting]
         var out = Outbox<NodeEffect>()
         node.core.begin(net.now, &out)
-        node.agents.first.answerJoinsInState(&node.core)
+        node.core.withContext { node.agents.first.answerJoinsInState(&$0) }
         node.core.end(&out)
         let answers = out.effects.count {
             if case .reply(bob, .chat(.joined)) = $0 { true } else { false }

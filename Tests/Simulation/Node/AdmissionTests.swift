@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyCore
+@testable import ParleyStorage
 @testable import ParleyServiceKit
 
 @Suite("Admission, without a node")

@@ -23,7 +23,7 @@ private struct BackupBuilder {
         run(.create(description: "", users: nil), key: "tea")
         for _ in 0..<messages { publish(String(repeating: "x", count: size)) }
         var (stored, sweep) = (state, BlockSweep())
-        blocks = stored.services.sweep(&sweep, maxBytes: 1 << 30) { _, _ in true }.written.map(
+        blocks = stored.sweep(&sweep, maxBytes: 1 << 30) { _, _ in true }.written.map(
             \.block)
         (snapshot, entries) = (Snapshot(point: stored.applied, chunks: stored.snapshotChunks()), [])
     }

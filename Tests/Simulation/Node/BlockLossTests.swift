@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyCore
+@testable import ParleyStorage
 @testable import SimulationSupport
 
 @Suite struct BlockLossTests {

@@ -527,7 +527,7 @@ struct NodeChatTests {
             if number == 150 { net.heal() }
             let answers = net.send(leader, bob, write("k\(number % 40)", [1], as: nil), for: 10)
             #expect(answers.count == 1)
-            if !net[leader].core.encoder.isEmpty { taking += 1 }
+            if net[leader].core.storage.encoder != nil { taking += 1 }
             if !net[away].core.restoration.isEmpty { restoring += 1 }
             guard let taken = net[leader].raft.snapshot else { continue }
             let state = try ReplicatedState(snapshotChunks: taken.chunks, checkpointEntries: 1)
@@ -550,10 +550,10 @@ struct NodeChatTests {
         }
         let (away, leader) = (net.followers[0], net.leader)
         let bob = net.connectClient(leader)
-        for number in 0..<40 where net[away].core.encoder.isEmpty {
+        for number in 0..<40 where net[away].core.storage.encoder == nil {
             _ = net.createRoom(leader, bob, "room \(number)")
         }
-        let taking = net[away].core.encoder.first?.point
+        let taking = net[away].core.storage.encoder?.point
         #expect(taking != nil)
         net.isolate(away)
         _ = net.send(leader, bob, write("k", [1], as: nil), for: 10)
@@ -566,7 +566,7 @@ struct NodeChatTests {
                 group: .main, term: net[leader].raft.term, body: .snapshotChunk(part))
             net.step(away, .peer(node(leader), .raft(message)))
         }
-        #expect(net[away].core.encoder.isEmpty)
+        #expect(net[away].core.storage.encoder == nil)
         net.run(1_000)
         #expect(net[away].state.applied == state.applied)
         #expect(net[away].raft.snapshot?.point == state.applied)

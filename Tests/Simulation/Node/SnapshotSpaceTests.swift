@@ -2,6 +2,7 @@ import Protocols
 import Testing
 
 @testable import ParleyCore
+@testable import ParleyStorage
 @testable import SimulationSupport
 
 @Suite("The disk space of a snapshot in progress")
@@ -25,12 +26,12 @@ struct SnapshotSpaceTests {
         }
         #expect(net.error(of: ServiceMessage(Batch(sends)), net.connectClient(1)) == nil)
         let size = net[1].state.snapshotChunks().joined().count
-        #expect(net[1].core.nextSnapshotBytes > 50_000 && size < 10_000)
+        #expect(net[1].core.storage.nextSnapshotBytes > 50_000 && size < 10_000)
         for free in [size - 1, size + 40_000] {
             net.run(5_000, by: 100)
             net.step(1, .diskUsage(DiskUsage(capacity: 1 << 30, free: free)))
             net.run(200)
-            #expect(net[1].core.hasSpaceForSnapshot == (free > size))
+            #expect(net[1].core.storage.hasSpaceForSnapshot == (free > size))
         }
     }
 

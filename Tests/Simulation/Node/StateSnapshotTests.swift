@@ -90,7 +90,7 @@ struct StateSnapshotTests {
         var driver = large()
         let before = driver.state
         let session = try #require(before.nodeSession(of: NodeID(1)))
-        var encoder = StateEncoder(before)
+        var encoder = before.makeEncoder()
         var parts = 0
         var maxWork = 0
         var isDone = false

@@ -26,7 +26,7 @@ struct StreamedSnapshotTests {
     @Test("the chunks that are taken early and those at the end make up the snapshot")
     func encoding() {
         let state = state()
-        var encoder = StateEncoder(state)
+        var encoder = state.makeEncoder()
         var chunks: [[UInt8]] = []
         while !encoder.encode(for: 50_000) { chunks += encoder.takeChunks() }
         #expect(chunks.count > 2)

@@ -3,11 +3,11 @@
 extension ChatAgent {
     /// Runs due federation work, and answers the clients that waited for it. Called after every
     /// event.
-    mutating func federate(_ node: inout NodeCore) {
+    mutating func federate(_ node: inout AgentContext) {
         // Even without peers, deletions and the guests of former peers must be cleaned up.
         guard
             federation.isActive || !node.state.rooms.deleting.isEmpty
-                || !node.state.clusters.table.isEmpty, node.halted == nil
+                || !node.state.clusters.table.isEmpty, !node.isHalted
         else { return }
         federation.expireCalls(&node)
         finishListings(&node)
@@ -16,19 +16,19 @@ extension ChatAgent {
     }
 
     /// Handles the answer to a call, or its failure.
-    mutating func onCalled(_ id: CallID, _ result: CallResult, _ node: inout NodeCore) {
+    mutating func onCalled(_ id: CallID, _ result: CallResult, _ node: inout AgentContext) {
         federation.onCalled(id, result, &node)
         finishListings(&node)
     }
 
     // MARK: Lists
 
-    mutating func list(for requester: Federation.Listing.Requester, _ node: inout NodeCore) {
+    mutating func list(for requester: Federation.Listing.Requester, _ node: inout AgentContext) {
         federation.list(for: requester, &node)
         finishListings(&node)
     }
 
-    private mutating func finishListings(_ node: inout NodeCore) {
+    private mutating func finishListings(_ node: inout AgentContext) {
         while let listing = federation.takeListing() {
             switch listing.requester {
             case .discovery(let request):
@@ -50,7 +50,8 @@ extension ChatAgent {
     // MARK: Joins
 
     /// Looks up a room that is unknown locally in the other clusters.
-    mutating func lookUp(_ room: UniqueID, for pending: PendingCommand, _ node: inout NodeCore) {
+    mutating func lookUp(_ room: UniqueID, for pending: PendingCommand, _ node: inout AgentContext)
+    {
         if let host = federation.hosts[room] {
             join(pending, at: host, &node)
         } else {
@@ -59,7 +60,7 @@ extension ChatAgent {
     }
 
     private mutating func join(
-        _ pending: PendingCommand, at host: ClusterName, _ node: inout NodeCore
+        _ pending: PendingCommand, at host: ClusterName, _ node: inout AgentContext
     ) {
         guard case .join(let room, let user, let connection, let at) = pending.command else {
             return
@@ -70,7 +71,7 @@ extension ChatAgent {
     }
 
     /// Waits for the host's answer to a join, which arrives as `RoomEvent.foreignJoin`.
-    mutating func awaitJoin(_ pending: PendingCommand, _ node: inout NodeCore) {
+    mutating func awaitJoin(_ pending: PendingCommand, _ node: inout AgentContext) {
         let deadline =
             node.now + node.configuration.federation.callTimeout
             + node.configuration.limits.requestTimeout
@@ -82,7 +83,7 @@ extension ChatAgent {
 
     mutating func onForeignJoin(
         _ by: MemberConnection, _ room: UniqueID, _ user: String, _ refused: Refusal?,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         guard by.session == node.session else { return }
         func matches(_ waiting: Federation.WaitingJoin) -> Bool {
@@ -107,7 +108,7 @@ extension ChatAgent {
             {
                 drop(by.connection, &node)
             }
-        } else if !node.clients.touch(by.connection, node.now) {
+        } else if !node.touch(by.connection) {
             endMemberships(of: by.connection, &node)
         } else if !waiting.isEmpty {
             for join in waiting { onJoined(room, join.pending, by.connection, &node) }
@@ -120,7 +121,7 @@ extension ChatAgent {
     }
 
     /// Answers the joins that were completed within an installed snapshot.
-    mutating func answerJoinsInState(_ node: inout NodeCore) {
+    mutating func answerJoinsInState(_ node: inout AgentContext) {
         guard let session = node.session else { return }
         for waiting in federation.joins {
             guard case .join(let room, let user, let connection, _) = waiting.pending.command else {
@@ -135,7 +136,7 @@ extension ChatAgent {
         }
     }
 
-    private mutating func expireJoins(_ node: inout NodeCore) {
+    private mutating func expireJoins(_ node: inout AgentContext) {
         for waiting in federation.joins {
             guard waiting.deadline <= node.now else {
                 federation.wake(waiting.deadline)

@@ -9,7 +9,7 @@ extension Federation {
     /// Handles a call from another cluster. `pendingCount` is the number of unanswered requests.
     mutating func onCall(
         _ call: FederationCall, _ context: CallContext, from connection: ConnectionID,
-        _ pendingCount: Int, _ node: inout NodeCore
+        _ pendingCount: Int, _ node: inout AgentContext
     ) {
         if case .heartbeat = call {
             return node.reply(connection, .answer(heartbeat(context, node)))
@@ -28,7 +28,7 @@ extension Federation {
         }
     }
 
-    private func heartbeat(_ context: CallContext, _ node: NodeCore) -> FederationAnswer {
+    private func heartbeat(_ context: CallContext, _ node: AgentContext) -> FederationAnswer {
         // Adding the epoch makes the visit number change after a restore too, so that the other
         // cluster rejoins its users.
         let visit = context.caller.flatMap { node.state.clusters.table[$0]?.visit.rawValue }
@@ -40,7 +40,7 @@ extension Federation {
     }
 
     /// Sends an immediate heartbeat to a cluster that calls while it is marked as away.
-    private mutating func probeIfAway(_ caller: ClusterName, _ node: inout NodeCore) {
+    private mutating func probeIfAway(_ caller: ClusterName, _ node: inout AgentContext) {
         guard node.state.clusters.table[caller]?.isAway == true else { return }
         peerStatuses.update(caller) { $0.heartbeatAt = min($0.heartbeatAt, node.now) }
         wake(node.now)
@@ -49,7 +49,7 @@ extension Federation {
     /// The answer to a cluster that is not a configured peer. It cannot have users here, because
     /// this node has no address to send room events to.
     private func answer(
-        _ call: FederationCall, fromUnknownCluster name: ClusterName, _ node: NodeCore
+        _ call: FederationCall, fromUnknownCluster name: ClusterName, _ node: AgentContext
     ) -> FederationAnswer {
         switch call {
         case .joinRoom(let room, _, _) where node.state.sharedRoom(room) != nil:
@@ -70,13 +70,13 @@ extension Federation {
 
     /// Why a call must be refused before it reaches the log, if at all.
     private func refusal(
-        of call: FederationCall, _ pendingCount: Int, _ node: NodeCore
+        of call: FederationCall, _ pendingCount: Int, _ node: AgentContext
     ) -> (FederationRefusal, String)? {
         let limits = node.configuration.limits
-        if node.maintenance.isDraining { return (.unavailable, "The node is stopping") }
+        if node.isDraining { return (.unavailable, "The node is stopping") }
         // Allow twice the client limit, because all client requests may be waiting for the calling
         // cluster.
-        guard pendingCount / 2 < limits.pendingRequests, node.requests.bytes < limits.pendingBytes
+        guard pendingCount / 2 < limits.pendingRequests, node.pendingBytes < limits.pendingBytes
         else { return (.unavailable, "The node has too many unfinished requests") }
         // How many bytes beyond the state limit the call may use; nil if it adds nothing to the
         // state.
@@ -128,7 +128,7 @@ extension Federation {
 
     /// The operation to log for a call; nil if the call only reads.
     private func operation(
-        for call: FederationCall, _ context: CallContext, _ node: inout NodeCore
+        for call: FederationCall, _ context: CallContext, _ node: inout AgentContext
     ) -> FederationOperation? {
         let at = node.wallTime
         func position(_ caller: ClusterName) -> CallPosition {
@@ -171,7 +171,7 @@ extension Federation {
     // MARK: Answers
 
     /// Answers the call whose command has this outcome.
-    mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
+    mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout AgentContext) {
         guard let pending = pendingCommands.removeValue(forKey: number), pending.caller != nil
         else { return }
         let result = outcome.ofChat
@@ -189,13 +189,14 @@ extension Federation {
     }
 
     /// Refuses the call whose command has timed out.
-    mutating func onAbandoned(_ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore) {
+    mutating func onAbandoned(_ number: UInt64, _ mayHaveHappened: Bool, _ node: inout AgentContext)
+    {
         guard let caller = pendingCommands.removeValue(forKey: number)?.caller else { return }
         refuse(caller, mayHaveHappened ? .unknown : .unavailable, &node)
     }
 
     /// Sends the rooms hosted here to another cluster.
-    mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore) {
+    mutating func onReadReady(_ number: UInt64, _ node: inout AgentContext) {
         guard let caller = reads.removeValue(forKey: number), node.clients.isOpen(caller) else {
             return
         }
@@ -203,7 +204,7 @@ extension Federation {
     }
 
     /// No leader confirmed that the list of rooms is current.
-    mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {
+    mutating func onReadFailed(_ number: UInt64, _ node: inout AgentContext) {
         guard let caller = reads.removeValue(forKey: number), node.clients.isOpen(caller) else {
             return
         }
@@ -211,13 +212,14 @@ extension Federation {
     }
 
     private func refuse(
-        _ caller: ConnectionID, _ refusal: FederationRefusal, _ node: inout NodeCore
+        _ caller: ConnectionID, _ refusal: FederationRefusal, _ node: inout AgentContext
     ) {
         node.reply(caller, .answer(.refused(refusal, "The node has no leader just now")))
     }
 
     private func reply(
-        to pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>, _ node: inout NodeCore
+        to pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>,
+        _ node: inout AgentContext
     ) {
         guard let operation = pending.operation, let caller = pending.caller else { return }
         node.reply(caller, .answer(answer(to: operation, since: pending.since, result, node)))
@@ -229,7 +231,7 @@ extension Federation {
     /// `join_room` in another, and both write to its clients. It is recognized by messages without
     /// a client id and joins without an outbox position.
     private func outboxItem(
-        before pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>, _ node: NodeCore
+        before pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>, _ node: AgentContext
     ) -> (ClusterName, OutboxItem)? {
         switch (pending.operation, result) {
         case (.send(let cluster, let submission), .success(.sent(let room, _, let sequence, _)))
@@ -246,7 +248,7 @@ extension Federation {
     }
 
     /// Answers the held calls that need not wait any longer, or cannot.
-    mutating func answerHeldCalls(_ node: inout NodeCore) {
+    mutating func answerHeldCalls(_ node: inout AgentContext) {
         for held in heldAnswers {
             let waits = node.state.clusters.table.read(held.cluster) {
                 $0.outbox.items.contains(held.number)
@@ -273,7 +275,7 @@ extension Federation {
 
     private func answer(
         to operation: FederationOperation, since: UInt64?,
-        _ result: Result<ChatAnswer, Refusal>, _ node: NodeCore
+        _ result: Result<ChatAnswer, Refusal>, _ node: AgentContext
     ) -> FederationAnswer {
         switch (operation, result) {
         case (.join(_, let room, _, _), .success(.joined)): return joined(room, since: since, node)
@@ -316,7 +318,7 @@ extension Federation {
     // MARK: Rooms and histories
 
     /// True if the answer to a join needs messages that are evicted.
-    private func awaitsHistory(for held: HeldAnswer, _ node: inout NodeCore) -> Bool {
+    private func awaitsHistory(for held: HeldAnswer, _ node: inout AgentContext) -> Bool {
         guard case (.join(_, let room, _, _)?, .success) = (held.pending.operation, held.result),
             let caller = held.pending.caller, let history = node.state.room(room)?.history
         else { return false }
@@ -328,7 +330,7 @@ extension Federation {
     }
 
     /// The messages that the answer to a join has at most. A legacy system sends no `since`.
-    private func sequences(after since: UInt64?, in history: History, _ node: NodeCore)
+    private func sequences(after since: UInt64?, in history: History, _ node: AgentContext)
         -> Range<UInt64>
     {
         let all = history.firstSequence..<history.lastSequence + 1
@@ -337,7 +339,7 @@ extension Federation {
         return missed.prefix(max(1, node.configuration.limits.joinHistory))
     }
 
-    private func joined(_ id: UniqueID, since: UInt64?, _ node: NodeCore) -> FederationAnswer {
+    private func joined(_ id: UniqueID, since: UInt64?, _ node: AgentContext) -> FederationAnswer {
         guard let room = node.state.room(id) else { return .refused(.roomNotFound) }
         var hosted = hosted(room, node)
         if since != nil { hosted.lastSequence = room.history.lastSequence }
@@ -369,7 +371,7 @@ extension Federation {
     }
 
     /// The rooms hosted here, as many as fit in one answer.
-    private func hostedRooms(_ node: NodeCore) -> [HostedRoom] {
+    private func hostedRooms(_ node: AgentContext) -> [HostedRoom] {
         var bytes = 0
         var rooms: [HostedRoom] = []
         for id in node.state.hostedRooms {
@@ -382,7 +384,7 @@ extension Federation {
         return rooms
     }
 
-    private func hosted(_ room: Room, _ node: NodeCore) -> HostedRoom {
+    private func hosted(_ room: Room, _ node: AgentContext) -> HostedRoom {
         HostedRoom(
             id: room.id, name: room.name, description: room.description, creator: room.creator,
             memberCount: room.memberCount, host: node.configuration.federation.name)

@@ -1,7 +1,7 @@
 // Fetches the room lists of other clusters, for clients' lists and for joins to unknown rooms.
 extension Federation {
     /// Requests the rooms of every cluster that is not away. `takeListing` returns the result.
-    mutating func list(for requester: Listing.Requester, _ node: inout NodeCore) {
+    mutating func list(for requester: Listing.Requester, _ node: inout AgentContext) {
         var listing = Listing(requester: requester, waitingFor: [])
         for peer in node.configuration.federation.peers {
             guard node.state.clusters.table[peer]?.isAway != true else {
@@ -18,7 +18,7 @@ extension Federation {
     }
 
     mutating func onListed(
-        _ result: CallResult, of peer: ClusterName, _ node: inout NodeCore
+        _ result: CallResult, of peer: ClusterName, _ node: inout AgentContext
     ) {
         peerStatuses.update(peer) { $0.isListing = false }
         var rooms: [HostedRoom]?

@@ -1,13 +1,13 @@
 // Forwards messages from local clients to rooms that other clusters host.
 extension Federation {
     /// The other cluster that hosts the room; `nil` for a room of this cluster.
-    func host(of room: UniqueID, _ node: NodeCore) -> ClusterName? {
+    func host(of room: UniqueID, _ node: AgentContext) -> ClusterName? {
         guard isActive else { return nil }
         return node.state.rooms.table.read(room) { $0.host } ?? nil
     }
 
     /// The other cluster that hosts the room, if it is away.
-    func awayHost(of room: UniqueID, _ node: NodeCore) -> ClusterName? {
+    func awayHost(of room: UniqueID, _ node: AgentContext) -> ClusterName? {
         guard let host = host(of: room, node) ?? hosts[room],
             node.state.clusters.table[host]?.isAway == true
         else { return nil }
@@ -17,7 +17,7 @@ extension Federation {
     /// Sends a client's message to the host of the room, and answers the client.
     mutating func forward(
         _ room: UniqueID, _ user: String, _ content: String, _ clientMessageID: String?,
-        to host: ClusterName, for connection: ConnectionID, _ node: inout NodeCore
+        to host: ClusterName, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         func refuse(_ error: RequestError) {
             node.reply(
@@ -43,7 +43,7 @@ extension Federation {
     }
 
     private func isMember(
-        _ user: String, of room: UniqueID, _ connection: ConnectionID, _ node: NodeCore
+        _ user: String, of room: UniqueID, _ connection: ConnectionID, _ node: AgentContext
     ) -> Bool {
         guard let session = node.session else { return false }
         return node.state.rooms.isMember(
@@ -51,7 +51,7 @@ extension Federation {
     }
 
     /// Sends the first queued message of each connection that has none in flight.
-    mutating func forwardNext(_ node: inout NodeCore) {
+    mutating func forwardNext(_ node: inout AgentContext) {
         guard !forwards.isEmpty else { return }
         var busy: Set<ConnectionID> = []
         var index = 0
@@ -89,7 +89,7 @@ extension Federation {
     }
 
     mutating func onForwarded(
-        _ result: CallResult, _ connection: ConnectionID, _ node: inout NodeCore
+        _ result: CallResult, _ connection: ConnectionID, _ node: inout AgentContext
     ) {
         let index = forwards.firstIndex { $0.connection == connection && $0.isInFlight }
         guard let index else { return }
@@ -98,7 +98,7 @@ extension Federation {
         switch result {
         case .answered(.forwarded(let id, let sequence, let at)):
             forwards.remove(at: index)
-            guard node.clients.touch(connection, node.now) else { break }
+            guard node.touch(connection) else { break }
             node.reply(
                 connection,
                 .messageSent(
@@ -132,13 +132,13 @@ extension Federation {
         }
     }
 
-    private mutating func retry(_ index: Int, _ node: inout NodeCore) {
+    private mutating func retry(_ index: Int, _ node: inout AgentContext) {
         node.mark(.federationRetried)
         forwards[index].isInFlight = false
         forwards[index].retryAt = node.now + node.configuration.federation.retryPause
     }
 
-    private func fail(_ forward: Forward, _ error: RequestError, _ node: inout NodeCore) {
+    private func fail(_ forward: Forward, _ error: RequestError, _ node: inout AgentContext) {
         guard node.clients.isOpen(forward.connection) else { return }
         // The first attempt may have succeeded even if a later one is refused.
         let error = forward.mayHaveHappened ? .outcomeUnknown : error

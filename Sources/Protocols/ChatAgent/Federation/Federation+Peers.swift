@@ -2,8 +2,8 @@
 // the votes on deletions.
 extension Federation {
     /// Runs the work that is due. Called after every event, following `expireCalls`.
-    mutating func act(_ node: inout NodeCore) {
-        let leads = node.raft.role == .leader && node.session != nil
+    mutating func act(_ node: inout AgentContext) {
+        let leads = node.isLeader && node.session != nil
         if leads != isLeading {
             isLeading = leads
             resetLeaderState(&node)
@@ -25,7 +25,7 @@ extension Federation {
     /// Submits a command. Its outcome is the answer to `caller`, if there is one.
     mutating func submit(
         _ operation: FederationOperation, since: UInt64? = nil, for caller: ConnectionID? = nil,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         pendingCommands[node.submit(.chat(.federation(operation)))] = PendingCommand(
             operation: operation, caller: caller, since: since)
@@ -37,7 +37,7 @@ extension Federation {
     /// without an epoch.
     mutating func call(
         _ cluster: ClusterName, _ call: FederationCall, _ context: CallContext = CallContext(),
-        for purpose: Purpose, within limit: Interval? = nil, _ node: inout NodeCore
+        for purpose: Purpose, within limit: Interval? = nil, _ node: inout AgentContext
     ) {
         let limit = limit ?? node.configuration.federation.timeout(of: call)
         let deadline = node.now + limit
@@ -53,13 +53,13 @@ extension Federation {
         wake(deadline)
     }
 
-    mutating func onCalled(_ id: CallID, _ result: CallResult, _ node: inout NodeCore) {
+    mutating func onCalled(_ id: CallID, _ result: CallResult, _ node: inout AgentContext) {
         guard let call = close(id) else { return }
         finish(call, result, &node)
     }
 
     /// Fails the calls that have timed out.
-    mutating func expireCalls(_ node: inout NodeCore) {
+    mutating func expireCalls(_ node: inout AgentContext) {
         wakeAt = nil
         for (id, call) in calls {
             guard call.deadline <= node.now else {
@@ -74,7 +74,7 @@ extension Federation {
     }
 
     private mutating func finish(
-        _ call: OpenCall, _ result: CallResult, _ node: inout NodeCore
+        _ call: OpenCall, _ result: CallResult, _ node: inout AgentContext
     ) {
         switch call.purpose {
         case .heartbeat: onHeartbeat(result, of: call.cluster, &node)
@@ -89,7 +89,7 @@ extension Federation {
 
     /// On gaining or losing leadership, abandons the calls made in the previous role and restarts
     /// from the replicated state.
-    private mutating func resetLeaderState(_ node: inout NodeCore) {
+    private mutating func resetLeaderState(_ node: inout AgentContext) {
         for (id, call) in calls {
             switch call.purpose {
             case .heartbeat, .outbox, .vote:
@@ -117,7 +117,7 @@ extension Federation {
     }
 
     /// Marks the clusters that are no longer peers as away.
-    private mutating func markFormerPeersAway(_ node: inout NodeCore) {
+    private mutating func markFormerPeersAway(_ node: inout AgentContext) {
         let peers = node.configuration.federation.peers
         for (name, cluster) in node.state.clusters.table where !peers.contains(name) {
             let hasGuests = node.state.rooms.hasMemberships(of: cluster.visit)
@@ -129,7 +129,7 @@ extension Federation {
     // MARK: Heartbeats
 
     private mutating func sendHeartbeat(
-        _ peer: ClusterName, _ node: inout NodeCore
+        _ peer: ClusterName, _ node: inout AgentContext
     ) {
         guard let status = peerStatuses[peer], !status.isHeartbeatPending else { return }
         guard status.heartbeatAt <= node.now else { return wake(status.heartbeatAt) }
@@ -140,7 +140,7 @@ extension Federation {
     }
 
     private mutating func onHeartbeat(
-        _ result: CallResult, of peer: ClusterName, _ node: inout NodeCore
+        _ result: CallResult, of peer: ClusterName, _ node: inout AgentContext
     ) {
         let next = node.now + node.configuration.federation.heartbeatInterval
         let known = node.state.clusters.table[peer]
@@ -191,7 +191,7 @@ extension Federation {
     /// True if a different cluster, possibly this one, answers at the peer's address. Legacy
     /// systems are exempt, because they may report another name.
     private func isMisnamed(
-        _ answer: HeartbeatAnswer, _ peer: ClusterName, _ node: inout NodeCore
+        _ answer: HeartbeatAnswer, _ peer: ClusterName, _ node: inout AgentContext
     ) -> Bool {
         guard answer.understandsContext, answer.name != peer else { return false }
         node.emit(.note(.clusterMisnamed(peer, answer.name)))
@@ -201,7 +201,7 @@ extension Federation {
     // MARK: Outboxes
 
     private mutating func deliver(
-        to peer: ClusterName, _ node: inout NodeCore
+        to peer: ClusterName, _ node: inout AgentContext
     ) {
         guard let status = peerStatuses[peer], !status.isDelivering, status.hasResponded
         else { return }
@@ -232,7 +232,7 @@ extension Federation {
                 }
                 var context = CallContext(
                     caller: node.configuration.federation.name,
-                    stream: (node.peering.cluster?.rawValue ?? 0) >> 1, number: number)
+                    stream: (node.cluster?.rawValue ?? 0) >> 1, number: number)
                 var mirrored: UInt64?
                 if case .join(let room, _, _) = item {
                     // Without a mirror, request the entire history, because clients may ask for any
@@ -252,12 +252,14 @@ extension Federation {
     }
 
     /// The items that a cluster has not confirmed, by number.
-    private func outbox(of peer: ClusterName, _ node: NodeCore) -> OrderedMap<UInt64, OutboxItem> {
+    private func outbox(of peer: ClusterName, _ node: AgentContext) -> OrderedMap<
+        UInt64, OutboxItem
+    > {
         node.state.clusters.table.read(peer) { $0.outbox.items } ?? OrderedMap()
     }
 
     /// The call that delivers an item; `nil` for a message that the history no longer has.
-    private func call(for item: OutboxItem, _ node: NodeCore) -> FederationCall? {
+    private func call(for item: OutboxItem, _ node: AgentContext) -> FederationCall? {
         let localName = node.configuration.federation.name
         switch item {
         case .join(let room, let user, _):
@@ -281,7 +283,7 @@ extension Federation {
 
     private mutating func onDelivered(
         _ number: UInt64, _ since: UInt64?, _ result: CallResult, to peer: ClusterName,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         peerStatuses.update(peer) { $0.isDelivering = false }
         let isJoin = if case .join? = outbox(of: peer, node)[number] { true } else { false }
@@ -323,7 +325,7 @@ extension Federation {
     }
 
     private mutating func retryDelivery(
-        _ number: UInt64, to peer: ClusterName, _ node: inout NodeCore
+        _ number: UInt64, to peer: ClusterName, _ node: inout AgentContext
     ) {
         node.mark(.federationRetried)
         let maxBackoff = node.configuration.federation.retryPause
@@ -336,7 +338,7 @@ extension Federation {
 
     /// Submits a command that removes the delivered items from the replicated outbox.
     private mutating func confirm(
-        _ peer: ClusterName, through cursor: UInt64, _ node: inout NodeCore
+        _ peer: ClusterName, through cursor: UInt64, _ node: inout AgentContext
     ) {
         guard let (first, item) = outbox(of: peer, node).first, first <= cursor,
             let status = peerStatuses[peer]
@@ -372,7 +374,7 @@ extension Federation {
 
     // MARK: Votes
 
-    private mutating func collectVotes(_ node: inout NodeCore) {
+    private mutating func collectVotes(_ node: inout AgentContext) {
         let open = node.state.rooms.deletions
         for (transaction, _) in votes
         where !open.contains(where: { $0.deletion.transaction == transaction }) {
@@ -384,7 +386,7 @@ extension Federation {
             votes[transaction] = known
             let missing = deletion.participants.filter { !known.ready.contains($0) }
             let limit = node.configuration.federation.voteTimeout
-            let elapsed = (node.raft.clusterTime(at: node.now) ?? deletion.since) - deletion.since
+            let elapsed = (node.leaderTime ?? deletion.since) - deletion.since
             let isAwaited = missing.contains { node.state.clusters.table[$0]?.isAway != true }
             guard isAwaited, elapsed < limit else {
                 if !missing.isEmpty { node.mark(.deletionWithoutVote) }
@@ -409,7 +411,8 @@ extension Federation {
     }
 
     private mutating func onVote(
-        _ result: CallResult, of peer: ClusterName, _ transaction: UniqueID, _ node: inout NodeCore
+        _ result: CallResult, of peer: ClusterName, _ transaction: UniqueID,
+        _ node: inout AgentContext
     ) {
         guard
             let (room, _) = node.state.rooms.deletions.first(where: {
@@ -433,7 +436,7 @@ extension Federation {
 
     private mutating func decide(
         _ room: UniqueID, _ transaction: UniqueID, _ verdict: DeletionVerdict,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         guard let proposeAt = votes[transaction]?.proposeAt else { return }
         guard proposeAt <= node.now else { return wake(proposeAt) }

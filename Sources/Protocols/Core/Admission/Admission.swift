@@ -12,7 +12,7 @@ package struct Admission: Equatable, Sendable {
     private var sourceLedger = StateLedger()
     private var headroom = Headroom()
     var budgets: WorkBudgets
-    var disks = DiskLimits()
+    var disks = DiskLimits.unlimited
     private let passing = PassedByAddress()
 
     /// More than the memory of a job that a source sends.
@@ -268,7 +268,7 @@ package struct Admission: Equatable, Sendable {
         // Evicting a block shrinks the state, but the disk stays as full. A byte in a pack takes a
         // third of the space that a byte of the state does.
         let stored = stateLimit < maxStateBytes ? storedBytes() / 3 : 0
-        return stateBytes + stored >= StateLedger.start(limit: stateLimit + stored)
+        return stateBytes + stored >= Reserve.meteringStart(limit: stateLimit + stored)
     }
 
     package mutating func updateLedger(_ changes: [StateChange], isMetered: Bool) {

@@ -7,11 +7,6 @@ extension NodeCore {
     @inline(__always)
     public var stateLimit: Int { admission.stateLimit }
 
-    /// The limit that a full state has reached.
-    package var storageLimit: Limit {
-        stateLimit < configuration.limits.stateBytes ? .disk : .state
-    }
-
     /// The number of requests that count against `WaitingCommands.limit`.
     @inline(__always)
     public var waitCount: Int { requests.waiting.count + requests.endingWaits + watches.count }
@@ -44,8 +39,6 @@ extension NodeCore {
         admission.needsLedger(
             stateBytes: state.byteCount + bytes, storedBytes: state.services.blockSizes.stored)
     }
-
-    package func pendingRequestCount(of caller: TextKey) -> Int { requests.loads[caller].pending }
 
     package var callerWithMostWaits: String? {
         func waits(_ caller: TextKey) -> Int {

@@ -80,7 +80,7 @@ extension NodeCore {
             !admission.budgets.hasDelayed(caller)
             && admission.budgets.mayStart(
                 caller, pendingWork: requests.loads[caller].pendingWork, now)
-        guard !mayStart, mayDelay(request) else { return false }
+        guard !mayStart, state.services.mayDelay(request) else { return false }
         mark(.workDelayed)
         let delayed = WorkBudgets.Delayed(
             request: request, connection: connection, deadline: now + WorkBudgets.maxDelay,
@@ -100,27 +100,10 @@ extension NodeCore {
         return nil
     }
 
-    /// Transfers and federated clusters have their own flow control. Commands that only renew or
-    /// release something must not miss the end of a lease, nor an operator wait for a backlog.
-    private func mayDelay(_ request: ClientRequest) -> Bool {
-        switch request {
-        case .images, .chat(.call): return false
-        case .service(let message, nil) where !message.isQuery && message.body.count <= 16 << 10:
-            if [Members.number, Revocations.number].contains(message.service) { return false }
-            return message.operations.contains { operation in
-                let commands = operation.batch?.commands ?? [operation]
-                guard commands.count == 1 else { return true }
-                let traits = state.services.traits(of: commands[0])
-                return traits.growsState || traits.grantsResource || traits.sharing == .never
-            }
-        default: return true
-        }
-    }
-
     /// True if requests of the connection's caller wait for its budget, or its own for rewrites.
     package mutating func isDelayed(_ connection: ConnectionID) -> Bool {
         clients.caller(of: connection).map(admission.budgets.hasDelayed) == true
-            || blocks.rewrites.isDelayed(connection)
+            || rewrites.isDelayed(connection)
     }
 
     private mutating func refuseOverBudget(_ delayed: WorkBudgets.Delayed) {
@@ -142,6 +125,23 @@ package struct TickWork: Equatable, Sendable {
 }
 
 extension ServiceTable {
+    /// Transfers and federated clusters have their own flow control. Commands that only renew or
+    /// release something must not miss the end of a lease, nor an operator wait for a backlog.
+    fileprivate func mayDelay(_ request: ClientRequest) -> Bool {
+        switch request {
+        case .images, .chat(.call): return false
+        case .service(let message, nil) where !message.isQuery && message.body.count <= 16 << 10:
+            if [Members.number, Revocations.number].contains(message.service) { return false }
+            return message.operations.contains { operation in
+                let commands = operation.batch?.commands ?? [operation]
+                guard commands.count == 1 else { return true }
+                let traits = traits(of: commands[0])
+                return traits.growsState || traits.grantsResource || traits.sharing == .never
+            }
+        default: return true
+        }
+    }
+
     /// What is reserved for a query until it is answered: about the most that it can take.
     func maxWork(of query: ServiceMessage) -> Int {
         if query.service == Bulk.service {

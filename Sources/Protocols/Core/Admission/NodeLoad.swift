@@ -11,21 +11,3 @@ package struct NodeLoad: Sendable {
     /// The caller's room lists in progress.
     var callerLists = 0
 }
-
-/// What the tightest of the members' disks allows, in bytes.
-struct DiskLimits: Equatable, Sendable {
-    var state = Int.max
-    /// The same including the `Headroom`, and the size of that.
-    var stateForJobs = Int.max
-    var headroom = 0
-    /// For the images and the state's footprint together; nil if images are on other disks.
-    var images: Int?
-    /// For commands in flight.
-    var log = Int.max
-    /// For commands in flight that grow the state.
-    var logForGrowth = Int.max
-    /// What each caller may have in flight regardless; nil until the disk is measured.
-    var allowance: Int?
-    /// The members whose disks are not overrun could go on alone.
-    var hasHealthyMajority = true
-}

@@ -31,9 +31,6 @@ package struct StateLedger: Equatable, Sendable {
     /// How many callers of one key are compared when memory is freed.
     private static let creditWindow = 32
 
-    /// The state size at which the ledger starts recording.
-    package static func start(limit: Int) -> Int { limit - limit / 5 }
-
     var isEmpty: Bool { accounts.isEmpty }
 
     func holdings(of caller: TextKey) -> Holdings { accounts[caller] ?? Holdings() }

@@ -70,6 +70,20 @@ extension ReplicatedState {
         entry.work += Work.copying(message.body.count + answer.count)
         return .answered(answer)
     }
+
+    /// Answers all queries of a bulk from the same state.
+    func answer(
+        bulk message: ServiceMessage, at time: ClusterTime, work: inout Int
+    ) -> ServiceMessage? {
+        guard let bulk = message.bulk else { return nil }
+        var results = bulk.answer { query in
+            guard work < Bulk.maxQueryWork else { return nil }
+            let answer = self.answer(query, at: time, work: &work)
+            return answer.map { .answered($0.body) } ?? .refused(.malformed)
+        }
+        results += bulk.items[results.count...].map { .refused($0.error ?? .overloaded) }
+        return message.answered(BulkAnswer.results(Bulk(results)).encoded())
+    }
 }
 
 extension NodeCore {
@@ -94,20 +108,6 @@ extension NodeCore {
         }
         propose(number, as: .service(ServiceMessage(rest)))
         return true
-    }
-
-    /// Answers all queries of a bulk from the same state.
-    func localAnswer(
-        bulk message: ServiceMessage, at now: Instant, work: inout Int
-    ) -> ServiceMessage? {
-        guard let bulk = message.bulk else { return nil }
-        var results = bulk.answer { query in
-            guard work < Bulk.maxQueryWork else { return nil }
-            let answer = localAnswer(query, at: now, work: &work)
-            return answer.map { .answered($0.body) } ?? .refused(.malformed)
-        }
-        results += bulk.items[results.count...].map { .refused($0.error ?? .overloaded) }
-        return message.answered(BulkAnswer.results(Bulk(results)).encoded())
     }
 }
 

@@ -152,7 +152,7 @@ package struct RoomAuthorizer {
     }
 }
 
-extension NodeCore {
+extension AgentContext {
     /// The authorizer for a request that has been admitted. If that took catching up, the node has
     /// done so.
     @inline(__always)  // A call would copy the node.

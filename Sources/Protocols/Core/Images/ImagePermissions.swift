@@ -121,7 +121,7 @@ package struct ImagePermissions {
     }
 }
 
-extension NodeCore {
+extension AgentContext {
     /// The client's caller, if it may change this image only as its owner.
     package func requiredOwner(of id: String, for connection: ConnectionID) -> TextKey? {
         guard configuration.access == .closed, let access = clients.access(of: connection),

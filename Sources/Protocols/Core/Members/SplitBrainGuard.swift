@@ -7,7 +7,7 @@ package struct SplitBrainGuard: Equatable, Sendable {
     package fileprivate(set) var obstacle: NotReady?
     /// The numbers of the configured peers that have not answered since a restored node started.
     fileprivate var unheard: [NodeID] = []
-    fileprivate var checkUntil = Instant.zero
+    private var checkUntil = Instant.zero
     /// The numbers of those that belong to another live cluster. Silence does not remove one, because
     /// its cluster may go on behind a partition.
     fileprivate var livePeers: [NodeID] = []
@@ -16,7 +16,18 @@ package struct SplitBrainGuard: Equatable, Sendable {
     var committedBeforeSession: LogIndex?
 
     /// Long enough for either side to open a link.
-    fileprivate static let checkTime = Interval.seconds(3)
+    private static let checkTime = Interval.seconds(3)
+
+    mutating func beginCheck(of peers: [NodeID], at now: Instant) {
+        (unheard, checkUntil) = (peers.map { NodeID($0.number) }, now + Self.checkTime)
+        updateObstacle()
+    }
+
+    package mutating func endCheckIfDue(_ now: Instant) {
+        guard !unheard.isEmpty, now >= checkUntil else { return }
+        unheard = []
+        updateObstacle()
+    }
 
     fileprivate mutating func updateObstacle() {
         obstacle =
@@ -30,15 +41,8 @@ package struct SplitBrainGuard: Equatable, Sendable {
 extension NodeCore {
     // MARK: A restored node
 
-    private var isRestoredAlone: Bool {
+    var isRestoredAlone: Bool {
         state.epoch > 0 && raft.quorum.voters == [configuration.id]
-    }
-
-    mutating func beginPeerCheck(at now: Instant) {
-        guard isRestoredAlone else { return }
-        splitBrain.unheard = peering.missing.map { NodeID($0.number) }
-        splitBrain.checkUntil = now + SplitBrainGuard.checkTime
-        splitBrain.updateObstacle()
     }
 
     mutating func checkCluster(of peer: NodeID, _ hello: PeerHello) {
@@ -65,15 +69,7 @@ extension NodeCore {
     }
 
     /// Call it periodically.
-    package mutating func checkForSplitBrain() {
-        if !splitBrain.unheard.isEmpty, now >= splitBrain.checkUntil {
-            splitBrain.unheard = []
-            splitBrain.updateObstacle()
-        }
-        sendClusterStatus()
-    }
-
-    private mutating func sendClusterStatus() {
+    package mutating func sendClusterStatus() {
         for (peer, hello) in peering.hellos
         where peering.isForeign(hello) && hello.newestVersion.supports(.clusterStatus) {
             let voters = raft.quorum.voters

@@ -165,4 +165,7 @@ public struct NodeLimits: Equatable, Sendable {
     public var memberLimit = 0
 
     public init() {}
+
+    /// True if a state of this size may be in memory together with a leader's snapshot.
+    func mayRestore(beside bytes: Int) -> Bool { restoreBytes == 0 || bytes <= restoreBytes }
 }

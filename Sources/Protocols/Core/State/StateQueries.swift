@@ -11,6 +11,27 @@ extension ReplicatedState {
 
     public func session(_ id: SessionID) -> Session? { sessions.table[id] }
 
+    /// True if both the service and the cluster version support local reads.
+    func allowsLocalReads(_ query: ServiceMessage) -> Bool {
+        services.allowsLocalReads(query) && effectiveVersion.supports(.localReads)
+    }
+
+    /// Nil if no service can decode the query. Adds its `Work` to `work`.
+    package func answer(_ query: ServiceMessage, at time: ClusterTime, work: inout Int)
+        -> ServiceMessage?
+    {
+        if query.service == Bulk.service { return self.answer(bulk: query, at: time, work: &work) }
+        if let chatQuery = query.chatQuery {
+            let answer = ChatAnswer.room(self.answer(chatQuery, of: query.key, work: &work))
+                .encoded()
+            work += Work.escaping(answer.count)
+            return query.answered(answer)
+        }
+        let answer = services.answer(query, at: time)
+        work += services.work(of: query, answerBytes: answer?.count ?? 0)
+        return answer.map(query.answered)
+    }
+
     /// The commands that wait for the answer of a service.
     public var waiting: [(ticket: Ticket, service: UInt8, key: String)] {
         guard sessions.tickets.waitingCount > 0 else { return [] }

@@ -1,48 +1,18 @@
-/// Encodes a copy of the state incrementally, while the live state continues to change.
-///
-/// The copy shares all blocks with the live state, so that holding it costs little: the first write
-/// to a block copies that one block.
-package struct StateEncoder: Sendable {
-    /// The last entry that the snapshot includes.
-    let point: SnapshotPoint
-    private var writer = SnapshotWriter()
-    // What is still to be written.
-    private var sessions: OrderedMap<SessionID, Session>.Iterator
-    private var services: ServiceTable.Parts
+/// What follows the header of a snapshot.
+private struct StateParts: SnapshotParts {
+    var sessions: OrderedMap<SessionID, Session>.Iterator
+    var services: ServiceTable.Parts
 
-    init(_ state: ReplicatedState) {
-        point = state.applied
-        sessions = state.sessions.table.makeIterator()
-        services = state.services.makeParts(version: state.effectiveVersion)
-        state.encodeHeader(into: &writer)
-    }
-
-    /// About how much is written so far, in bytes.
-    package var work: Int { writer.work }
-
-    /// Encodes about `work` bytes. Returns true when everything is written.
-    mutating func encode(for work: Int) -> Bool {
-        let end = work < .max - writer.work ? writer.work + work : .max
-        while writer.work < end {
-            if let (id, session) = sessions.next() {
-                session.encode(id, into: &writer)
-            } else if !services.writeNext(to: &writer) {
-                // Service number 0 marks the end.
-                writer.item { $0.write(byte: 0) }
-                return true
-            }
+    mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+        if let (id, session) = sessions.next() {
+            session.encode(id, into: &writer)
+        } else if !services.writeNext(to: &writer) {
+            // Service number 0 marks the end.
+            writer.item { $0.write(byte: 0) }
+            return false
         }
-        return false
+        return true
     }
-
-    /// See `SnapshotWriter.takeChunks`.
-    mutating func takeChunks() -> [[UInt8]] { writer.takeChunks() }
-
-    /// How many of the last chunks are the `BlockManifest`.
-    var manifestChunkCount: Int { writer.manifestChunkCount }
-
-    /// The chunks, once everything is written.
-    consuming func finish() -> [[UInt8]] { writer.finish() }
 }
 
 /// Restores the state from a snapshot incrementally. Throws on anything that `StateEncoder` does
@@ -149,13 +119,6 @@ package struct StateDecoder: Sendable {
     }
 }
 
-extension StateEncoder: Equatable {
-    /// The point determines the state, so comparing point and progress is enough.
-    package static func == (a: StateEncoder, b: StateEncoder) -> Bool {
-        a.point == b.point && a.work == b.work
-    }
-}
-
 extension StateDecoder: Equatable {
     package static func == (a: StateDecoder, b: StateDecoder) -> Bool {
         a.state.applied == b.state.applied && a.work == b.work
@@ -169,9 +132,16 @@ extension ReplicatedState {
     /// that share memory with the state. Everything else is copied, and comes first. Blocks that a
     /// node has written to its packs are only named.
     public func snapshotChunks() -> [[UInt8]] {
-        var encoder = StateEncoder(self)
+        var encoder = makeEncoder()
         _ = encoder.encode(for: .max)
         return encoder.finish()
+    }
+
+    package func makeEncoder() -> StateEncoder {
+        let parts = StateParts(
+            sessions: sessions.table.makeIterator(),
+            services: services.makeParts(version: effectiveVersion))
+        return StateEncoder(at: applied, parts) { encodeHeader(into: &$0) }
     }
 
     /// Writes the small fields and the number of sessions.

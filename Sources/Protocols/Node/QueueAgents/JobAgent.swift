@@ -5,7 +5,7 @@ struct JobAgent: ServiceAgent {
 
     func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         guard
             info.since >= Queues.jobsSince
@@ -18,7 +18,7 @@ struct JobAgent: ServiceAgent {
         let adapted = message.mapCommands {
             guard var command = $0.command(to: Queues.self) else { return $0 }
             if case .receive(let options) = command {
-                command = .receive(node.addingBlocks(to: options, of: $0.key, precedingJobs: jobs))
+                command = .receive(options.addingBlocks(of: $0.key, precedingJobs: jobs, &node))
                 jobs += options.count
             }
             if case .completeIfRoom(let receipt, let result) = command, !node.clusterLacks(.jobs) {
@@ -40,7 +40,7 @@ struct JobAgent: ServiceAgent {
 
     private func adapt(
         _ command: QueueCommand, to queue: String, size: Int, _ connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> QueueCommand {
         let isOlder = node.clusterLacks(.provisionalDeliveries)
         let command = isOlder ? command.withoutOptionalFields : command
@@ -89,7 +89,8 @@ struct JobAgent: ServiceAgent {
 
     /// The stored prefix of a source may change until the command is applied, so the state compares
     /// it with these. Nil if the caller may read all rooms.
-    private func moderatedPrefixes(of connection: ConnectionID, _ node: inout NodeCore) -> [String]?
+    private func moderatedPrefixes(of connection: ConnectionID, _ node: inout AgentContext)
+        -> [String]?
     {
         guard node.configuration.access == .closed else { return nil }
         guard let access = node.clients.access(of: connection) else { return [] }

@@ -1,22 +1,20 @@
 // Chooses the blocks that a receive with `ack=auto` may take jobs from.
-extension NodeCore {
-    /// Sets `ReceiveOptions.readBlocks`. The core reads them before it proposes the command.
-    mutating func addingBlocks(
-        to options: ReceiveOptions, of queue: String, precedingJobs: Int = 0, retries: UInt8 = 0
-    )
-        -> ReceiveOptions
-    {
-        guard options.isFinal, !clusterLacks(.checkedReceives),
-            let queues = state.services.state(of: Queues.self)
-        else { return options }
+extension ReceiveOptions {
+    /// Sets `readBlocks`. The core reads them before it proposes the command.
+    func addingBlocks(
+        of queue: String, precedingJobs: Int = 0, retries: UInt8 = 0, _ node: inout AgentContext
+    ) -> ReceiveOptions {
+        guard isFinal, !node.clusterLacks(.checkedReceives),
+            let queues = node.state.services.state(of: Queues.self)
+        else { return self }
         // Each lost race shows that more receives compete for the queue.
         let factor = 1 << Int(min(retries, 3))
         let (first, further) = queues.blocks(
-            toReceive: precedingJobs + options.count, from: queue,
-            rivals: (requests.count + 1) * state.members.count * factor * factor,
+            toReceive: precedingJobs + count, from: queue,
+            rivals: (node.pendingCount + 1) * node.state.members.count * factor * factor,
             answers: precedingJobs > 0 ? Bulk.maxGrants : factor)
-        var options = options
-        options.readBlocks = first + further.filter { !isDamaged(payloadBlock: $0) }
+        var options = self
+        options.readBlocks = first + further.filter { !node.isDamaged(payloadBlock: $0) }
         return options
     }
 }
@@ -47,7 +45,9 @@ extension Node {
         else { return false }
         let submittedAt = pending.deadline - core.configuration.limits.requestTimeout
         options.wait = max(options.wait - (core.now - submittedAt), .zero)
-        options = core.addingBlocks(to: options, of: commands[0].key, retries: pending.retries + 1)
+        options = core.withContext {
+            options.addingBlocks(of: commands[0].key, retries: pending.retries + 1, &$0)
+        }
         let next = message.mapCommands { .queue($0.key, .receive(options)) }
         var info = RequestInfo(next)
         (info.caller, info.retries) = (pending.caller, pending.retries + 1)

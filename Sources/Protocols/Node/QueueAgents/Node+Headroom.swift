@@ -7,7 +7,9 @@ extension Node {
         guard info.growth == .full, !info.messages.isEmpty,
             let queues = core.state.services.state(of: Queues.self)
         else { return limit }
-        var queue = handledQueue(of: connection, queues)
+        let (job, access) = (core.clients.jobs[connection], core.clients.access(of: connection))
+        let isHandler = job?.isPlausible(in: queues, for: access, mode: core.configuration.access)
+        var queue = isHandler == true ? job?.queue : nil
         var (work, willFail) = (JobWork(), false)
         for message in info.messages {
             let command = message.command(to: Queues.self)
@@ -49,18 +51,17 @@ extension Node {
             changes, stateBytesBefore: stateBytesBefore, after: core.state.byteCount,
             destination: \.headroomDestination)
     }
+}
 
-    /// The queue of the job that the client says it handles, if that is plausible. A finished job
-    /// counts, because some workers acknowledge a job as they start it.
-    private mutating func handledQueue(of connection: ConnectionID, _ queues: Queues) -> String? {
-        guard let job = core.clients.jobs[connection], queues.count > 0 else { return nil }
-        let receipt = QueueReceipt(message: job.message, delivery: job.delivery)
-        let permission = Permission(Queues.scope, job.queue, isWrite: true)
-        guard [.held, .finished].contains(queues.status(of: receipt, in: job.queue)),
-            core.configuration.access != .closed
-                || core.clients.access(of: connection)?.allows(permission) == true
-        else { return nil }
-        return job.queue
+extension JobLease {
+    /// Whether a client can be handling this job. A finished job counts, because some workers
+    /// acknowledge a job as they start it.
+    fileprivate func isPlausible(in queues: Queues, for access: Access?, mode: AccessMode) -> Bool {
+        let status = queues.status(
+            of: QueueReceipt(message: message, delivery: delivery), in: queue)
+        return queues.count > 0 && [.held, .finished].contains(status)
+            && (mode != .closed
+                || access?.allows(Permission(Queues.scope, queue, isWrite: true)) == true)
     }
 }
 

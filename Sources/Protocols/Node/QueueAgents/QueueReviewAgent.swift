@@ -23,23 +23,23 @@ struct QueueReviewAgent: ServiceAgent {
     init(_ configuration: NodeConfiguration, _ now: Instant) {}
 
     @inline(__always)
-    func deadline(_ node: NodeCore) -> Instant? { wakeAt }
+    func deadline(_ node: AgentContext) -> Instant? { wakeAt }
 
-    mutating func runPeriodicWork(_ node: inout NodeCore) {
+    mutating func runPeriodicWork(_ node: inout AgentContext) {
         isSearchDue = true
         review(&node)
     }
 
-    mutating func resume(_ node: inout NodeCore) {
+    mutating func resume(_ node: inout AgentContext) {
         if wakeAt != nil { review(&node) }
     }
 
-    mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout NodeCore) {
+    mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout AgentContext) {
         guard searchAtSize != .max, node.state.byteCount >= searchAtSize else { return }
         (isSearchDue, wakeAt) = (true, node.now)
     }
 
-    mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
+    mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout AgentContext) {
         guard let key = pending[number] else { return }
         pending[number] = nil
         guard case .answered = outcome else { return }
@@ -47,11 +47,11 @@ struct QueueReviewAgent: ServiceAgent {
         wakeAt = node.now
     }
 
-    mutating func onAbandoned(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore) {
+    mutating func onAbandoned(_ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext) {
         pending[number] = nil
     }
 
-    func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+    func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
         [("reviews of queues", pending.count)]
     }
 
@@ -59,12 +59,10 @@ struct QueueReviewAgent: ServiceAgent {
         if !pending.isEmpty { digest.combine(pending.count) }
     }
 
-    private mutating func review(_ node: inout NodeCore) {
+    private mutating func review(_ node: inout AgentContext) {
         let keys = exchange(&finished, with: [])
         wakeAt = nil
-        // A new leader first applies the entries of earlier terms.
-        guard node.raft.role == .leader, node.state.applied.term == node.raft.term,
-            node.session != nil, !node.maintenance.isDraining,
+        guard node.isActiveLeader,
             let queues = node.state.services.state(of: Queues.self)
         else { return searchAtSize = .max }
         renewAllowance(queues, &node)
@@ -79,17 +77,17 @@ struct QueueReviewAgent: ServiceAgent {
         }
     }
 
-    private mutating func renewAllowance(_ queues: Queues, _ node: inout NodeCore) {
+    private mutating func renewAllowance(_ queues: Queues, _ node: inout AgentContext) {
         guard let queue = queues.sources.all.first?.key.first,
             node.state.effectiveVersion.supports(.sourceAllowance)
         else { return }
-        let target = UInt64(node.admission.sourceAllowance(stateBytes: node.state.byteCount))
+        let target = UInt64(node.sourceAllowance)
         let tolerated = target - target / 4...target + target / 4 + 2
         guard queues.sources.allowance.map(tolerated.contains) != true else { return }
         submit(.allowSourceJobs(target), for: Pair(queue, TextKey("\0")), &node)
     }
 
-    private mutating func search(_ queues: Queues, _ node: inout NodeCore) {
+    private mutating func search(_ queues: Queues, _ node: inout AgentContext) {
         isSearchDue = false
         guard let first = queues.sources.all.first?.key else { return searchAtSize = .max }
         searchAtSize = node.state.byteCount + node.stateLimit / 200 + 1
@@ -102,7 +100,7 @@ struct QueueReviewAgent: ServiceAgent {
     }
 
     private mutating func review(
-        _ source: JobSource, _ key: SourceKey, _ queues: Queues, _ node: inout NodeCore
+        _ source: JobSource, _ key: SourceKey, _ queues: Queues, _ node: inout AgentContext
     ) {
         let creator = source.creator.map {
             Access(issuer: $0.issuer, user: $0.user, issued: $0.issued, expires: node.wallTime)
@@ -111,8 +109,7 @@ struct QueueReviewAgent: ServiceAgent {
         if let creator, node.state.isRevoked(creator) {
             status = .suspended
         } else {
-            let hasRoom = node.admission.admitsSources(
-                of: creator?.callerKey, stateBytes: node.state.byteCount)
+            let hasRoom = node.admitsSources(of: creator?.callerKey)
             status = hasRoom ? .active : .stateFull
         }
         guard status != source.status || source.gaps > 0 && queues.maySend(source, to: key.first)
@@ -123,7 +120,7 @@ struct QueueReviewAgent: ServiceAgent {
 
     private mutating func submit(
         _ command: QueueCommand, for key: SourceKey, by caller: TextKey? = nil,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         guard pending.count < Self.maxPending, !pending.values.contains(key) else { return }
         pending[

@@ -29,31 +29,33 @@ extension ScheduleAgent: ServiceAgent {
     public init(_ configuration: NodeConfiguration, _ now: Instant) {}
 
     @inline(__always)
-    public func deadline(_ node: NodeCore) -> Instant? { wakeAt }
+    public func deadline(_ node: AgentContext) -> Instant? { wakeAt }
 
     /// Notices new schedules, a new term and jumps of the wall clock, so that other steps need not.
-    public mutating func runPeriodicWork(_ node: inout NodeCore) { runDueSchedules(&node) }
+    public mutating func runPeriodicWork(_ node: inout AgentContext) { runDueSchedules(&node) }
 
-    public mutating func resume(_ node: inout NodeCore) {
+    public mutating func resume(_ node: inout AgentContext) {
         if let wakeAt, wakeAt <= node.now { runDueSchedules(&node) }
     }
 
-    public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
+    public mutating func onOutcome(
+        _ outcome: Outcome, of number: UInt64, _ node: inout AgentContext
+    ) {
         if removePending(number), case .answered = outcome { wakeAt = node.now }
     }
 
     public mutating func onAbandoned(
-        _ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore
+        _ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext
     ) {
         _ = removePending(number)
     }
 
-    public mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
+    public mutating func onEvent(_ event: NodeEvent, _ node: inout AgentContext) {
         guard case .timeZone(let name, let file) = event else { return }
         zones[TextKey(name)] = TimeZoneRules(name: name, tzif: file)
     }
 
-    public func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+    public func resourceCounts(_ node: AgentContext) -> [(name: StaticString, count: Int)] {
         [("runs of schedules", pending.count)]
     }
 
@@ -68,11 +70,9 @@ extension ScheduleAgent: ServiceAgent {
         return true
     }
 
-    private mutating func runDueSchedules(_ node: inout NodeCore) {
+    private mutating func runDueSchedules(_ node: inout AgentContext) {
         wakeAt = nil
-        // A new leader first applies the entries of earlier terms.
-        guard node.raft.role == .leader, node.state.applied.term == node.raft.term,
-            node.session != nil, !node.maintenance.isDraining,
+        guard node.isActiveLeader,
             let schedules = node.state.services.state(of: Queues.self)?.schedules
         else { return }
         let now = node.wallTime
@@ -96,7 +96,7 @@ extension ScheduleAgent: ServiceAgent {
 
     /// Looks at the next few suspended schedules, and resumes those whose revocation was lifted.
     private mutating func resumeSuspended(
-        _ schedules: ScheduleTable, limit: Int, _ node: inout NodeCore
+        _ schedules: ScheduleTable, limit: Int, _ node: inout AgentContext
     ) {
         guard let first = schedules.suspended.first?.key, node.now >= reviewAt else { return }
         reviewAt = node.now + Self.reviewInterval
@@ -112,7 +112,7 @@ extension ScheduleAgent: ServiceAgent {
     }
 
     private mutating func propose(
-        _ schedule: JobSchedule, _ key: ScheduleKey, at now: WallTime, _ node: inout NodeCore
+        _ schedule: JobSchedule, _ key: ScheduleKey, at now: WallTime, _ node: inout AgentContext
     ) {
         // The job is charged to the creator, as if that caller had sent it.
         let caller = schedule.creator.map { TextKey($0.caller) }
@@ -141,7 +141,7 @@ extension ScheduleAgent: ServiceAgent {
 
     private mutating func submit(
         _ run: ScheduleRun, _ key: ScheduleKey, size: Int, by caller: TextKey? = nil,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         let command = ServiceMessage.queue(key.first.text, .runSchedule(key.second.text, run))
         pending[node.submit(.service(command), RequestInfo(caller: caller))] = key
@@ -153,7 +153,7 @@ extension ScheduleAgent: ServiceAgent {
         schedule.definition.timing.zone.flatMap { zones[TextKey($0.name)] }
     }
 
-    private static func isRevoked(_ schedule: JobSchedule, _ node: inout NodeCore) -> Bool {
+    private static func isRevoked(_ schedule: JobSchedule, _ node: inout AgentContext) -> Bool {
         guard let creator = schedule.creator, node.configuration.access == .closed else {
             return false
         }

@@ -14,7 +14,7 @@ extension ModelChecker {
         guard node.pointee.state.services.payloadSizes.evicted > 0 else { return }
         for block in node.withNode({ $0.core.damagedBlocks(limit: 100) }) {
             guard case .payloads(let number) = block.loss,
-                node.pointee.core.isUnavailable(block.name)
+                node.pointee.core.storage.isUnavailable(block.name, node.pointee.state)
             else { continue }
             model.lose(node.pointee.state.services.jobs(inBlock: number))
         }

@@ -9,9 +9,9 @@ extension World {
         guard isIdle else { return }
         let names = Self.archiveRooms + (0..<options.load.scripted).flatMap(plan.rooms(of:))
         let rooms = names.compactMap(nodes[host].state.rooms.room(named:))
-        let candidates = nodes[host].state.services.storedBlocks.filter { block in
+        let candidates = nodes[host].state.storedBlocks.filter { block in
             if case .history(let room) = block.owner, !rooms.contains(room) { return false }
-            return nodes.allSatisfy { $0.state.services.isEvicted(block) }
+            return nodes.allSatisfy { $0.state.isEvicted(block) }
         }
         guard !candidates.isEmpty else { return }
         let name = environment.hosts[host].faultStream.pick(candidates).name

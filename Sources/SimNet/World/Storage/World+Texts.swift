@@ -26,7 +26,8 @@ extension World {
         // A purge needs an entry after the closed segment. In an idle cluster, that is the next
         // renewal of a session.
         let awaitsEntry = hosts[host].storage.closed?.highest ?? .zero >= checkers.lastCommitted
-        let isSaving = nodes[host].core.isTakingSnapshot || hosts[host].storage.isSavingSnapshot
+        let isSaving =
+            nodes[host].core.storage.isTakingSnapshot || hosts[host].storage.isSavingSnapshot
         hosts[host].storage.inspection.samples = samples.compactMap { sample in
             var sample = sample
             if sample.erasedAt == nil {

@@ -56,9 +56,6 @@ struct BlockLocator: Equatable, Sendable {
     private var next = OrderedMap<BlockName, Nothing>()
     private var position = BlockSweep()
 
-    /// About how many rooms and blocks one slice visits.
-    private static let sliceCount = 4_096
-
     var count: Int { current.count + next.count }
 
     func contains(_ name: BlockName) -> Bool { current.contains(name) || next.contains(name) }
@@ -68,21 +65,11 @@ struct BlockLocator: Equatable, Sendable {
     mutating func remove(_ name: BlockName) { (current[name], next[name]) = (nil, nil) }
 
     /// Walks one slice. `hasUnused` is true if a walk has ended without finding all of its blocks.
-    mutating func advance(in rooms: Rooms) -> (found: [BlockReference], hasUnused: Bool) {
+    mutating func advance(in state: some StoredState) -> (found: [BlockReference], hasUnused: Bool)
+    {
         if current.isEmpty { (current, next, position) = (next, OrderedMap(), BlockSweep()) }
-        var (found, visited) = ([BlockReference](), 0)
-        for (room, _) in rooms.table.elements(from: position.room) {
-            if room != position.room { (position.room, position.sequence) = (room, 0) }
-            while true {
-                guard visited < Self.sliceCount else { return (found, false) }
-                let blocks = rooms.blocks(
-                    of: room, in: position.sequence ..< .max, maxBytes: 1 << 28)
-                visited += 1 + blocks.count
-                found += blocks.filter { current.removeValue(forKey: $0.name) != nil }
-                guard let last = blocks.last, last.number > position.sequence else { break }
-                position.sequence = last.number
-            }
-        }
-        return (found, !exchange(&current, with: OrderedMap()).isEmpty)
+        let (blocks, isLast) = state.historyBlocks(from: &position)
+        let found = blocks.filter { current.removeValue(forKey: $0.name) != nil }
+        return (found, isLast && !exchange(&current, with: OrderedMap()).isEmpty)
     }
 }

@@ -8,7 +8,7 @@ struct SnapshotSizing: Equatable, Sendable {
     fileprivate var bytes = 0
     /// The snapshot that the node had when the measurement began; nil if there is no measurement.
     fileprivate var base: LogIndex?
-    /// `nextSnapshotBytes` and `Maintenance.logBytes` at that time.
+    /// `nextSnapshotBytes` and `LocalSnapshots.logBytes` at that time.
     fileprivate var estimate = 0
     fileprivate var logBytes = 0
     fileprivate var repeatAt = Instant.zero
@@ -16,33 +16,33 @@ struct SnapshotSizing: Equatable, Sendable {
     fileprivate static let interval = Interval.seconds(5)
 }
 
-extension NodeCore {
+extension NodeStorage {
     /// Like `nextSnapshotBytes`, but lower after a measurement.
     var snapshotSizeBound: Int {
-        guard disk.sizing.base == raft.snapshot?.point.index ?? .zero, disk.sizing.encoder.isEmpty
+        guard disk.sizing.base == log.snapshotIndex, disk.sizing.encoder.isEmpty
         else { return nextSnapshotBytes }
         // The estimate alone would miss new data that has replaced data which it overrates.
         let growth =
             max(nextSnapshotBytes - disk.sizing.estimate, 0)
-            + max(maintenance.logBytes - disk.sizing.logBytes, 0)
+            + max(snapshots.logBytes - disk.sizing.logBytes, 0)
         return min(
             nextSnapshotBytes, DiskUsage.snapshotBytes(stateBytes: disk.sizing.bytes + growth))
     }
 
-    mutating func measureSnapshotIfShort() {
+    mutating func measureSnapshotIfShort(_ state: some StoredState) {
         guard !hasSpaceForSnapshot, !isWritingSnapshot, disk.sizing.encoder.isEmpty,
             now >= disk.sizing.repeatAt
         else { return }
         disk.sizing = SnapshotSizing(
-            encoder: [StateEncoder(state)], base: raft.snapshot?.point.index ?? .zero,
-            estimate: nextSnapshotBytes, logBytes: maintenance.logBytes)
-        maintenance.snapshotAt = maintenance.snapshotAt ?? now
+            encoder: [state.makeEncoder()], base: log.snapshotIndex,
+            estimate: nextSnapshotBytes, logBytes: snapshots.logBytes)
+        nextPartAt = nextPartAt ?? now
     }
 
     /// Encodes the next part, and returns true if more remain.
     mutating func resumeMeasuring() -> Bool {
         guard !disk.sizing.encoder.isEmpty else { return false }
-        let isDone = disk.sizing.encoder[0].encode(for: configuration.limits.snapshotPartBytes)
+        let isDone = disk.sizing.encoder[0].encode(for: configuration.snapshotPartBytes)
         let hasTakenFirst = disk.sizing.bytes > 0
         let chunks =
             isDone

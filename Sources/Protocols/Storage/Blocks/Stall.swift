@@ -17,68 +17,68 @@ struct Stall: Equatable, Sendable {
     var transferAt = Instant.zero
 }
 
-extension NodeCore {
+extension NodeStorage {
     /// True while the node cannot apply an entry that a peer has applied.
     @inline(__always)
-    package var awaitsSnapshot: Bool { blocks.stall?.overtakenAt != nil }
+    public var awaitsSnapshot: Bool { entryStall?.overtakenAt != nil }
 
     /// True if the node has waited in vain for a peer that can help it with the next entry.
     @inline(__always)
-    package var isEntryStalled: Bool { blocks.stall?.isReported == true }
+    public var isEntryStalled: Bool { entryStall?.isReported == true }
 
     /// Call it whenever a block that the next entry needs could not be read.
     mutating func onEntryStalled() {
-        guard restoration.isEmpty, blocks.stall?.applied != state.applied.index else { return }
-        blocks.stall = Stall(
-            applied: state.applied.index, requestAt: now + configuration.raft.electionLower)
+        guard !log.isRestoring, entryStall?.applied != summary.applied.index else { return }
+        entryStall = Stall(
+            applied: summary.applied.index, requestAt: now + configuration.electionLower)
     }
 
     /// Call it after each step, or Raft could install a snapshot that the state has passed.
     @inline(__always)
     mutating func updateStall() {
-        let applied = state.applied.index
-        if blocks.stall?.applied != applied || !restoration.isEmpty { blocks.stall = nil }
-        let isStalled = blocks.stall != nil || raft.condition.isIncomplete
-        raft.condition.stalledAt = isStalled ? applied : nil
+        let applied = summary.applied.index
+        if entryStall?.applied != applied || log.isRestoring { entryStall = nil }
+        let isStalled = entryStall != nil || condition.isIncomplete
+        condition.stalledAt = isStalled ? applied : nil
     }
 
     mutating func requestSnapshotIfStalled() {
-        guard let stall = blocks.stall, now >= stall.requestAt, !raft.condition.isIncomplete
+        guard let stall = entryStall, now >= stall.requestAt, !condition.isIncomplete
         else { return }
-        if now - (stall.overtakenAt ?? stall.requestAt) >= configuration.limits.requestTimeout {
+        if now - (stall.overtakenAt ?? stall.requestAt) >= configuration.requestTimeout {
             if !stall.isReported { emit(.note(.entryStalled(stall.applied.next))) }
-            blocks.stall?.isReported = true
-            blocks.stall?.overtakenAt = nil
+            entryStall?.isReported = true
+            entryStall?.overtakenAt = nil
         }
         requestSnapshot()
     }
 
     mutating func requestSnapshot() {
-        for peer in peering.accepted where supportsRejoin(peer) {
-            emit(.send(peer, .snapshotRequest(after: state.applied.index)))
+        for peer in peers.connected where supportsRejoin(peer) {
+            emit(.send(peer, .snapshotRequest(after: summary.applied.index)))
         }
     }
 
-    package mutating func onSnapshotRequest(after index: LogIndex, from peer: NodeID) {
-        guard state.applied.index > index, !raft.condition.isIncomplete else { return }
-        emit(.send(peer, .applied(state.applied.index)))
-        guard raft.role == .leader else { return }
-        guard raft.snapshot?.point.index ?? .zero > index else { return replaceSnapshot() }
-        stepRaft(.sendSnapshot(to: peer, after: index))
+    mutating func onSnapshotRequest(after index: LogIndex, from peer: NodeID) {
+        guard summary.applied.index > index, !condition.isIncomplete else { return }
+        emit(.send(peer, .applied(summary.applied.index)))
+        guard log.role == .leader else { return }
+        guard log.snapshotIndex > index else { return replaceSnapshot() }
+        emit(.raft(.sendSnapshot(to: peer, after: index)))
     }
 
-    package mutating func onApplied(_ index: LogIndex, by peer: NodeID) {
-        guard let stall = blocks.stall, index > stall.applied else { return }
+    mutating func onApplied(_ index: LogIndex, by peer: NodeID) {
+        guard let stall = entryStall, index > stall.applied else { return }
         let now = now
         if stall.overtakenAt == nil { emit(.note(.awaitingSnapshot(entry: stall.applied.next))) }
-        blocks.stall?.overtakenAt = now
+        entryStall?.overtakenAt = now
         // Only a leader sends snapshots. After a transfer has failed, other voters go first.
-        let timeout = configuration.raft.electionUpper
-        guard raft.role == .leader, raft.quorum.contains(peer),
+        let timeout = configuration.electionUpper
+        guard log.role == .leader, log.quorum.contains(peer),
             now >= stall.transferAt + (peer == stall.successor ? timeout : .zero)
         else { return }
-        blocks.stall?.successor = peer
-        blocks.stall?.transferAt = now + timeout * 2
-        stepRaft(.transfer(peer))
+        entryStall?.successor = peer
+        entryStall?.transferAt = now + timeout * 2
+        emit(.raft(.transfer(peer)))
     }
 }

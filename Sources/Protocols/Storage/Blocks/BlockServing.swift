@@ -8,43 +8,48 @@ struct BlockLookup: Equatable, Sendable {
     fileprivate var failed: [BlockName] = []
 }
 
-extension NodeCore {
+extension NodeStorage {
     /// How many members have an open request for blocks. Their further ones are ignored.
-    package var blockLookupCount: Int { blocks.lookups.count }
+    package var blockLookupCount: Int { lookups.count }
 
-    package mutating func onBlockRequest(_ names: [BlockName], from peer: NodeID) {
-        guard configuration.limits.blockCacheBytes > 0, !blocks.lookups.contains(peer) else {
+    mutating func onBlockRequest(_ names: [BlockName], from peer: NodeID) {
+        guard configuration.blockCacheBytes > 0, !lookups.contains(peer) else {
             return
         }
-        blocks.lookups[peer] = BlockLookup(unread: [], reading: names)
+        lookups[peer] = BlockLookup(unread: [], reading: names)
         readBlocks(names, for: peer)
     }
 
-    package mutating func onRepairRequest(_ request: RepairRequest, from member: NodeID) {
-        guard configuration.limits.blockCacheBytes > 0, !blocks.lookups.contains(member) else {
+    mutating func onRepairRequest(
+        _ request: RepairRequest, from member: NodeID, _ state: some StoredState
+    ) {
+        guard configuration.blockCacheBytes > 0, !lookups.contains(member) else {
             return
         }
         var names = request.blocks.map(\.name)
         for wanted in request.blocks {
-            if let own = evictedBlock(at: wanted), own != wanted { names.append(own.name) }
+            if let own = evictedBlock(at: wanted, state), own != wanted { names.append(own.name) }
         }
         continueLookup(BlockLookup(request: request, unread: names), for: member)
     }
 
     private mutating func continueLookup(_ lookup: BlockLookup, for member: NodeID) {
         var lookup = lookup
-        lookup.unread.removeAll(where: blocks.unwritten.contains)
+        lookup.unread.removeAll(where: unwritten.contains)
         lookup.reading = lookup.unread.prefix(bytes: BlockRequest.maxPeerBytes)
         lookup.unread.removeFirst(lookup.reading.count)
-        blocks.lookups[member] = lookup
+        lookups[member] = lookup
         readBlocks(lookup.reading, for: member)
     }
 
-    mutating func onRead(_ found: [DataBlock], damaged: [BlockName], for member: NodeID) {
-        repair(damaged)
-        guard var lookup = blocks.lookups.removeValue(forKey: member) else { return }
+    mutating func onRead(
+        _ found: [DataBlock], damaged: [BlockName], for member: NodeID,
+        _ state: inout some StoredState
+    ) {
+        reportDamage(damaged, state)
+        guard var lookup = lookups.removeValue(forKey: member) else { return }
         guard let request = lookup.request else {
-            guard peering.accepts(member) else { return }
+            guard peers.connected.contains(member) else { return }
             guard found.isEmpty else { return emit(.send(member, .blocks(found))) }
             // A read stops at `maxPeerBytes`, so the blocks after damaged ones may be intact.
             let unavailable = damaged.isEmpty ? lookup.reading : damaged
@@ -54,28 +59,30 @@ extension NodeCore {
         lookup.found += found
         lookup.failed += lookup.reading.filter { name in !found.contains { $0.name == name } }
         guard lookup.unread.isEmpty else { return continueLookup(lookup, for: member) }
-        let reply = reply(to: request, after: lookup)
-        if member == configuration.id { return onRepairReply(reply, from: member) }
-        if peering.accepts(member) { emit(.send(member, .repairReply(reply))) }
+        let reply = makeReply(to: request, after: lookup, &state)
+        if member == configuration.id { return onRepairReply(reply, from: member, state) }
+        if peers.connected.contains(member) { emit(.send(member, .repairReply(reply))) }
     }
 
-    private mutating func reply(to request: RepairRequest, after lookup: BlockLookup) -> RepairReply
-    {
+    private mutating func makeReply(
+        to request: RepairRequest, after lookup: BlockLookup, _ state: inout some StoredState
+    ) -> RepairReply {
         let found = Dictionary(lookup.found.map { ($0.name, $0) }) { first, _ in first }
         var reply = RepairReply(id: request.id)
         for wanted in request.blocks {
-            let own = evictedBlock(at: wanted)
+            let own = evictedBlock(at: wanted, state)
             if found[wanted.name] == nil, let own, let block = found[own.name] {
-                state.services.load(block, into: own)
+                state.load(block, into: own)
+                summary = state.summary
             }
-            if let copy = found[wanted.name] ?? state.services.copy(of: wanted) {
+            if let copy = found[wanted.name] ?? state.copy(of: wanted) {
                 reply.copies.append(copy)
             } else if let own, lookup.failed.contains(own.name) {
-                if !isFetchingBlocks { repair(own) }
-                guard restoration.isEmpty, blocks.damage.records.contains(own.name) else {
+                if !isFetchingBlocks { reportDamagedBlock(own) }
+                guard !log.isRestoring, damage.records.contains(own.name) else {
                     continue
                 }
-                let end = state.rooms.sequences(in: own)?.upperBound ?? 0
+                let end = state.loss(of: own, extendedTo: 0)?.end ?? 0
                 reply.lacks.append(RepairReply.Lack(name: wanted.name, end: end))
             }
         }
@@ -83,7 +90,9 @@ extension NodeCore {
     }
 
     /// This node's block in the place of another member's, unless it is in memory.
-    private func evictedBlock(at other: BlockReference) -> BlockReference? {
-        state.services.storedBlock(at: other).flatMap { state.services.isEvicted($0) ? $0 : nil }
+    private func evictedBlock(at other: BlockReference, _ state: some StoredState)
+        -> BlockReference?
+    {
+        state.storedBlock(at: other).flatMap { state.isEvicted($0) ? $0 : nil }
     }
 }

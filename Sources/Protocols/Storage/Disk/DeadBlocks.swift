@@ -10,13 +10,13 @@ struct DeadBlocks: Equatable, Sendable {
 
 // Reclaims the space of dead blocks with a snapshot. Unlike a purge, that needs no further entry, so
 // it also works in the middle of a replay, and it leaves followers the log that they need.
-extension NodeCore {
+extension NodeStorage {
     @inline(__always)
-    var deadBlockBytes: Int { max(disk.dead.packedBytes - state.services.blockSizes.stored, 0) }
+    var deadBlockBytes: Int { max(disk.dead.packedBytes - summary.blocks.stored, 0) }
 
     /// The last snapshot may also contain blocks that have been evicted since.
     private var reclaimableBytes: Int {
-        deadBlockBytes + max(maintenance.snapshotBytes - nextSnapshotBytes, 0)
+        deadBlockBytes + max(snapshots.lastBytes - nextSnapshotBytes, 0)
     }
 
     /// Stays true until that snapshot is saved.
@@ -27,16 +27,13 @@ extension NodeCore {
 
     /// A transfer keeps its snapshot and the blocks of that, until a purge ends it.
     private var canReclaim: Bool {
-        let isSending = raft.progress.values.contains {
-            if case .snapshot = $0.state { true } else { false }
-        }
-        return !isSending && hasSpaceForSnapshot
-            && state.applied.index > raft.snapshot?.point.index ?? .zero
+        !log.isSendingSnapshot && hasSpaceForSnapshot
+            && summary.applied.index > log.snapshotIndex
     }
 
     /// Dead blocks may take a third of the spare room, so that deleting goes on during the snapshot.
     mutating func updateDeadBlocks(_ usage: DiskUsage, _ budget: DiskBudget) {
-        disk.dead.packedBytes = max(disk.dead.packedBytes, state.services.blockSizes.stored)
+        disk.dead.packedBytes = max(disk.dead.packedBytes, summary.blocks.stored)
         guard disk.dead.packedBytes > 0 else { return disk.dead.threshold = .max }
         let (snapshot, spare) = (nextSnapshotBytes, budget.logRoom - budget.margin / 2)
         let worthwhile = min(max(usage.logBallast / 4, snapshot / 8), budget.logRoom / 2)
@@ -52,12 +49,13 @@ extension NodeCore {
         if isReclaimDue || isWritingSnapshot || now < disk.deletingUntil { return true }
         // Otherwise only later entries or an operator can free space. A follower that the others do
         // not need falls behind rather than run out of memory.
-        return raft.role != .leader && hasHealthyPeers && exceedsCache(besides: 0)
-            && state.byteCount / 2 > configuration.limits.stateBytes
+        return log.role != .leader && hasHealthyPeers && exceedsCache(besides: 0)
+            && summary.byteCount / 2 > configuration.stateBytes
     }
 
     /// The driver frees the blocks that none of the `kept` snapshots uses.
     mutating func onCompaction(keeping kept: [LogIndex]) {
         if kept.count == 1 { disk.dead.packedBytes -= exchange(&disk.dead.coveredBytes, with: 0) }
+        (disk.deletingUntil, disk.isSnapshotOptional) = (now + .seconds(1), false)
     }
 }

@@ -67,3 +67,26 @@ extension DiskBudget: Wire {
         (holdsImages, isOverrun) = (try reader.read(), try reader.read())
     }
 }
+
+/// What the tightest of the members' disks allows, in bytes.
+package struct DiskLimits: Equatable, Sendable {
+    package var state = Int.max
+    /// The same including the `Headroom`, and the size of that.
+    package var stateForJobs = Int.max
+    package var headroom = 0
+    /// For the images and the state's footprint together; nil if images are on other disks.
+    package var images: Int?
+    /// For commands in flight.
+    package var log = Int.max
+    /// For commands in flight that grow the state.
+    package var logForGrowth = Int.max
+    /// What each caller may have in flight regardless; nil until the disk is measured.
+    package var allowance: Int?
+    /// The members whose disks are not overrun could go on alone.
+    package var hasHealthyMajority = true
+
+    /// Enough for two small commands.
+    static let minAllowance = 800
+
+    package static let unlimited = DiskLimits()
+}

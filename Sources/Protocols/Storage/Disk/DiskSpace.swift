@@ -12,10 +12,11 @@ package struct DiskSpace: Equatable, Sendable {
     }
 
     package fileprivate(set) var usage: DiskUsage?
+    package fileprivate(set) var limits = DiskLimits()
     /// The disk is overrun, and next to nothing is free.
     package fileprivate(set) var isFull = false
     /// Since when a write has been waiting for space.
-    fileprivate(set) var blockedAt: Instant?
+    package fileprivate(set) var blockedAt: Instant?
     /// Since when the log has had no room for growth, although no compaction is under way.
     fileprivate var crampedAt: Instant?
     /// The latest budget of each member, including this node.
@@ -46,15 +47,14 @@ package struct DiskSpace: Equatable, Sendable {
     fileprivate static let handoverInterval = Interval.seconds(5)
 }
 
-extension NodeCore {
+extension NodeStorage {
     // MARK: Measurements
 
-    package mutating func onDiskUsage(_ measured: DiskUsage) {
-        updateDiskBudget(blocks.survey.excludingDeadSpace(measured))
-    }
+    /// Call it for each entry that goes to the log's files.
+    package mutating func recordWritten(bytes: Int) { disk.writtenBytes += bytes }
 
-    package mutating func updateDiskBudget(_ usage: DiskUsage) {
-        let stored = usage.holdsImages ? state.images.storedLength : 0
+    mutating func updateDiskBudget(_ usage: DiskUsage, _ state: some StoredState) {
+        let stored = usage.holdsImages ? state.imageBytes.stored : 0
         var budget = DiskBudget(
             capacity: usage.capacity,
             bytes: min(usage.available + usage.files + stored, DiskUsage.maxBytes),
@@ -62,7 +62,8 @@ extension NodeCore {
         if disk.isSnapshotOptional, logRoom(usage) == 0 { abandonSnapshot() }
         budget.logRoom = logRoom(usage)
         let blockBytes = blockBytes
-        let room = budget.without(blockBytes: blockBytes).room(imageBytes: imageBytes)
+        let room = budget.without(blockBytes: blockBytes).room(
+            imageBytes: state.imageBytes.declared)
         // Blocks that the state has dropped are garbage, like old entries.
         disk.writtenBytes += max(exchange(&disk.blockBytes, with: blockBytes) - blockBytes, 0)
         updateDeadBlocks(usage, budget)
@@ -79,11 +80,11 @@ extension NodeCore {
         disk.usage = usage
         disk.blockedAt = usage.isBlocked ? disk.blockedAt ?? now : nil
         disk.isFull = usage.isBlocked || budget.isOverrun && usage.free < budget.margin / 2
-        onDiskBudget(budget, of: configuration.id)
+        onDiskBudget(budget, of: configuration.id, state)
         yieldLeadershipIfFull()
-        measureSnapshotIfShort()
+        measureSnapshotIfShort(state)
         compactIfShort(usage, room: room, logRoom: budget.logRoom)
-        for peer in peering.accepted { sendDiskBudget(to: peer) }
+        for peer in peers.connected { sendDiskBudget(to: peer) }
     }
 
     /// The state has given copies of this size to its blocks.
@@ -94,19 +95,19 @@ extension NodeCore {
 
     /// The other voters could go on without this node.
     var hasHealthyPeers: Bool {
-        let healthy = state.members.count {
-            peering.accepts($0.id) && disk.reports[$0.id]?.budget.isOverrun == false
+        let healthy = peers.voters.count {
+            peers.connected.contains($0.id) && disk.reports[$0.id]?.budget.isOverrun == false
         }
-        return healthy > state.members.count / 2
+        return healthy > peers.voters.count / 2
     }
 
     /// A peer needs the budget before it admits anything: an upload reserves its whole length at
     /// once. So this waits neither for the next measurement nor for the cluster version.
     mutating func sendDiskBudget(to peer: NodeID) {
         // Until the node has caught up, its state does not tell how much its images take.
-        guard session != nil || disk.usage?.isBlocked == true,
+        guard log.isCaughtUp || disk.usage?.isBlocked == true,
             let budget = disk.reports[configuration.id]?.budget,
-            min(configuration.versions.upperBound, peering.hellos[peer]?.newestVersion ?? 0)
+            min(configuration.newestVersion, peers.versions[peer] ?? 0)
                 >= ClusterFeature.diskBudgets.version
         else { return }
         emit(.send(peer, .diskBudget(budget)))
@@ -115,17 +116,17 @@ extension NodeCore {
     /// The others admit writes regardless of this disk. A leader would stall them once its ballast
     /// is used up, and be left with uncommitted entries that keep it from compacting its log.
     private mutating func yieldLeadershipIfFull() {
-        guard disk.isFull, admission.disks.hasHealthyMajority, raft.role == .leader,
+        guard disk.isFull, disk.limits.hasHealthyMajority, log.role == .leader,
             disk.handover.map({ now - $0.at >= DiskSpace.handoverInterval }) ?? true
         else { return }
         // Any other member could be full too, and hand the leadership back.
-        let healthy = raft.quorum.voters.filter {
-            peering.accepts($0) && disk.reports[$0]?.budget.isOverrun == false
+        let healthy = log.quorum.voters.filter {
+            peers.connected.contains($0) && disk.reports[$0]?.budget.isOverrun == false
         }
         let untried = healthy.filter { $0 > disk.handover?.target ?? NodeID(0) }
         guard let target = untried.min() ?? healthy.min() else { return }
         disk.handover = DiskSpace.Handover(target: target, at: now)
-        stepRaft(.transfer(target))
+        emit(.raft(.transfer(target)))
     }
 
     private func logRoom(_ usage: DiskUsage) -> Int {
@@ -136,33 +137,34 @@ extension NodeCore {
         return min(max(usage.available - kept, 0), DiskUsage.maxBytes)
     }
 
-    package mutating func onDiskBudget(_ budget: DiskBudget, of member: NodeID) {
+    mutating func onDiskBudget(_ budget: DiskBudget, of member: NodeID, _ state: some StoredState) {
         disk.reports[member] = DiskSpace.Report(budget: budget, at: now)
-        updateDiskLimits()
+        updateDiskLimits(state)
     }
 
     /// Call it when a budget or the total length of the images has changed.
-    package mutating func updateDiskLimits() {
+    mutating func updateDiskLimits(_ state: some StoredState) {
         guard let usage = disk.usage else { return }
         for (member, report) in disk.reports where now - report.at > DiskSpace.budgetLife {
             disk.reports[member] = nil
         }
-        let voters = state.members.map(\.id)
+        let voters = peers.voters.map(\.id)
         // All members store the same data, so until one reports, its disk counts like this node's.
         let presumesOverrun =
-            state.effectiveVersion.supports(.diskBudgets)
+            summary.version.supports(.diskBudgets)
             && disk.reports[configuration.id]?.budget.isOverrun == true
         let healthy = voters.count {
-            ($0 == configuration.id || peering.accepts($0))
+            ($0 == configuration.id || peers.connected.contains($0))
                 && !(disk.reports[$0]?.budget.isOverrun ?? presumesOverrun)
         }
         var limits = DiskLimits(hasHealthyMajority: healthy > voters.count / 2)
-        limits.allowance = max(usage.logBallast / 256, 2 * Self.commandOverhead)
+        limits.allowance = max(usage.logBallast / 256, DiskLimits.minAllowance)
         for (member, report) in disk.reports where voters.contains(member) {
             let budget = report.budget.without(blockBytes: blockBytes)
             // Like any other failure of a minority, this must not stop the cluster.
             if budget.isOverrun, limits.hasHealthyMajority { continue }
-            let limit = budget.stateLimit(imageBytes: imageBytes) - state.services.snapshotExcess
+            let limit =
+                budget.stateLimit(imageBytes: state.imageBytes.declared) - summary.snapshotExcess
             if limit < limits.stateForJobs {
                 (limits.stateForJobs, limits.headroom) = (limit, headroom(of: budget))
                 limits.state = max(limit - limits.headroom, 0)
@@ -176,13 +178,14 @@ extension NodeCore {
             limits.log = min(limits.log, budget.logRoom / 2)
             limits.logForGrowth = min(limits.logForGrowth, (budget.logRoom - budget.margin / 2) / 2)
         }
-        admission.disks = limits
+        disk.limits = limits
+        emit(.limitsChanged)
     }
 
     private func headroom(of budget: DiskBudget) -> Int {
-        state.services.hasJobs ? budget.headroom : 0
+        summary.hasJobs ? budget.headroom : 0
     }
-    private var stateBytes: Int { state.byteCount + state.services.snapshotExcess }
+    private var stateBytes: Int { summary.byteCount + summary.snapshotExcess }
     package var nextSnapshotBytes: Int { DiskUsage.snapshotBytes(stateBytes: stateBytes) }
     /// The space for the next snapshot, or for the one in progress if that is larger. That one
     /// encodes a copy of the state, so evictions and deletions do not make it smaller.
@@ -195,31 +198,29 @@ extension NodeCore {
         DiskBudget.footprint(stateBytes: stateBytes - evictable) + evictable
     }
     private var evictableBytes: Int {
-        configuration.limits.blockCacheBytes > 0 && state.effectiveVersion.supports(.packs)
-            ? state.services.blockSizes.resident : 0
+        configuration.blockCacheBytes > 0 && summary.version.supports(.packs)
+            ? summary.blocks.resident : 0
     }
-    private var blockBytes: Int { state.services.blockSizes.stored }
-    /// An upload counts with its declared length, so that it can always be finished.
-    private var imageBytes: Int { min(Int(clamping: state.images.totalLength), DiskUsage.maxBytes) }
+    private var blockBytes: Int { summary.blocks.stored }
 
     /// What the data needs of this node's disk, including the space that is kept free for it.
-    package var diskPool: PoolUsage? {
+    package func diskPool(_ state: some StoredState) -> (
+        used: Int, limit: Int, isMostlyImages: Bool
+    )? {
         guard let budget = disk.reports[configuration.id]?.budget else { return nil }
-        let images = budget.holdsImages ? imageBytes : 0
+        let images = budget.holdsImages ? state.imageBytes.declared : 0
         let footprint = DiskBudget.footprint(stateBytes: stateBytes + headroom(of: budget))
-        return PoolUsage(
-            "disk", used: budget.margin + images + blockBytes + footprint,
-            limit: max(budget.bytes, 1),
-            caller: images > footprint
-                ? state.images.lengthByOwner.largest : admission.largestHolder)
+        let used = budget.margin + images + blockBytes + footprint
+        return (used, max(budget.bytes, 1), images > footprint)
     }
 
     // MARK: Admission
 
-    /// `NodeLimits.imageQuota`, or less if a member's disk cannot hold that; 0 means no limit.
-    package var imageQuota: UInt64 {
-        let configured = configuration.limits.imageQuota
-        guard let room = admission.disks.images else { return configured }
+    @inline(__always) var stateLimit: Int { min(configuration.stateBytes, disk.limits.state) }
+
+    /// The configured quota, or less if a member's disk cannot hold that; 0 means no limit.
+    package func imageQuota(configured: UInt64) -> UInt64 {
+        guard let room = disk.limits.images else { return configured }
         return min(UInt64(max(room - footprint, 1)), configured == 0 ? .max : configured)
     }
 
@@ -228,14 +229,14 @@ extension NodeCore {
     var rewriteRoom: (window: Int, total: Int) {
         let unmeasured = max(disk.blockBytes - blockBytes, 0)
         return (
-            (admission.disks.logForGrowth - unmeasured) / 2 / max(state.members.count, 1),
-            2 * min(admission.disks.log, DiskUsage.maxBytes) - unmeasured
+            (disk.limits.logForGrowth - unmeasured) / 2 / max(peers.voters.count, 1),
+            2 * min(disk.limits.log, DiskUsage.maxBytes) - unmeasured
         )
     }
 
     /// Like `DiskBudget.logRoom`, for the current state.
     @inline(__always)
-    // Not `map(logRoom)`: a reference to a method captures a copy of the core.
+    // Not `map(logRoom)`: a reference to a method captures a copy of the machine.
     var localLogRoom: Int { if let usage = disk.usage { logRoom(usage) } else { .max } }
 
     /// How much may be added to the packs now. Blocks may take the space for the next snapshot: an
@@ -244,7 +245,7 @@ extension NodeCore {
         guard let usage = disk.usage else { return .max }
         let packIndex = usage.files / 1_024
         let kept = usage.logBallast + packIndex + (isWritingSnapshot ? snapshotReserve : 0)
-        return (usage.available - kept) / 2 - blocks.writes.flatMap(\.names).totalLength
+        return (usage.available - kept) / 2 - writes.flatMap(\.names).totalLength
     }
 
     /// Rewriting a block that has grown takes more space than it saves in the next snapshot.
@@ -264,7 +265,7 @@ extension NodeCore {
     }
 
     /// The space that the next snapshot takes for good, if it frees only its predecessor.
-    var snapshotGrowth: Int { max(nextSnapshotBytes - (raft.snapshot?.size ?? 0), 0) }
+    var snapshotGrowth: Int { max(nextSnapshotBytes - (log.snapshot?.size ?? 0), 0) }
 
     /// Only a purge or a reclaim is sure to free space, so any other snapshot must leave some for one.
     mutating func mayStartSnapshot() -> Bool {
@@ -272,11 +273,11 @@ extension NodeCore {
         // Changed blocks would take their space twice: in the snapshot, and then in the packs.
         if deadBlockBytes > 0, isEvictingExcess { return false }
         // So would the blocks that are being written, which no measurement includes yet.
-        let pending = blocks.writes.flatMap(\.names).totalLength
+        let pending = writes.flatMap(\.names).totalLength
         if pending > 0, usage.available - pending < spaceForSnapshot(usage) {
             return false
         }
-        let freesSpace = storage.purge.needsSnapshot && canCoverPurge() || isReclaimDue
+        let freesSpace = purge.needsSnapshot && canCoverPurge || isReclaimDue
         let fits =
             freesSpace
             ? hasSpaceForSnapshot : usage.available >= 2 * (nextSnapshotBytes + usage.logBallast)
@@ -287,14 +288,14 @@ extension NodeCore {
     }
 
     var isWritingSnapshot: Bool {
-        isTakingSnapshot || encodedSnapshot != nil || !raft.canTakeSnapshot
+        isTakingSnapshot || snapshots.encoded != nil || !log.canTakeSnapshot
     }
 
     private var isCompacting: Bool {
         isWritingSnapshot
-            || storage.purge.needsSnapshot && raft.commitIndex > raft.purgeThrough
+            || purge.needsSnapshot && log.commitIndex > log.purgeThrough
                 && hasSpaceForSnapshot
-                && state.applied.index < raft.commitIndex && raft.condition.stalledAt == nil
+                && summary.applied.index < log.commitIndex && condition.stalledAt == nil
     }
 
     /// Replaces the whole log with a snapshot once the files take half of their room, unless that
@@ -302,22 +303,22 @@ extension NodeCore {
     private mutating func compactIfShort(_ usage: DiskUsage, room: Int, logRoom: Int) {
         let files = usage.files - usage.unfinished - blockBytes
         // Closing another segment would keep a purge that is being saved from freeing its files.
-        guard files >= room / 2, configuration.limits.logTailBytes > 0, hasSpaceForSnapshot,
-            !storage.purge.needsSnapshot, raft.canTakeSnapshot
+        guard files >= room / 2, configuration.logTailBytes > 0, hasSpaceForSnapshot,
+            !purge.needsSnapshot, log.canTakeSnapshot
         else { return }
-        let live = min(maintenance.snapshotBytes, nextSnapshotBytes)
+        let live = min(snapshots.lastBytes, nextSnapshotBytes)
         // A backup may keep files that another snapshot would not free either.
-        let garbage = min(files, maintenance.snapshotBytes + disk.writtenBytes) - live
+        let garbage = min(files, snapshots.lastBytes + disk.writtenBytes) - live
         guard garbage >= max(min(room / 8, logRoom), usage.logBallast / 4) else { return }
         disk.writtenBytes = 0
-        emit(.storage(.closeSegment))
+        emit(.disk(.closeSegment))
         // The snapshot needs an entry in the next segment.
-        if session != nil { submit(.keepAlive) }
+        emit(.proposeEntry)
     }
 
     /// False for entries and chunks that would take the space of the compaction in progress. Admission
     /// control does not slow down a follower that is catching up. The leader sends them again.
-    package mutating func hasSpace(for message: RaftMessage) -> Bool {
+    package func hasSpace(for message: RaftMessage, at now: Instant) -> Bool {
         guard let budget = disk.reports[configuration.id]?.budget else { return true }
         let isDeleting = now < disk.deletingUntil
         switch message.body {

@@ -15,19 +15,19 @@ struct BlockSurvey: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
+extension NodeStorage {
     mutating func surveyBlocksIfDue() {
         // The budget also needs the dead space of packs that only an old snapshot uses.
-        guard let time = blocks.survey.dueAt, time <= now,
-            state.services.blockSizes.stored > 0 || disk.usage != nil
+        guard let time = survey.dueAt, time <= now,
+            summary.blocks.stored > 0 || disk.usage != nil
         else { return }
-        blocks.survey.dueAt = nil
-        emit(.storage(.blocks(.survey(room: max(roomForBlocks, 0)))))
+        survey.dueAt = nil
+        emit(.disk(.blocks(.survey(room: max(roomForBlocks, 0)))))
     }
 
-    mutating func onSurveyed(damaged: [BlockName], deadBytes: Int) {
-        blocks.survey.dueAt = now + BlockSurvey.interval
-        blocks.survey.deadBytes = min(max(deadBytes, 0), DiskUsage.maxBytes)
-        repair(damaged)
+    mutating func onSurveyed(damaged: [BlockName], deadBytes: Int, _ state: some StoredState) {
+        survey.dueAt = now + BlockSurvey.interval
+        survey.deadBytes = min(max(deadBytes, 0), DiskUsage.maxBytes)
+        reportDamage(damaged, state)
     }
 }

@@ -19,10 +19,10 @@ struct BlockScan: Equatable, Sendable {
     fileprivate static let pause: Int64 = 1_440
 }
 
-extension NodeCore {
+extension NodeStorage {
     /// About how many blocks an operator's verification has read; nil unless one is in progress.
     package var verifiedBlockCount: Int? {
-        switch blocks.scan.mode {
+        switch scan.mode {
         case .background: nil
         case .requested, .rewinding: 0
         case .verifying(let count): count
@@ -30,43 +30,43 @@ extension NodeCore {
     }
 
     /// Does nothing while an earlier verification is in progress.
-    package mutating func verifyBlocks() {
-        guard configuration.limits.blockCacheBytes > 0, blocks.scan.mode == .background else {
+    mutating func verifyBlocks() {
+        guard configuration.blockCacheBytes > 0, scan.mode == .background else {
             return
         }
-        blocks.scan.mode = .requested
-        blocks.damage.lapAt = .zero
+        scan.mode = .requested
+        damage.lapAt = .zero
         continueScan()
     }
 
     /// Called once per maintenance period, and whenever a verification can continue.
     mutating func continueScan() {
         // Blocks that are still being written would seem damaged.
-        guard let time = blocks.scan.resumeAt, blocks.writes.isEmpty else { return }
+        guard let time = scan.resumeAt, writes.isEmpty else { return }
         let bytes: Int
-        switch blocks.scan.mode {
+        switch scan.mode {
         case .background:
-            guard time <= now, state.services.blockSizes.stored > 0 else { return }
+            guard time <= now, summary.blocks.stored > 0 else { return }
             bytes = BlockScan.bytesPerPeriod
-        case .requested, .rewinding: (blocks.scan.mode, bytes) = (.rewinding, 0)
+        case .requested, .rewinding: (scan.mode, bytes) = (.rewinding, 0)
         case .verifying: bytes = BlockRequest.maxScanCount * maximumSnapshotChunk
         }
-        blocks.scan.resumeAt = nil
-        emit(.storage(.blocks(.scan(bytes: bytes))))
+        scan.resumeAt = nil
+        emit(.disk(.blocks(.scan(bytes: bytes))))
     }
 
-    mutating func onScanned(damaged: [BlockName], isLast: Bool) {
-        repair(damaged)
+    mutating func onScanned(damaged: [BlockName], isLast: Bool, _ state: some StoredState) {
+        reportDamage(damaged, state)
         // A pass is soon repeated if some of the damage could not be recorded.
-        let hasOverflowed = blocks.scan.hasOverflowed || !damaged.allSatisfy(isDamaged)
+        let hasOverflowed = scan.hasOverflowed || !damaged.allSatisfy(isDamaged)
         let idleTimes = !isLast ? 0 : hasOverflowed ? 1 : BlockScan.pause
-        blocks.scan.resumeAt = now + configuration.limits.blockIdleTime * idleTimes
-        blocks.scan.hasOverflowed = hasOverflowed && !isLast
-        switch blocks.scan.mode {
+        scan.resumeAt = now + configuration.blockIdleTime * idleTimes
+        scan.hasOverflowed = hasOverflowed && !isLast
+        switch scan.mode {
         case .background, .requested: break
-        case .rewinding: blocks.scan.mode = .verifying(count: 0)
+        case .rewinding: scan.mode = .verifying(count: 0)
         case .verifying(let count):
-            blocks.scan.mode =
+            scan.mode =
                 isLast ? .background : .verifying(count: count + BlockRequest.maxScanCount)
         }
         if verifiedBlockCount != nil { continueScan() }

@@ -1,0 +1,144 @@
+/// All that an agent can see of its node, and do with it. Raft, snapshots and storage are out of reach,
+/// and the state is read-only. See `NodeCore` for the members of the same names.
+///
+/// What runs for every request is `public` or `mutating`, because any other call would copy the core.
+public struct AgentContext {
+    /// The only stored property, which `withContext` relies on.
+    @usableFromInline var core: NodeCore
+
+    /// A copy, for inspection.
+    @inlinable public init(_ core: NodeCore) { self.core = core }
+
+    // MARK: The state and the time
+
+    @inlinable public var configuration: NodeConfiguration { _read { yield core.configuration } }
+    @inlinable public var state: ReplicatedState { _read { yield core.state } }
+    @inline(__always) public var now: Instant { core.now }
+    @inline(__always) public var wallTime: WallTime { core.wallTime }
+    package var clusterTime: ClusterTime { core.clusterTime(at: now) }
+    /// The exact cluster time; nil unless this node leads.
+    package var leaderTime: ClusterTime? { core.raft.clusterTime(at: now) }
+    package mutating func scheduleResume(_ time: Instant) { core.maintenance.scheduleResume(time) }
+    package var prng: Prng {
+        mutating get { core.prng }
+        set { core.prng = newValue }
+    }
+
+    // MARK: The cluster
+
+    @inline(__always) public var session: SessionID? { core.session }
+    @inline(__always) public var isLeader: Bool { core.raft.role == .leader }
+    @inline(__always) public var hasLeader: Bool { core.raft.leader != nil }
+    @inline(__always) public var isVoter: Bool { core.raft.isVoter }
+    @inline(__always) public var isHalted: Bool { core.halted != nil }
+    package var isDraining: Bool { core.maintenance.isDraining }
+    /// True if this node leads, has applied the entries of earlier terms, and may begin new work.
+    package var isActiveLeader: Bool {
+        isLeader && state.applied.term == core.raft.term && session != nil && !isDraining
+    }
+    package var cluster: ClusterID? { core.peering.cluster }
+    package var founders: [Member] { core.peering.founders }
+    package var members: [NodeID] { core.members }
+    package var remainingMembers: [NodeID] { core.remainingMembers }
+    package var connectedPeers: [NodeID] { core.peering.accepted }
+    package func hasQuorum(without leaver: NodeID) -> Bool {
+        core.membershipView.hasQuorum(without: leaver)
+    }
+
+    /// True if commands may be reduced to what a cluster below this version understands.
+    ///
+    /// A node without a session or a leader may have missed an upgrade, and would hold the reduced
+    /// command until it has caught up. It leaves the command intact, so that admission refuses it.
+    @inline(__always)
+    public func clusterLacks(_ feature: ClusterFeature) -> Bool {
+        !state.effectiveVersion.supports(feature) && session != nil && hasLeader
+    }
+
+    // MARK: Submitting
+
+    package mutating func submit(_ operation: Operation, _ info: RequestInfo = RequestInfo())
+        -> UInt64
+    { core.submit(operation, info) }
+    package mutating func submit(chat command: ChatCommand, _ info: RequestInfo) -> UInt64 {
+        core.submit(chat: command, info)
+    }
+    /// The agent continues once the state is up to date, and the blocks of `query` are loaded.
+    package mutating func submitRead(
+        loading query: ServiceMessage? = nil, by caller: TextKey? = nil
+    ) -> UInt64 { core.submitRead(.notifyAgent(loading: query), by: caller) }
+    package func isPending(_ command: UInt64) -> Bool { core.requests.commands.contains(command) }
+
+    // MARK: Cold data
+
+    package mutating func awaits(
+        _ needed: [BlockReference], for waiter: BlockWaiter, caller: TextKey? = nil
+    ) -> Bool { core.awaits(needed, for: waiter, caller: caller) }
+    package func isWaitingForBlocks(_ waiter: BlockWaiter) -> Bool {
+        core.storage.isWaiting(waiter)
+    }
+    package mutating func changedBlocks(of request: ClientRequest) -> [BlockName] {
+        core.state.changedBlocks(of: request)
+    }
+    package mutating func isDamaged(payloadBlock number: UInt64) -> Bool {
+        core.storage.damagedBlockCount > 0
+            && state.payloadBlock(number).map { core.storage.isDamaged($0.name) } == true
+    }
+
+    // MARK: Clients
+
+    @inline(__always) public var clients: Clients { _read { yield core.clients } }
+    @inline(__always)
+    public func caller(of connection: ConnectionID?) -> TextKey? { core.caller(of: connection) }
+    package func hasLostAccess(_ connection: ConnectionID) -> Bool {
+        core.hasLostAccess(connection)
+    }
+    package mutating func touch(_ connection: ConnectionID) -> Bool {
+        core.clients.touch(connection, now)
+    }
+    package mutating func adjustPendingLists(_ change: Int, of connection: ConnectionID) {
+        core.clients.adjustPendingLists(change, of: connection)
+    }
+    package mutating func close(_ connection: ConnectionID) -> Bool { core.close(connection) }
+    package mutating func reject(_ rejection: Rejection, _ connection: ConnectionID) -> RequestError
+    { core.reject(rejection, connection) }
+    package mutating func refuse(
+        _ request: ClientRequest, _ rejection: Rejection, to connection: ConnectionID
+    ) { core.refuse(request, rejection, to: connection) }
+    package mutating func emit(_ effect: consuming NodeEffect) { core.emit(effect) }
+    package mutating func mark(_ mark: Mark) { core.mark(mark) }
+
+    // MARK: Limits
+
+    @inline(__always) public var stateLimit: Int { core.stateLimit }
+    /// The limit that a full state has reached.
+    package var storageLimit: Limit {
+        stateLimit < configuration.limits.stateBytes ? .disk : .state
+    }
+    package var imageQuota: UInt64 { core.imageQuota }
+    package var sourceAllowance: Int { core.admission.sourceAllowance(stateBytes: state.byteCount) }
+    package func admitsSources(of creator: TextKey?) -> Bool {
+        core.admission.admitsSources(of: creator, stateBytes: state.byteCount)
+    }
+    package mutating func checkGrowth(_ info: RequestInfo) -> Limit? { core.checkGrowth(info) }
+    package var pendingCount: Int { mutating get { core.requests.count } }
+    package var pendingBytes: Int { core.requests.bytes }
+    package func pendingRequestCount(of caller: TextKey) -> Int {
+        core.requests.loads[caller].pending
+    }
+    @inline(__always) public var chargesCallers: Bool { core.chargesCallers }
+    package mutating func charge(_ work: Int, to connection: ConnectionID) {
+        core.charge(work, to: connection)
+    }
+    package mutating func recordAnswer(bytes: Int) { core.answeredBytes += bytes }
+    package mutating func recordDeliveries(work: Int) { core.workSinceTick.deliveries += work }
+}
+
+extension NodeCore {
+    /// Lends the core to an agent in place. A struct with one stored property has its layout.
+    @inlinable @inline(__always)
+    public mutating func withContext<Result>(_ body: (inout AgentContext) -> Result) -> Result {
+        withUnsafeMutablePointer(to: &self) {
+            $0.withMemoryRebound(to: AgentContext.self, capacity: 1) { body(&$0.pointee) }
+        }
+    }
+}

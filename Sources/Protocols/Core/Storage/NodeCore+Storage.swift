@@ -1,0 +1,100 @@
+// Drives `NodeStorage`.
+extension NodeCore {
+    package typealias Woken = [(waiter: BlockWaiter, isLoaded: Bool)]
+
+    package mutating func runStorage(_ duty: NodeStorage.Duty) {
+        if storage.isDue(duty, at: now) { stepStorage(.run(duty)) }
+    }
+
+    /// Steps storage and performs its effects. Only a `disk` event wakes waiters.
+    @discardableResult
+    package mutating func stepStorage(_ event: NodeStorage.Event) -> Woken {
+        // An effect may cause another step, so the outbox is not reused.
+        var (out, woken) = (Outbox<NodeStorage.Effect>(), Woken())
+        storage.step(event, &state, log: logStatus, peers: storagePeers, at: now, into: &out)
+        raft.condition = storage.condition
+        merge(out.marks)
+        for effect in out.effects { perform(effect, &woken) }
+        return woken
+    }
+
+    private mutating func perform(_ effect: NodeStorage.Effect, _ woken: inout Woken) {
+        switch effect {
+        case .disk(let request): emit(.storage(request))
+        case .readEntries(let index):
+            let bytes = max(configuration.limits.logTailBytes / 8, configuration.raft.appendBytes)
+            emit(.storage(.readEntries(raft.log.slice(from: index, maximumBytes: bytes))))
+        case .send(let peer, let message): emit(.send(peer, PeerMessage(message)))
+        case .raft(let event): stepRaft(event)
+        case .proposeEntry: if session != nil { submit(.keepAlive) }
+        case .giveUp(let loss):
+            if requests.count < configuration.limits.pendingRequests { submit(.giveUp(loss)) }
+        case .wake(.read(let number), let result):
+            var isLoaded = result == .loaded
+            if result == .unavailable, let read = requests.reads[number] {
+                let needed = state.blocks(readBy: read.purpose, storage)
+                isLoaded = !needed.contains { storage.isUnavailable($0.name, state) }
+            }
+            if isLoaded { requests.resume(read: number) }
+            woken.append((.read(number), isLoaded))
+        case .wake(let waiter, let result): woken.append((waiter, result == .loaded))
+        case .charge(let caller, let reads):
+            if isApplyingRecentEntries { charge(reads * Work.blockRead, to: TextKey(caller)) }
+        case .evicted(let owner, let bytes):
+            let service = owner == .payloads ? state.services.payloadService : nil
+            let key = service == nil ? TextKey("") : nil
+            admission.creditEviction(
+                StateChange(freeing: bytes, of: service ?? Chat.number, key: key))
+        case .limitsChanged: admission.disks = storage.disk.limits
+        case .resumeRestoring: resumeRestoring()
+        case .resume(let time): maintenance.scheduleResume(time)
+        case .note(let note): emit(.note(Note(note)))
+        }
+    }
+
+    @inline(__always)
+    private var logStatus: LogStatus {
+        var log = LogStatus()
+        (log.role, log.term, log.leader, log.quorum) = (
+            raft.role, raft.term, raft.leader, raft.quorum
+        )
+        if raft.role != .leader, raft.leader != nil, let contact = raft.lastLeaderContact {
+            log.leaderLiveUntil = contact + configuration.raft.electionLower
+        }
+        (log.commitIndex, log.durableIndex) = (raft.commitIndex, raft.durableIndex)
+        (log.purgeThrough, log.canTakeSnapshot) = (raft.purgeThrough, raft.canTakeSnapshot)
+        log.isSendingSnapshot = raft.progress.values.contains {
+            if case .snapshot = $0.state { true } else { false }
+        }
+        (log.snapshot, log.incoming) = (raft.snapshot, raft.incoming?.progress)
+        (log.isRestoring, log.isCaughtUp) = (!restoration.isEmpty, session != nil)
+        return log
+    }
+
+    @inline(__always)
+    private var storagePeers: StoragePeers {
+        var peers = StoragePeers()
+        (peers.voters, peers.learners, peers.logged) = (
+            state.members, state.learners, raft.latestMembers
+        )
+        (peers.connected, peers.versions) = (peering.accepted, peering.linkedVersions)
+        return peers
+    }
+
+    // MARK: Reports
+
+    package var imageQuota: UInt64 {
+        storage.imageQuota(configured: configuration.limits.imageQuota)
+    }
+    package var stalledEntry: LogIndex? { storage.stalledEntry(state) }
+    package var unrecoverableBlockCount: Int { storage.unrecoverableBlocks(state).count }
+    package func damagedBlocks(limit: Int) -> [DamagedBlock] {
+        storage.damagedBlocks(limit: limit, state)
+    }
+
+    package var diskPool: PoolUsage? {
+        guard let (used, limit, isMostlyImages) = storage.diskPool(state) else { return nil }
+        let caller = isMostlyImages ? state.images.lengthByOwner.largest : admission.largestHolder
+        return PoolUsage("disk", used: used, limit: limit, caller: caller)
+    }
+}

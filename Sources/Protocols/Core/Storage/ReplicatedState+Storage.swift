@@ -1,0 +1,103 @@
+extension ReplicatedState: StoredState {
+    @inline(__always)
+    package var summary: StateSummary {
+        var summary = StateSummary()
+        (summary.applied, summary.stamp, summary.version) = (applied, stamp, effectiveVersion)
+        (summary.byteCount, summary.snapshotExcess) = (byteCount, services.snapshotExcess)
+        (summary.blocks, summary.history) = (services.blockSizes, services.chat.rooms.blockSizes)
+        summary.hasJobs = services.hasJobs
+        return summary
+    }
+
+    package var imageBytes: (stored: Int, declared: Int) {
+        (images.storedLength, min(Int(clamping: images.totalLength), DiskUsage.maxBytes))
+    }
+
+    package var erasures: (count: UInt64, last: LogIndex) { (erasureCount, rooms.lastErasure) }
+
+    /// About how many rooms and blocks one slice of `historyBlocks` visits.
+    private static let sliceCount = 4_096
+
+    package func historyBlocks(from position: inout BlockSweep) -> (
+        blocks: [BlockReference], isLast: Bool
+    ) {
+        var (found, visited) = ([BlockReference](), 0)
+        for (room, _) in rooms.table.elements(from: position.room) {
+            if room != position.room { (position.room, position.sequence) = (room, 0) }
+            while true {
+                guard visited < Self.sliceCount else { return (found, false) }
+                let blocks = rooms.blocks(
+                    of: room, in: position.sequence ..< .max, maxBytes: 1 << 28)
+                visited += 1 + blocks.count
+                found += blocks
+                guard let last = blocks.last, last.number > position.sequence else { break }
+                position.sequence = last.number
+            }
+        }
+        return (found, true)
+    }
+
+    package func payloadBlock(_ number: UInt64) -> BlockReference? {
+        services.payloads.reference(to: number)
+    }
+
+    package var storedBlocks: [BlockReference] {
+        services.chat.rooms.storedBlocks + services.payloads.storedBlocks
+    }
+
+    package func isEvicted(_ block: BlockReference) -> Bool {
+        block.owner == .payloads
+            ? services.payloads.isEvicted(block) : services.chat.rooms.isEvicted(block)
+    }
+
+    package func storedBlock(at other: BlockReference) -> BlockReference? {
+        guard case .history(let room) = other.owner else {
+            return services.payloads.reference(to: other.number)
+        }
+        return services.chat.rooms.blocks(of: room, holding: [other.number]).first {
+            $0.number == other.number
+        }
+    }
+
+    package func copy(of block: BlockReference) -> DataBlock? {
+        block.owner == .payloads
+            ? services.payloads.copy(named: block.name) : services.chat.rooms.copy(of: block)
+    }
+
+    package func loss(of reference: BlockReference, extendedTo end: UInt64 = 0) -> BlockLoss? {
+        guard storedBlock(at: reference) == reference else { return nil }
+        guard case .history(let room) = reference.owner else {
+            return .payloads(block: reference.number)
+        }
+        return rooms.sequences(in: reference).map {
+            .messages(room: room, $0.lowerBound..<max($0.upperBound, end))
+        }
+    }
+
+    package mutating func load(_ block: DataBlock, into reference: BlockReference) {
+        services.load(block, into: reference)
+    }
+
+    package mutating func evict(_ block: BlockReference) {
+        if block.owner == .payloads {
+            services.changePayloads { $0.evict(block) }
+        } else {
+            services.chat.rooms.evict(block)
+        }
+    }
+
+    package mutating func sweep(
+        _ sweep: inout BlockSweep, maxBytes: Int, isCold: (ClusterTime, Bool) -> Bool
+    ) -> BlockSweep.Found {
+        var found = BlockSweep.Found()
+        if sweep.payloadBlock == nil {
+            found = services.chat.rooms.sweep(&sweep, maxBytes: maxBytes, isCold: isCold)
+        }
+        guard found.isLast else { return found }
+        if services.payloadSizes.resident == 0 { sweep.payloadBlock = nil }
+        services.changePayloads {
+            $0.sweep(&sweep, into: &found, maxBytes: maxBytes) { isCold($0, true) }
+        }
+        return found
+    }
+}

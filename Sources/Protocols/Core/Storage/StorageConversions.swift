@@ -1,0 +1,62 @@
+// `PeerMessage`, `Note` and `NodeConfiguration` are stable interfaces, so they cannot nest the types
+// of `NodeStorage`.
+
+extension NodeStorage.Message {
+    package init?(_ message: PeerMessage) {
+        switch message {
+        case .diskBudget(let budget): self = .diskBudget(budget)
+        case .snapshotRequest(let index): self = .snapshotRequest(after: index)
+        case .applied(let index): self = .applied(index)
+        case .blockRequest(let names): self = .blockRequest(names)
+        case .blocks(let blocks): self = .blocks(blocks)
+        case .blocksUnavailable(let names): self = .blocksUnavailable(names)
+        case .repairRequest(let request): self = .repairRequest(request)
+        case .repairReply(let reply): self = .repairReply(reply)
+        default: return nil
+        }
+    }
+}
+
+extension PeerMessage {
+    init(_ message: NodeStorage.Message) {
+        switch message {
+        case .diskBudget(let budget): self = .diskBudget(budget)
+        case .snapshotRequest(let index): self = .snapshotRequest(after: index)
+        case .applied(let index): self = .applied(index)
+        case .blockRequest(let names): self = .blockRequest(names)
+        case .blocks(let blocks): self = .blocks(blocks)
+        case .blocksUnavailable(let names): self = .blocksUnavailable(names)
+        case .repairRequest(let request): self = .repairRequest(request)
+        case .repairReply(let reply): self = .repairReply(reply)
+        }
+    }
+}
+
+extension Note {
+    init(_ note: NodeStorage.Note) {
+        switch note {
+        case .snapshotTaken(let point, let bytes): self = .snapshotTaken(point, bytes: bytes)
+        case .awaitingSnapshot(let index): self = .awaitingSnapshot(entry: index)
+        case .entryStalled(let index): self = .entryStalled(index)
+        case .fetchingBlocks: self = .fetchingBlocks
+        case .blocksFetched(let count): self = .blocksFetched(unavailable: count)
+        case .blockDamaged(let name): self = .blockDamaged(name)
+        case .blockRepaired(let name): self = .blockRepaired(name)
+        case .blockUnrecoverable(let name): self = .blockUnrecoverable(name)
+        }
+    }
+}
+
+extension StorageConfiguration {
+    init(_ node: NodeConfiguration) {
+        self.init(id: node.id, newestVersion: node.versions.upperBound)
+        let limits = node.limits
+        (electionLower, electionUpper) = (node.raft.electionLower, node.raft.electionUpper)
+        requestTimeout = limits.requestTimeout
+        (blockIdleTime, erasureDelay) = (limits.blockIdleTime, limits.erasureDelay)
+        stateBytes = min(limits.stateBytes, DiskUsage.maxBytes)
+        (logTailBytes, blockCacheBytes) = (limits.logTailBytes, limits.blockCacheBytes)
+        historyBlockBytes = node.state.historyBlockBytes
+        (snapshotLogBytes, snapshotPartBytes) = (limits.snapshotLogBytes, limits.snapshotPartBytes)
+    }
+}

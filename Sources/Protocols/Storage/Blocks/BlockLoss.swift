@@ -1,0 +1,97 @@
+/// The content of a block that no member can read, in terms that are the same on all of them.
+public enum BlockLoss: Wire {
+    /// The first messages of a block of history.
+    case messages(room: UniqueID, Range<UInt64>)
+    /// A block of the `PayloadStore`.
+    case payloads(block: UInt64)
+
+    /// The number after the last message; 0 for jobs.
+    var end: UInt64 { if case .messages(_, let range) = self { range.upperBound } else { 0 } }
+
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .messages(let room, let range):
+            writer.write(kind: 1, room, range.lowerBound, range.upperBound)
+        case .payloads(let block): writer.write(kind: 2, block)
+        }
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 1:
+            let (room, first, end) = try (reader.uniqueID(), reader.number(), reader.number())
+            guard first < end else { throw .malformed }
+            self = .messages(room: room, first..<end)
+        case 2: self = .payloads(block: try reader.read())
+        default: throw .malformed
+        }
+    }
+}
+
+/// A block that a node cannot read from its packs, for the operator.
+package struct DamagedBlock: Equatable, Sendable {
+    package let name: BlockName
+    /// What giving it up would cost.
+    package let loss: BlockLoss
+    /// The members that may still have a copy. Without any, the block is unrecoverable.
+    package let possibleHolders: [NodeID]
+}
+
+// Reports damage to the operator, and gives up what no member has.
+extension NodeStorage {
+    @inline(__always) public var damagedBlockCount: Int { damage.count }
+
+    /// The committed entry that waits for a block which the connected members could not supply.
+    package func stalledEntry(_ state: some StoredState) -> LogIndex? {
+        let index = summary.applied.index.next
+        return loads.blocks(awaitedBy: .entry(index)).contains { hasRepairFailed($0, state) }
+            ? index : nil
+    }
+
+    /// The unrecoverable ones come first.
+    package func damagedBlocks(limit: Int, _ state: some StoredState) -> [DamagedBlock] {
+        guard !damage.records.isEmpty else { return [] }
+        let first = unrecoverableBlocks(state).prefix(limit)
+        let others = damage.records.prefix(limit).map(\.key).filter { !first.contains($0) }
+        return (first + others).prefix(limit).compactMap { damagedBlock($0, state) }
+    }
+
+    private func damagedBlock(_ name: BlockName, _ state: some StoredState) -> DamagedBlock? {
+        guard let record = damage.records[name],
+            let loss = state.loss(of: record.reference, extendedTo: record.end)
+        else { return nil }
+        return DamagedBlock(
+            name: name, loss: loss, possibleHolders: possibleHolders(of: record, state))
+    }
+
+    /// Proposes to give up those of the blocks that are unrecoverable.
+    mutating func giveUpBlocks(_ names: [BlockName], _ state: some StoredState) {
+        guard summary.version.supports(.blockLoss), log.isCaughtUp else { return }
+        for block in names.compactMap({ damagedBlock($0, state) })
+        where block.possibleHolders.isEmpty {
+            emit(.giveUp(block.loss))
+        }
+    }
+
+    /// An answer counts only while its sender stays connected, because a member may return with its
+    /// files restored.
+    func possibleHolders(of record: BlockDamage.Record, _ state: some StoredState) -> [NodeID] {
+        guard state.isEvicted(record.reference) else { return [configuration.id] }
+        return copyHolders.filter { !record.lackedBy.contains($0) }
+    }
+
+    /// Must follow the start and the end of a link. The peer is then asked again.
+    mutating func forgetRepairReplies(of peer: NodeID) {
+        guard !damage.records.isEmpty else { return }
+        damage.records.updateAll { $0.lackedBy.removeAll { $0 == peer } }
+        damage.lapAt = .zero
+    }
+
+    package func unrecoverableBlocks(_ state: some StoredState) -> [BlockName] {
+        let holders = copyHolders
+        return damage.records.compactMap { name, record in
+            holders.allSatisfy(record.lackedBy.contains)
+                && state.isEvicted(record.reference) ? name : nil
+        }
+    }
+}

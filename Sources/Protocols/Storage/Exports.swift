@@ -1,0 +1,2 @@
+@_exported import ParleyRaft
+@_exported import ParleyServiceKit

@@ -1,0 +1,85 @@
+extension NodeStorage {
+    /// The input of the machine.
+    package enum Event: Sendable {
+        /// `isDue` is true for this duty.
+        case run(Duty)
+        /// The driver's answer to a `disk` effect.
+        case disk(StorageResult)
+        case diskUsage(DiskUsage)
+        /// Raft needs this of the driver.
+        case raftRequest(StorageRequest)
+        /// A link was accepted, or has ended.
+        case peerUp(NodeID), peerDown(NodeID)
+        /// From a connected peer.
+        case message(NodeID, Message)
+        /// Raft gets the chunk through an effect, once the packs have the blocks that it names.
+        case snapshotChunk(NodeID, RaftMessage)
+        /// A leader's snapshot is about to be saved.
+        case snapshotReceived
+        /// Its decoding has begun, waits for `resumeRestoring`, or has replaced the state.
+        case restoreBegan, restorePaused, restored(bytes: Int)
+        /// This entry is next. The caller then reads `mayApply`, and otherwise asks again in a later step.
+        case prepare(Entry)
+        /// One `wake` follows. The event is ignored if the waiter is already waiting.
+        case load([BlockReference], for: BlockWaiter)
+        /// A member is about to serve, and must not wait for the next measurement.
+        case memberCaughtUp
+        case imagesChanged
+        /// An operator's commands; see `NodeEvent`.
+        case verifyBlocks, giveUpBlocks([BlockName])
+    }
+
+    /// Background work, in the order in which a step of the node offers it.
+    public enum Duty: Sendable {
+        /// At the start of a tick.
+        case purge, snapshotPart
+        /// In every step, after the committed entries are applied.
+        case snapshot
+        /// Near the end of a tick.
+        case retries
+        /// At the end of every step, so that woken waiters have used their blocks before any is evicted.
+        case blocks(isTick: Bool)
+    }
+
+    /// The output of the machine. Perform effects in order, after giving `condition` to Raft.
+    package enum Effect: Equatable, Sendable {
+        case disk(StorageRequest)
+        /// Read a batch of the log from the disk.
+        case readEntries(from: LogIndex)
+        /// The message may be lost.
+        case send(NodeID, Message)
+        /// Never caused by the events that stem from Raft's own effects.
+        case raft(Raft.Event)
+        /// Propose any entry, if the node can.
+        case proposeEntry
+        /// Propose to accept this loss.
+        case giveUp(BlockLoss)
+        case wake(BlockWaiter, LoadResult)
+        /// A caller's entry has made the node read blocks.
+        case charge(String, blockReads: Int)
+        /// Data has left memory for the first time.
+        case evicted(BlockReference.Owner, bytes: Int)
+        /// `disk.limits` may have changed.
+        case limitsChanged
+        case resumeRestoring
+        /// The node must tick by then. It must also tick at `nextPartAt`, and once per `period`.
+        case resume(at: Instant)
+        case note(Note)
+    }
+
+    /// The cases of `PeerMessage` that concern storage.
+    package enum Message: Equatable, Sendable {
+        case diskBudget(DiskBudget)
+        case snapshotRequest(after: LogIndex), applied(LogIndex)
+        case blockRequest([BlockName]), blocks([DataBlock]), blocksUnavailable([BlockName])
+        case repairRequest(RepairRequest), repairReply(RepairReply)
+    }
+
+    /// The cases of the node's `Note` that concern storage.
+    package enum Note: Equatable, Sendable {
+        case snapshotTaken(SnapshotPoint, bytes: Int)
+        case awaitingSnapshot(entry: LogIndex), entryStalled(LogIndex)
+        case fetchingBlocks, blocksFetched(unavailable: Int)
+        case blockDamaged(BlockName), blockRepaired(BlockName), blockUnrecoverable(BlockName)
+    }
+}
