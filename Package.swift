@@ -216,6 +216,7 @@ let modules: [Target] = [
     tests("Simulation/Registers", uses: "SimulationSupport"),
     tests("Simulation/Seeds", uses: "SimCodecs SimFuzzers"),
     tests("Simulation/SimNet", uses: "SimulationSupport SimCodecs SimFuzzers CReport"),
+    tests("Simulation/Storage", uses: "ParleyStorage"),
     tests("Simulation/Tidy", uses: "SimNet"),
     tests("Terminal", uses: "TerminalClient"),
     tests("Integration/Support", uses: "LiveNet Console", name: "IntegrationSupport"),

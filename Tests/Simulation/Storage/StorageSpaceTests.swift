@@ -1,0 +1,66 @@
+import Testing
+
+@testable import ParleyStorage
+
+@Suite("storage: disk space")
+struct StorageSpaceTests {
+    @Test("an optional snapshot needs space for two, and evictions leave it what it began with")
+    func snapshotSpace() {
+        var node = StorageHarness(blockIn: .memory)
+        node.state.otherBytes = 100 << 20
+        node.storage.forceSnapshot()
+        node.expect(.measured(free: 200 << 20), [.limitsChanged])
+        node.expect(.run(.snapshot), [])
+        node.expect(.measured(free: 250 << 20), [.limitsChanged])
+        node.expect(.run(.snapshot), node.wholeSnapshot)
+        (node.log.canTakeSnapshot, node.state.otherBytes) = (false, 0)
+        node.expect(.measured(free: 100 << 20), [.limitsChanged])
+        node.expect(.tick, [])
+        node.log.canTakeSnapshot = true
+        node.expect(.tick, after: .seconds(1), [.write()])
+    }
+
+    @Test("a log that takes half of its room is compacted, once")
+    func compaction() {
+        var node = StorageHarness()
+        node.expect(.measured(free: 600 << 20, files: 400 << 20), [.limitsChanged])
+        let half = NodeStorage.Event.measured(free: 500 << 20, files: 500 << 20)
+        node.expect(half, [.limitsChanged, .disk(.closeSegment), .proposeEntry])
+        node.expect(half, [.limitsChanged])
+    }
+
+    @Test("the smallest disk limits the state for a minute, and the log for two seconds")
+    func budgets() {
+        var node = StorageHarness()
+        node.expect(.measured(free: 1 << 30), [.limitsChanged])
+        let own = node.storage.disk.limits
+        let small = DiskBudget(capacity: 1 << 20, bytes: 1 << 20, logRoom: 800, holdsImages: false)
+        node.expect(.message(node2, .diskBudget(small)), [.limitsChanged])
+        #expect(node.storage.disk.limits.log == 400)
+        #expect(!node.storage.admitsRewrite(801, after: 0, inFlight: 0))
+        #expect(node.storage.admitsRewrite(800, after: 0, inFlight: 0))
+        node.expect(.measured(free: 1 << 30), after: .seconds(3), [.limitsChanged])
+        #expect(node.storage.disk.limits.log == own.log && node.storage.stateLimit < (1 << 20) / 3)
+        node.expect(.measured(free: 1 << 30), after: .seconds(58), [.limitsChanged])
+        #expect(node.storage.disk.limits == own)
+    }
+
+    @Test("a full leader hands over once a majority is healthy, and then tries the next member")
+    func handover() {
+        var node = StorageHarness()
+        (node.log.role, node.log.isCaughtUp) = (.leader, true)
+        let healthy = DiskBudget(capacity: 1 << 30, bytes: 1 << 30, holdsImages: false)
+        let full = DiskBudget(capacity: 1 << 30, bytes: 0, holdsImages: false, isOverrun: true)
+        let reports = [node2, node3].map { NodeStorage.Effect.send($0, .diskBudget(full)) }
+        for peer in [node2, node3] {
+            node.expect(.measured(free: 0), [.limitsChanged] + reports)
+            node.expect(.message(peer, .diskBudget(healthy)), [.limitsChanged])
+            #expect((node.storage.stateLimit > 0) == (peer == node3))
+        }
+        for peer in [node2, node3] {
+            let transfer = [.limitsChanged, .raft(.transfer(peer))] + reports
+            node.expect(.measured(free: 0), after: .seconds(5), transfer)
+            node.expect(.measured(free: 0), [.limitsChanged] + reports)
+        }
+    }
+}
