@@ -38,7 +38,7 @@ public final class Loop {
     /// Streams that were written to since their last flush.
     private var dirty: [Stream] = []
     private var flushing: [Stream] = []
-    private var flushQueue = FlushQueue()
+    private var flushQueue = FlushQueue<Stream>()
     /// A pool of empty buffers for streams that have something to write. An idle stream holds no
     /// buffer.
     private var spareBuffers: [[UInt8]] = []
@@ -106,11 +106,9 @@ public final class Loop {
 
     /// The current monotonic time, not libuv's cached time. It keeps advancing while the machine is
     /// suspended.
-    public var now: Instant {
-        var now = timespec()
-        clock_gettime(CLOCK_BOOTTIME, &now)
-        return Instant(nanoseconds: Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec))
-    }
+    public var now: Instant { readClock(CLOCK_BOOTTIME) }
+    /// A clock that advances only while the calling thread runs.
+    package var cpuTime: Instant { readClock(CLOCK_THREAD_CPUTIME_ID) }
 
     /// The wall clock, for display.
     public var wallTime: WallTime { .now }
@@ -238,7 +236,9 @@ public final class Loop {
         // takes several rounds. Too many would starve the sockets; the rest waits for the next
         // iteration.
         var rounds = 0
-        if !flushQueue.isEmpty { for stream in flushQueue.nextSlice() { stream.flush() } }
+        if !flushQueue.isEmpty {
+            for stream in flushQueue.nextSlice(backlog: { $0.backlog }) { stream.flush() }
+        }
         repeat {
             exchangeMessages()
             // Run the deadline handler only in the first round, so that sockets are not starved.
@@ -258,7 +258,11 @@ public final class Loop {
 
     private func flushDirty() {
         swap(&dirty, &flushing)
-        for stream in flushing where !flushQueue.take(stream) { stream.flush() }
+        for stream in flushing {
+            let waits = flushQueue.take(
+                stream, &stream.flushState, backlog: stream.backlog, heldBytes: stream.heldBytes)
+            if waits { stream.isDirty = false } else { stream.flush() }
+        }
         flushing.removeAll(keepingCapacity: true)
     }
 

@@ -60,10 +60,7 @@ public final class Stream: Handle {
     /// The length of the copy that libuv is sending; 0 if there is none.
     private var headInFlight = 0
     var isDirty = false
-    /// It is in the `FlushQueue`.
-    var isQueued = false
-    /// Applies until everything that is queued has been sent.
-    package var flushPriority = FlushPriority.normal
+    package var flushState = FlushState()
     private var isReading = false
     private var reportedBacklog = false
     private var isClosing = false
@@ -385,7 +382,7 @@ public final class Stream: Handle {
         if tls?.hasFailed == true { return fail(UV_EPROTO.rawValue) }
         if unclaimed > 0 { claimShared() }
         let backlog = backlog
-        if backlog == 0 { flushPriority = .normal }
+        flushState.didFlush(backlog: backlog)
         if backlog > 0 || reportedBacklog {
             reportedBacklog = backlog > 0
             handler?.stream(self, backlog: backlog)
@@ -515,7 +512,8 @@ public final class Stream: Handle {
     /// Sends what is queued, then shuts down the sending side. Reading continues.
     public func endWriting() {
         guard mayWrite else { return }
-        (isClosing, flushPriority) = (true, .high)
+        isClosing = true
+        flushState.addReply()
         markDirty()
     }
 

@@ -111,11 +111,7 @@ package final class Monitor: @unchecked Sendable {
     package func wait() { pthread_cond_wait(condition, mutex) }
 
     /// The clock of `wait(until:)`.
-    package static var now: Instant {
-        var now = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &now)
-        return Instant(nanoseconds: Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec))
-    }
+    package static var now: Instant { readClock(CLOCK_MONOTONIC) }
 
     /// Like `wait`, but returns at the deadline at the latest.
     package func wait(until deadline: Instant) {
@@ -139,4 +135,10 @@ package func transferAll(_ count: Int, _ call: (_ done: Int) -> Int) -> Bool {
         done += part
     }
     return true
+}
+
+func readClock(_ clock: clockid_t) -> Instant {
+    var now = timespec()
+    clock_gettime(clock, &now)
+    return Instant(nanoseconds: Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec))
 }

@@ -72,7 +72,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
 
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
         input.append(contentsOf: bytes)
-        guard !server.inputs.submit(self) else { return }
+        guard !server.submitInput(of: self) else { return }
         stream.pauseReading()
         updateCharge()
     }
@@ -330,7 +330,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     /// Sends a message to this client only, if it has an open WebSocket.
     private func send(text: [UInt8]) {
         guard conversation.status.isOpen, !stream.isClosed else { return }
-        stream.flushPriority = .high
+        stream.flushState.addReply()
         if text.count < Stream.sharedPayloadLength, !conversation.status.allowsCompression {
             stream.write { WebSocketFrame.append(text: text[...], to: &$0) }
         } else {

@@ -24,7 +24,6 @@ final class ClientLoop {
     /// Verifies clients' tokens.
     let keys: AccessKeys
     let keyWaiters: KeyWaiters
-    let inputs: InputScheduler
     /// The node reads them for `/metrics`.
     let counters = Mutex(Counters())
     var view = ClusterView()
@@ -33,6 +32,7 @@ final class ClientLoop {
     /// The loop's index among all loops.
     private let loopIndex: Int
     private let mailbox: Mailbox
+    private var inputs: InputScheduler
     private var outgoing = MessageBatch<NodeMessage>()
     private var incoming = MessageBatch<LoopMessage>()
     /// Indexed by `ConnectionID.slot` divided by the number of loops.
@@ -63,8 +63,9 @@ final class ClientLoop {
         keys = AccessKeys(
             cluster: settings.keySource == .cluster ? settings.key : nil, issuers: settings.issuers)
         keyWaiters = KeyWaiters(loop: loop)
-        inputs = InputScheduler(loop: loop, settings: settings)
+        inputs = InputScheduler(limits: settings.limits, access: settings.access)
         timer = Timer(loop: loop)
+        loop.onIterationEnd { [unowned self] in inputs.endIteration() }
         loop.onMessageExchange { [unowned self] in
             readMessages()
             postMessages()
@@ -166,11 +167,20 @@ final class ClientLoop {
     /// Accounts for bytes that pending messages to the node may hold.
     func charge(_ bytes: Int) { outgoing.bytes += bytes }
 
-    /// Bounds what one iteration buffers when many clients are busy. Call it after a read, not
-    /// during a step.
-    func didRead(_ bytes: Int) {
-        charge(bytes)
+    /// Lets the connection parse its input, and returns true; or else does so in a later iteration.
+    func submitInput(of connection: ClientConnection) -> Bool {
+        let turn = inputs.submit(
+            connection.id, of: connection.callerName, bytes: connection.inputBytes, at: loop.now)
+        if let turn { parse(connection, turn) } else { arm() }
+        return turn != nil
+    }
+
+    private func parse(_ connection: ClientConnection, _ turn: InputScheduler.Turn) {
+        let cpuStart = turn.isCharged ? loop.cpuTime : nil
+        charge(connection.parseInput())
+        let cpuTime = cpuStart.map { loop.cpuTime - $0 }
         if outgoing.bytes >= Self.batchBytes { loop.exchangeMessages() }
+        inputs.finish(turn, cpuTime: cpuTime, at: loop.now)
     }
 
     private func postMessages() {
@@ -229,14 +239,12 @@ final class ClientLoop {
         guard !batch.receivers.isEmpty else { return }
         // Without work budgets, only the wait for the deliveries slows down their senders.
         let isSliced =
-            settings.access == .closed && settings.limits.callerWork > 0
-            && FlushQueue.isLarge(batch.text.byteCount, to: batch.receivers.count)
+            inputs.percent > 0
+            && FlushQueue<Stream>.isLarge(batch.text.byteCount, to: batch.receivers.count)
         for id in batch.receivers {
             guard let connection = self[id] else { continue }
             connection.send(&batch.text, from: batch.sentCounts[id] ?? 0)
-            if isSliced, connection.stream.flushPriority == .normal {
-                connection.stream.flushPriority = .low
-            }
+            if isSliced { connection.stream.flushState.addLargeFanOut() }
         }
         (batch.receivers, batch.sentCounts) = ([], [:])
         batch.text.removeAll()
@@ -258,7 +266,8 @@ final class ClientLoop {
     }
 
     private func arm() {
-        guard let next = timers.next, next < timerAt, !timer.isClosed else { return }
+        let next = earliest(timers.next, inputs.deadline)
+        guard let next, next < timerAt, !timer.isClosed else { return }
         timerAt = next
         timer.start(milliseconds: max(0, (next - loop.now).milliseconds) + 1) { [unowned self] in
             onTimer()
@@ -270,6 +279,9 @@ final class ClientLoop {
     private func onTimer() {
         let now = loop.now
         timerAt = .zero
+        while let turn = inputs.next(at: loop.now) {
+            if let client = self[turn.connection] as? ClientConnection { parse(client, turn) }
+        }
         for _ in 0..<Self.maxTimersPerRound {
             guard let (id, _) = timers.popFirst(through: now) else { break }
             self[id]?.onTimer()

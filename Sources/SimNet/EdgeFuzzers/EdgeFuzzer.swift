@@ -21,6 +21,10 @@ package enum EdgeFuzzer {
             try UploadFrameFuzzer.run(prng.split())
             try ClientPoolFuzzer.run(prng.split())
         }
+        for _ in 0..<rounds {
+            try InputFuzzer.run(prng.split())
+            try FlushFuzzer.run(prng.split())
+        }
     }
 }
 
