@@ -70,7 +70,7 @@ public final class Connector {
         timeout = timeoutMilliseconds
         name = "\(host):\(port)"
         timer = Timer(loop: loop)
-        restartTimeout(lookupTimeoutMilliseconds ?? timeout)
+        fail(.timedOut, after: lookupTimeoutMilliseconds ?? timeout)
         resolve(host, port)
     }
 
@@ -79,9 +79,10 @@ public final class Connector {
         addresses.contains { !avoided.contains(SocketAddress.text($0)) }
     }
 
-    /// Restarts the timeout. The timer's closure keeps the connector alive.
-    private func restartTimeout(_ milliseconds: Int64) {
-        timer.start(milliseconds: milliseconds) { self.finish(.failure(.timedOut)) }
+    /// Replaces any earlier timeout. The timer's closure keeps the connector alive, and calls the
+    /// completion in a later loop iteration.
+    private func fail(_ error: ConnectError, after milliseconds: Int64 = 0) {
+        timer.start(milliseconds: milliseconds) { self.finish(.failure(error)) }
     }
 
     /// Cancels the attempt without calling the completion.
@@ -122,12 +123,7 @@ public final class Connector {
         }
         Unmanaged<Connector>.fromOpaque(request.pointee.data).release()
         request.deallocate()
-        failLater(.unknownHost(status))
-    }
-
-    /// Fails from a timer, because the completion must be called in a later loop iteration.
-    private func failLater(_ error: ConnectError) {
-        timer.start(milliseconds: 0) { self.finish(.failure(error)) }
+        fail(.unknownHost(status))
     }
 
     private func onResolved(_ status: Int32, _ addresses: [sockaddr_storage]) {
@@ -140,7 +136,7 @@ public final class Connector {
     }
 
     private func connect(to addresses: [sockaddr_storage]) {
-        restartTimeout(timeout)
+        fail(.timedOut, after: timeout)
         func rank(_ address: sockaddr_storage) -> Int {
             avoided.firstIndex(of: SocketAddress.text(address)) ?? -1
         }
@@ -151,7 +147,7 @@ public final class Connector {
 
     private func tryNext() {
         guard let address = addresses.popLast() else {
-            failLater(.refused(lastError))
+            fail(.refused(lastError))
             return
         }
         tried.append(SocketAddress.text(address))

@@ -21,13 +21,6 @@ package struct DirectoryReader: FileSource {
         let file = open("\(path)/\(name)", O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
-        let size = range.count
-        let bytes = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
-            let isComplete = transferAll(size) {
-                pread(file, buffer.baseAddress! + $0, size - $0, off_t(range.lowerBound + $0))
-            }
-            count = isComplete ? size : 0
-        }
-        return bytes.count == size ? bytes : nil
+        return readAll(range.count, from: file, at: range.lowerBound)
     }
 }

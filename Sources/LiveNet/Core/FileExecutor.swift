@@ -91,7 +91,7 @@ package final class FileExecutor {
             closeFile(name)
             _ = try openFile(name, O_CREAT | O_TRUNC, "create")
         case .append(let name, let bytes):
-            try append(bytes, to: name)
+            try write(bytes, to: name, mode: O_APPEND)
         case .overwrite(let name, let bytes):
             // Not with O_APPEND: Linux would ignore the offset and append.
             let file = try openFile(name, 0, "open", mode: 0)
@@ -132,26 +132,19 @@ package final class FileExecutor {
     /// Overwrites a file with its own content. After a failed sync Linux marks the pages clean, and
     /// the next sync skips them. Rewriting marks them dirty again, so that they reach the disk.
     package func rewrite(_ name: String) throws(StorageFailure) {
-        guard let bytes = content(of: name) else { return }
-        let file = try openFile(name, 0, "open", mode: 0)
-        let isComplete = bytes.withUnsafeBytes { bytes in
-            transferAll(bytes.count) { done in
-                let rest = bytes.count - done
-                return withSpace(rest) {
-                    pwrite(file, bytes.baseAddress! + done, rest, off_t(done))
-                }
-            }
-        }
-        guard isComplete else { throw failure("write", name) }
-        bytesWritten += UInt64(bytes.count)
+        if let bytes = content(of: name) { try write(bytes, to: name, mode: 0) }
     }
 
-    private func append(_ bytes: [UInt8], to name: String) throws(StorageFailure) {
-        let file = try openFile(name, 0, "open", mode: O_APPEND)
+    /// Writes at the end of the file with `O_APPEND`, and otherwise at its start.
+    private func write(_ bytes: [UInt8], to name: String, mode: Int32) throws(StorageFailure) {
+        let file = try openFile(name, 0, "open", mode: mode)
         let isComplete = bytes.withUnsafeBytes { bytes in
             transferAll(bytes.count) { done in
-                let rest = bytes.count - done
-                return withSpace(rest) { write(file, bytes.baseAddress! + done, rest) }
+                let (start, rest) = (bytes.baseAddress! + done, bytes.count - done)
+                return withSpace(rest) {
+                    mode == 0
+                        ? pwrite(file, start, rest, off_t(done)) : Glibc.write(file, start, rest)
+                }
             }
         }
         guard isComplete else { throw failure("write", name) }
@@ -243,26 +236,8 @@ package final class FileExecutor {
 
     /// The names of the directory's entries, without `.` and `..`.
     package func names() throws(StorageError) -> [String] {
-        let copy = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard copy >= 0 else { throw .unreadable(path: path, code: errno) }
-        guard let stream = fdopendir(copy) else {
-            let code = errno
-            Glibc.close(copy)
-            throw .unreadable(path: path, code: code)
-        }
-        defer { closedir(stream) }
-        var names: [String] = []
-        while true {
-            errno = 0
-            guard let entry = readdir(stream) else {
-                guard errno == 0 else { throw .unreadable(path: path, code: errno) }
-                return names
-            }
-            let name = withUnsafePointer(to: &entry.pointee.d_name) {
-                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-            }
-            if name != "." && name != ".." { names.append(name) }
-        }
+        guard let entries = listDirectory(path) else { throw .unreadable(path: path, code: errno) }
+        return entries.map(\.name)
     }
 
     /// Fails if the file cannot be opened for reading.
@@ -285,13 +260,7 @@ package final class FileExecutor {
         defer { Glibc.close(file) }
         var status = stat()
         guard fstat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
-        let size = Int(status.st_size)
-        var isComplete = false
-        let bytes = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
-            isComplete = transferAll(size) { read(file, buffer.baseAddress! + $0, size - $0) }
-            count = isComplete ? size : 0
-        }
-        return isComplete ? bytes : nil
+        return readAll(Int(status.st_size), from: file, at: 0)
     }
 
     /// - Parameter mode: `O_APPEND` or 0; nil if either will do. A file that is open in the other

@@ -43,14 +43,9 @@ public struct HTTPClient {
     /// name is still used for the Host field and the certificate.
     public func eachAddress() -> [HTTPClient] {
         guard ip == nil else { return [self] }
-        var hints = SocketAddress.hints
-        var list: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(endpoint.host, "\(endpoint.port)", &hints, &list) == 0 else { return [] }
-        defer { freeaddrinfo(list) }
         var seen: Set<String> = []
-        let ips = SocketAddress.list(list).map { SocketAddress.text($0) }.filter {
-            seen.insert($0).inserted
-        }
+        let ips = resolve().map { SocketAddress.text($0) }.filter { seen.insert($0).inserted }
+        guard !ips.isEmpty else { return [] }
         // A link-local address cannot be pinned, because its string form lacks the interface.
         guard ips.count > 1, !ips.contains(where: { $0.hasPrefix("fe80:") }) else { return [self] }
         return ips.map { ip in
@@ -174,19 +169,19 @@ public struct HTTPClient {
     /// Throws if no connection can be made. Sends no request.
     public func checkConnection(within time: Interval) throws { close(try connect(time)) }
 
-    private func connect(_ time: Interval) throws -> Int32 {
-        var hints = addrinfo()
-        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+    private func resolve() -> [sockaddr_storage] {
+        var hints = SocketAddress.hints
         var list: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(ip ?? endpoint.host, "\(endpoint.port)", &hints, &list) == 0 else {
-            throw Failure.unavailable("there is no such host")
-        }
+        guard getaddrinfo(address.host, "\(address.port)", &hints, &list) == 0 else { return [] }
         defer { freeaddrinfo(list) }
+        return SocketAddress.list(list)
+    }
+
+    private func connect(_ time: Interval) throws -> Int32 {
         var reason = "there is no such host"
-        var next = list
-        while let address = next?.pointee {
-            next = address.ai_next
-            let socket = Glibc.socket(address.ai_family, address.ai_socktype, address.ai_protocol)
+        let length = socklen_t(MemoryLayout<sockaddr_storage>.size)
+        for address in resolve() {
+            let socket = Glibc.socket(Int32(address.ss_family), Int32(SOCK_STREAM.rawValue), 0)
             guard socket >= 0 else { continue }
             // Linux applies the send timeout to connecting as well.
             var limit = timeval(
@@ -206,11 +201,11 @@ public struct HTTPClient {
                 var value = value
                 setsockopt(socket, level, name, &value, socklen_t(MemoryLayout<Int32>.size))
             }
-            if Glibc.connect(socket, address.ai_addr, address.ai_addrlen) == 0 {
+            if SocketAddress.with(address, { Glibc.connect(socket, $0, length) }) == 0 {
                 setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, size)
                 return socket
             }
-            reason = String(cString: strerror(errno == EINPROGRESS ? ETIMEDOUT : errno))
+            reason = errnoMessage(errno == EINPROGRESS ? ETIMEDOUT : errno)
             close(socket)
         }
         throw Failure.unavailable(reason)

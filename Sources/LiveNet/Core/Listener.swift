@@ -91,7 +91,7 @@ public final class Listener: Handle {
             Listener.owner(of: raw).accept()
         }
         guard listening == 0 else { return listening }
-        if let (bound, _) = SocketAddress.read({ uv_tcp_getsockname(tcp, $0, $1) }) {
+        if let bound = SocketAddress.read({ uv_tcp_getsockname(tcp, $0, $1) }) {
             port = SocketAddress.port(bound)
         }
         return 0
@@ -99,10 +99,7 @@ public final class Listener: Handle {
 
     private func accept() {
         let stream = Stream(loop: loop)
-        let raw = UnsafeMutableRawPointer(stream.rawTCP)
-        guard uv_accept(rawStream, raw.assumingMemoryBound(to: uv_stream_t.self)) == 0,
-            let onAccept
-        else {
+        guard uv_accept(rawStream, stream.rawStream) == 0, let onAccept else {
             stream.close()
             return
         }

@@ -114,20 +114,14 @@ public final class Log: Sendable {
     private let handler: (@Sendable (String) -> Void)?
 
     /// Creates a log that writes to a descriptor, standard error by default. It never closes it.
-    public init(level: LogLevel = .info, format: LogFormat = .text, descriptor: Int32 = 2) {
+    /// A `handler` gets each line instead, without its newline.
+    public init(
+        level: LogLevel = .info, format: LogFormat = .text, descriptor: Int32 = 2,
+        handler: (@Sendable (String) -> Void)? = nil
+    ) {
         self.level = level
         self.format = format
         self.descriptor = descriptor
-        path = nil
-        reserve = -1
-        handler = nil
-    }
-
-    /// Creates a log that passes each line to `handler`, without its newline.
-    package init(handler: @escaping @Sendable (String) -> Void) {
-        level = .info
-        format = .text
-        descriptor = -1
         path = nil
         reserve = -1
         self.handler = handler
@@ -250,15 +244,11 @@ public final class Log: Sendable {
                 ["lines": .number(Int64(dropped))])
         }
         let line = Self.line(level, message, fields, at: .now, format: format)
-        var offset = 0
-        while offset < line.count {
-            let wrote = line.withUnsafeBytes {
-                Glibc.write(descriptor, $0.baseAddress! + offset, line.count - offset)
-            }
-            if wrote < 0 && errno == EINTR { continue }
-            if wrote < 0, errno == ENOSPC, level == .error, freeReserve() { continue }
-            guard wrote > 0 else { return }
-            offset += wrote
+        _ = transferAll(line.count) { done in
+            let rest = Array(line[done...])
+            let wrote = Glibc.write(descriptor, rest, rest.count)
+            let retries = wrote < 0 && errno == ENOSPC && level == .error && freeReserve()
+            return retries ? Glibc.write(descriptor, rest, rest.count) : wrote
         }
     }
 
@@ -339,9 +329,7 @@ public final class Log: Sendable {
         if plain && !text.isEmpty {
             line.append(contentsOf: text.utf8)
         } else {
-            var json = JSONWriter()
-            json.value(text)
-            line.append(contentsOf: json.bytes)
+            text.appendJSON(to: &line)
         }
     }
 

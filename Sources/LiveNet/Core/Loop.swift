@@ -32,7 +32,6 @@ public final class Loop {
     private let check: UnsafeMutablePointer<uv_check_t>
     private let timer: UnsafeMutablePointer<uv_timer_t>
     private let async: UnsafeMutablePointer<uv_async_t>
-    private var signals: [SignalHandle] = []
     private var isClosed = false
 
     /// Streams that were written to since their last flush.
@@ -134,7 +133,7 @@ public final class Loop {
 
     /// Calls `handler` on the loop's thread whenever the process receives this signal.
     public func onSignal(_ number: Int32, _ handler: @escaping () -> Void) {
-        signals.append(SignalHandle(loop: self, number: number, handler: handler))
+        _ = SignalHandle(loop: self, number: number, handler: handler)
     }
 
     /// Adds a handler for wake-ups from other threads and returns the waker. `run` does not return

@@ -181,8 +181,6 @@ final class PeerLink: StreamHandler {
 
     func streamReachedEnd(_ stream: Stream) { fail("the other side closed the connection") }
 
-    func stream(_ stream: Stream, backlog bytes: Int) {}
-
     func stream(_ stream: Stream, closed end: StreamEnd) {
         guard !isReplaced else { return }
         links.onClosed(self, closeReason ?? "\(end)")

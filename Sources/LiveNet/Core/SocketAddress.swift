@@ -7,21 +7,19 @@ enum SocketAddress {
     static func text(
         _ fill: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<Int32>) -> Int32
     ) -> String? {
-        guard let (storage, _) = read(fill) else { return nil }
-        let host = text(storage)
-        return storage.ss_family == sa_family_t(AF_INET6)
-            ? "[\(host)]:\(port(storage))" : "\(host):\(port(storage))"
+        guard let storage = read(fill) else { return nil }
+        return Endpoint(host: text(storage), port: port(storage)).description
     }
 
     static func read(
         _ fill: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<Int32>) -> Int32
-    ) -> (sockaddr_storage, Int32)? {
+    ) -> sockaddr_storage? {
         var storage = sockaddr_storage()
         var length = Int32(MemoryLayout<sockaddr_storage>.size)
         let status = withUnsafeMutablePointer(to: &storage) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { fill($0, &length) }
         }
-        return status == 0 ? (storage, length) : nil
+        return status == 0 ? storage : nil
     }
 
     static func port(_ storage: sockaddr_storage) -> UInt16 {

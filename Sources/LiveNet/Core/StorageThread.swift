@@ -113,11 +113,13 @@ package final class StorageThread: @unchecked Sendable {
     // MARK: - On the thread
 
     private func run() {
-        while let work = monitor.locked({ nextWork() }) { work() }
+        while let work = monitor.locked({ nextWork() }) {
+            do throws(StorageFailure) { try work() } catch { updateReport { $0.failure = error } }
+        }
     }
 
     /// Waits for the next unit of work; nil when the thread should exit.
-    private func nextWork() -> (() -> Void)? {
+    private func nextWork() -> (() throws(StorageFailure) -> Void)? {
         while true {
             if report.failure != nil {
                 logQueue = []
@@ -133,13 +135,13 @@ package final class StorageThread: @unchecked Sendable {
             }
             if !logQueue.isEmpty {
                 let operations = logQueue.removeFirst()
-                return { self.performLogJob(operations) }
+                return { () throws(StorageFailure) in try self.performLogJob(operations) }
             }
             if !readQueue.isEmpty {
                 let read = readQueue.removeFirst()
-                return { self.performRead(read) }
+                return { () throws(StorageFailure) in try self.performRead(read) }
             }
-            if currentJob != nil { return { self.performStep() } }
+            if currentJob != nil { return performStep }
             // Between jobs all deletions are durable, because a job that deletes files ends with a
             // sync.
             if executor.hasSpaceToFree, !isStopping {
@@ -178,75 +180,54 @@ package final class StorageThread: @unchecked Sendable {
         return true
     }
 
-    private func performLogJob(_ operations: [FileOperation]) {
-        var start = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &start)
-        let failure = attempt { () throws(StorageFailure) in
-            try executor.perform(operations)
-        }
-        var end = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &end)
-        let seconds = Int64(end.tv_sec - start.tv_sec)
-        let elapsed = seconds * 1_000_000_000 + Int64(end.tv_nsec - start.tv_nsec)
-        updateReport(failure) {
+    private func performLogJob(_ operations: [FileOperation]) throws(StorageFailure) {
+        let start = Monitor.now
+        try executor.perform(operations)
+        let elapsed = Monitor.now - start
+        updateReport {
             $0.logJobs += 1
-            $0.lastLogJobDuration = Interval(nanoseconds: elapsed)
+            $0.lastLogJobDuration = elapsed
         }
     }
 
-    private func performRead(_ read: StoredRead) {
+    private func performRead(_ read: StoredRead) throws(StorageFailure) {
         do throws(RecoveryError) {
             let content = try read.perform(on: DirectoryReader(path: executor.path))
-            updateReport(nil) { $0.reads.append(content) }
+            updateReport { $0.reads.append(content) }
         } catch {
-            let failure = StorageFailure(
-                step: "a read (\(error))", directory: executor.path, code: EIO)
-            updateReport(failure) { _ in }
+            throw StorageFailure(step: "a read (\(error))", directory: executor.path, code: EIO)
         }
     }
 
     /// Performs the next operation of the current background job, or reports that the job is done.
-    private func performStep() {
+    private func performStep() throws(StorageFailure) {
         guard let operation = currentJob?.next() else {
             currentJob = nil
-            updateReport(nil) { $0.backgroundJobs += 1 }
+            updateReport { $0.backgroundJobs += 1 }
             return
         }
-        let failure = attempt { () throws(StorageFailure) in
-            try executor.perform(operation)
-            switch operation {
-            case .append(let name, let bytes):
-                unsyncedBytes += bytes.count
-                if unsyncedBytes >= Self.syncIntervalBytes {
-                    unsyncedBytes = 0
-                    try executor.perform(.sync(name))
-                }
-            case .sync:
+        try executor.perform(operation)
+        switch operation {
+        case .append(let name, let bytes):
+            unsyncedBytes += bytes.count
+            if unsyncedBytes >= Self.syncIntervalBytes {
                 unsyncedBytes = 0
-            case .syncDirectory:
-                measurement.written = 0
-            case .create, .overwrite, .truncate, .punchHole, .rename, .delete:
-                break
+                try executor.perform(.sync(name))
             }
-        }
-        if let failure { updateReport(failure) { _ in } }
-    }
-
-    private func attempt(_ body: () throws(StorageFailure) -> Void) -> StorageFailure? {
-        do {
-            try body()
-            return nil
-        } catch {
-            return error
+        case .sync:
+            unsyncedBytes = 0
+        case .syncDirectory:
+            measurement.written = 0
+        case .create, .overwrite, .truncate, .punchHole, .rename, .delete:
+            break
         }
     }
 
-    private func updateReport(_ failure: StorageFailure?, _ success: (inout StorageReport) -> Void)
-    {
+    private func updateReport(_ change: (inout StorageReport) -> Void) {
         monitor.locked {
             report.syncs = executor.syncs
             report.bytesWritten = executor.bytesWritten
-            if let failure { report.failure = failure } else { success(&report) }
+            change(&report)
         }
         waker?.wake()
     }

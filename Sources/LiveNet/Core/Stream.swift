@@ -37,9 +37,9 @@ public final class Stream: Handle {
     /// A queued run of bytes.
     private struct Part {
         var bytes: [UInt8]
-        var sent: Int
+        var sent = 0
         /// True if the buffer is borrowed from the loop and must be returned.
-        var isBorrowed: Bool
+        var isBorrowed = false
         /// Set if other streams may send the same bytes. `ticket` is set once this stream has
         /// claimed them.
         var shared: SharedPayload?
@@ -114,7 +114,7 @@ public final class Stream: Handle {
     }
 
     var rawTCP: UnsafeMutablePointer<uv_tcp_t> { tcp }
-    private var rawStream: UnsafeMutablePointer<uv_stream_t> {
+    var rawStream: UnsafeMutablePointer<uv_stream_t> {
         UnsafeMutableRawPointer(tcp).assumingMemoryBound(to: uv_stream_t.self)
     }
 
@@ -227,11 +227,11 @@ public final class Stream: Handle {
             if deferredParts.isEmpty, bytes.count < Self.sharedPayloadLength {
                 plaintext += bytes
             } else {
-                deferEncryption(bytes)
+                appendDeferred(Part(bytes: bytes))
             }
         } else if bytes.count >= Self.sharedPayloadLength {
             queueTail()
-            append(Part(bytes: bytes, sent: 0, isBorrowed: false))
+            append(Part(bytes: bytes))
         } else {
             borrowTail()
             tail.append(contentsOf: bytes)
@@ -245,7 +245,7 @@ public final class Stream: Handle {
         guard mayWrite, payload.bytes.count >= Self.sharedPayloadLength else {
             return write(payload.bytes)
         }
-        let part = Part(bytes: payload.bytes, sent: 0, isBorrowed: false, shared: payload)
+        let part = Part(bytes: payload.bytes, shared: payload)
         unclaimed += 1
         if tls != nil {
             appendDeferred(part)
@@ -267,7 +267,7 @@ public final class Stream: Handle {
             }
             var bytes: [UInt8] = []
             body(&bytes)
-            deferEncryption(bytes)
+            appendDeferred(Part(bytes: bytes))
         } else {
             borrowTail()
             body(&tail)
@@ -276,10 +276,6 @@ public final class Stream: Handle {
     }
 
     private var mayWrite: Bool { !isClosed && !isClosing }
-
-    private func deferEncryption(_ bytes: [UInt8]) {
-        appendDeferred(Part(bytes: bytes, sent: 0, isBorrowed: false))
-    }
 
     private func appendDeferred(_ part: Part) {
         deferredParts.append(part)
@@ -347,7 +343,7 @@ public final class Stream: Handle {
 
     private func queueTail() {
         guard !tail.isEmpty else { return }
-        append(Part(bytes: tail, sent: 0, isBorrowed: true))
+        append(Part(bytes: tail, isBorrowed: true))
         tail = []
     }
 
@@ -396,7 +392,7 @@ public final class Stream: Handle {
         tls.seal(&plaintext)
         if isClosing, plaintext.isEmpty, deferredParts.isEmpty { tls.end() }
         let sealed = tls.output
-        if !sealed.isEmpty { append(Part(bytes: sealed, sent: 0, isBorrowed: false)) }
+        if !sealed.isEmpty { append(Part(bytes: sealed)) }
     }
 
     /// The fast path: one buffer, sent completely by one system call.
@@ -598,9 +594,7 @@ public final class Stream: Handle {
 
     override func didClose() {
         discard()
-        let handler = self.handler
-        self.handler = nil
-        handler?.stream(self, closed: end)
+        handler.take()?.stream(self, closed: end)
     }
 
     // MARK: - The socket

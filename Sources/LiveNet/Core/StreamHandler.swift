@@ -35,5 +35,6 @@ public protocol StreamHandler: AnyObject {
 }
 
 extension StreamHandler {
+    public func stream(_ stream: Stream, backlog bytes: Int) {}
     public func streamDidFlush(_ stream: Stream) {}
 }

@@ -123,22 +123,3 @@ package final class Monitor: @unchecked Sendable {
     /// Wakes one waiting thread.
     package func signal() { pthread_cond_signal(condition) }
 }
-
-/// Repeats a read or write that may be partial until all `count` bytes are transferred. `call`
-/// receives the number of bytes transferred so far. Returns false on an error or at end of file.
-package func transferAll(_ count: Int, _ call: (_ done: Int) -> Int) -> Bool {
-    var done = 0
-    while done < count {
-        let part = call(done)
-        if part < 0, errno == EINTR { continue }
-        guard part > 0 else { return false }
-        done += part
-    }
-    return true
-}
-
-func readClock(_ clock: clockid_t) -> Instant {
-    var now = timespec()
-    clock_gettime(clock, &now)
-    return Instant(nanoseconds: Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec))
-}

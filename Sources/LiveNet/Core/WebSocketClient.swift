@@ -47,7 +47,7 @@ extension WebSocketClientHandler {
 /// It answers pings. It does not reconnect; create a new client instead. It keeps itself alive
 /// while connecting or open, and retains its handler until it has called `webSocket(_:ended:)`.
 public final class WebSocketClient: StreamHandler {
-    private enum State {
+    private enum State: Equatable {
         case connecting
         /// The request was sent. The payload is the response received so far.
         case upgrading([UInt8])
@@ -95,8 +95,7 @@ public final class WebSocketClient: StreamHandler {
         parser = WebSocketParser(role: .client, maximumMessageBytes: maximumMessageBytes)
         // Masks must be unpredictable to protect proxies (RFC 6455, 10.3), so the seed comes from
         // the system.
-        var system = SystemRandomNumberGenerator()
-        prng = Prng(seed: system.next())
+        prng = Prng(seed: randomNumber())
         lastReceivedAt = loop.now
         timer = Timer(loop: loop)
         timer.start(milliseconds: timeoutMilliseconds) { self.onTimeout() }
@@ -107,22 +106,15 @@ public final class WebSocketClient: StreamHandler {
     }
 
     /// True while messages may be sent.
-    public var isOpen: Bool {
-        if case .open = state { true } else { false }
-    }
-
-    /// Queued bytes that the kernel has not accepted yet.
-    public var backlog: Int { stream?.backlog ?? 0 }
+    public var isOpen: Bool { state == .open }
 
     /// Sends one text message, which must be UTF-8; ignored unless the connection is open.
     public func send(text: [UInt8]) {
         guard isOpen else { return }
-        if parser.allowsCompression, let deflated = loop.deflate.deflated(text) {
-            stream?.write(
-                WebSocketFrame.encoded(.text, deflated, isCompressed: true, mask: nextMask()))
-        } else {
-            stream?.write(WebSocketFrame.encoded(.text, text, mask: nextMask()))
-        }
+        let deflated = parser.allowsCompression ? loop.deflate.deflated(text) : nil
+        stream?.write(
+            WebSocketFrame.encoded(
+                .text, deflated ?? text, isCompressed: deflated != nil, mask: nextMask()))
     }
 
     /// Sends a close frame and waits up to two seconds for the reply. Then `ended` is called.
@@ -296,28 +288,19 @@ public final class WebSocketClient: StreamHandler {
         finish(.lost("the server closed the connection"))
     }
 
-    /// Ignored: the owner can read `backlog`.
-    public func stream(_ stream: Stream, backlog bytes: Int) {}
-
     public func stream(_ stream: Stream, closed end: StreamEnd) {
         finish(.lost(end.description))
     }
 
     private func finish(_ end: WebSocketEnd) {
         if case .finished = state { return }
-        let wasUpgraded =
-            switch state {
-            case .open, .closing: true
-            case .connecting, .upgrading, .finished: false
-            }
+        let wasUpgraded = state == .open || state == .closing
         state = .finished
         timer.close()
         connector?.cancel()
         releaseConnector()
         if wasUpgraded { stream?.closeAfterFlush(within: 500) } else { stream?.close() }
         stream = nil
-        let handler = self.handler
-        self.handler = nil
-        handler?.webSocket(self, ended: end)
+        handler.take()?.webSocket(self, ended: end)
     }
 }

@@ -4,11 +4,10 @@ import LiveCore
 /// The locked directory of a host.
 struct HostDirectory {
     let executor: FileExecutor
-    private let path: String
+    private var path: String { executor.path }
 
     init(path: String) throws(StorageError) {
         executor = try FileExecutor(path: path)
-        self.path = path
     }
 
     /// Reads all files, and makes them durable.

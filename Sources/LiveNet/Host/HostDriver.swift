@@ -49,7 +49,7 @@ final class HostDriver<M: HostMachine>: PeerLinkOwner {
         self.codec = codec
         self.peers = peers
         self.directory = directory
-        log = settings.log.map { Log(handler: $0) } ?? Log()
+        log = Log(handler: settings.log)
         storage = StorageThread(executor: directory.executor)
         links = PeerLinks(owner: self, loop: loop, log: log, settings: linkSettings)
         do {

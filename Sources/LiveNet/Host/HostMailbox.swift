@@ -67,12 +67,7 @@ final class HostMailbox<M: HostMachine>: @unchecked Sendable {
 
     func setWaker(_ waker: Waker?) { monitor.locked { self.waker = waker } }
 
-    func takeCommands() -> [Command] {
-        monitor.locked {
-            defer { commands = [] }
-            return commands
-        }
-    }
+    func takeCommands() -> [Command] { monitor.locked { exchange(&commands, with: []) } }
 
     /// Rejects all queued and future commands, and resumes the waiters.
     func close(_ reason: HostError) {

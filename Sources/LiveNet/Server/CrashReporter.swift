@@ -16,6 +16,9 @@ package enum CrashReporter {
     private nonisolated(unsafe) static var handlers: [Int32: Handler] = [:]
     private nonisolated(unsafe) static var log: Log?
     private nonisolated(unsafe) static var applyingThread = pthread_t()
+    /// Called when a precondition fails on that thread. Swift's `ud2` or `brk` never comes from inside
+    /// the allocator or a lock, so it may use both.
+    nonisolated(unsafe) static var onTrap: (() -> Void)?
     private static let placeholder = UInt8(ascii: "#")
 
     private static let faults = [
@@ -68,6 +71,8 @@ package enum CrashReporter {
         _ context: UnsafeMutableRawPointer?
     ) {
         signal(number, SIG_DFL)
+        let isTrap = number == SIGILL || number == SIGTRAP
+        if isTrap, pthread_equal(applyingThread, pthread_self()) != 0 { onTrap.take()?() }
         report(number)
         if let previous = handlers[number]?.previous, previous.sa_flags & SA_SIGINFO != 0 {
             previous.__sigaction_handler.sa_sigaction(number, info, context)
@@ -79,7 +84,7 @@ package enum CrashReporter {
     }
 
     /// Writes the last line. Safe to call from a signal handler.
-    static func report(_ number: Int32) {
+    private static func report(_ number: Int32) {
         guard let log else { return }
         log.mute()
         log.freeReserve()

@@ -64,8 +64,6 @@ final class FrameConnection: BaseConnection, StreamHandler {
 
     func streamReachedEnd(_ stream: Stream) { step(.endOfStream) }
 
-    func stream(_ stream: Stream, backlog bytes: Int) {}
-
     func stream(_ stream: Stream, closed end: StreamEnd) { unregister() }
 
     private func refuse(_ reason: String) {
@@ -143,8 +141,7 @@ final class FrameConnection: BaseConnection, StreamHandler {
     private func sendLeader() {
         let coordinator = server.view.coordinator
         send("LeaderInfo") {
-            $0.key("leader_id")
-            if let node = coordinator?.node { $0.value(Int(node.rawValue)) } else { $0.null() }
+            $0.field("leader_id", (coordinator?.node).map { Int($0.rawValue) })
             $0.field("term", coordinator?.epoch ?? 0)
         }
     }
@@ -157,22 +154,18 @@ final class FrameConnection: BaseConnection, StreamHandler {
                 $0.key(key)
                 $0.null()
             }
-            $0.key("error")
-            if let error { $0.value(error) } else { $0.null() }
+            $0.field("error", error)
         }
         callBack(image, answer)
     }
 
     @discardableResult
     private func send(_ name: String, _ body: (inout JSONWriter) -> Void) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key(name)
-        writer.beginObject()
-        body(&writer)
-        writer.endObject()
-        writer.endObject()
-        let frame = UploadFrames.sealed(writer.bytes, with: server.settings.clientKey)
+        let json = JSONWriter.object {
+            $0.key(name)
+            $0.raw(JSONWriter.object(body))
+        }
+        let frame = UploadFrames.sealed(json, with: server.settings.clientKey)
         if stream.backlog < Self.maxReplyBacklog { stream.write(frame) }
         return frame
     }

@@ -52,7 +52,7 @@ final class ImageStore: @unchecked Sendable {
         try? FileExecutor.makeDirectories(path)
         directory = Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard directory >= 0, access(path, R_OK | W_OK | X_OK) == 0 else {
-            let reason = String(cString: strerror(errno))
+            let reason = errnoMessage(errno)
             if directory >= 0 { Glibc.close(directory) }
             throw StartError(
                 "the image directory \(path) cannot be used: \(reason) (SHARED_DIR)")
@@ -63,14 +63,11 @@ final class ImageStore: @unchecked Sendable {
         self.path = path
         self.loop = loop
         waker = loop.addWaker { [unowned self] in
-            var done: [(UInt64, ImageFileResult)] = []
-            var failure: Int32?
-            monitor.locked {
-                swap(&done, &results)
-                swap(&failure, &self.failure)
+            let (done, failure) = monitor.locked {
                 if exchange(&resultBytes, with: 0) >= Self.maximumResultBytes { monitor.signal() }
+                return (exchange(&results, with: []), self.failure.take())
             }
-            if let failure { onFailure(String(cString: strerror(failure))) }
+            if let failure { onFailure(errnoMessage(failure)) }
             for (number, result) in done { onResult(number, result) }
         }
         thread = startThread("images") { self.run() }
@@ -170,7 +167,7 @@ final class ImageStore: @unchecked Sendable {
         case .write: preconditionFailure("writes are synced together, in run()")
         case .read(let id, let offset, let count):
             guard let file = file(of: id, creates: false),
-                let bytes = read(Int(count), from: file, at: offset)
+                let bytes = readAll(Int(count), from: file, at: Int(offset))
             else { return .failed }
             return .bytes(bytes, hash: sha256(bytes))
         case .assignName(let id, let name): return assignName(id, name) ? .done : .failed
@@ -215,17 +212,6 @@ final class ImageStore: @unchecked Sendable {
         bytes.withUnsafeBytes { writer.write($0, to: file, at: Int(offset)) }
     }
 
-    private func read(_ count: Int, from file: Int32, at offset: UInt64) -> [UInt8]? {
-        var isComplete = false
-        let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
-            isComplete = transferAll(count) {
-                pread(file, buffer.baseAddress! + $0, count - $0, off_t(offset) + off_t($0))
-            }
-            filled = isComplete ? count : 0
-        }
-        return isComplete ? bytes : nil
-    }
-
     /// Hard-links a complete image under a human-readable name, with an extension that matches its
     /// content. On a file system without hard links the image gets no such name.
     private func assignName(_ id: String, _ name: String) -> Bool {
@@ -234,7 +220,7 @@ final class ImageStore: @unchecked Sendable {
         if let existing = names[id] ?? nil, isSameFile(file, "\(path)/\(existing)") { return true }
         let size = lseek(file, 0, SEEK_END)
         guard size >= 0 else { return false }
-        let start = read(min(12, Int(size)), from: file, at: 0) ?? []
+        let start = readAll(min(12, Int(size)), from: file, at: 0) ?? []
         let new = ImageName.file(of: id, name, startingWith: start)
         let (internalPath, readableName) = (self.file(of: id), "\(path)/\(new)")
         if link(internalPath, readableName) != 0, !isSameFile(file, readableName) {
@@ -267,28 +253,14 @@ final class ImageStore: @unchecked Sendable {
 
     /// True if the directory contains a node's image files.
     static func hasImages(in path: String) -> Bool {
-        files(in: path).contains { ImageName.id(of: $0.name) != nil }
-    }
-
-    /// The names in a directory, each with its inode number.
-    private static func files(in path: String) -> [(number: UInt, name: String)] {
-        guard let stream = opendir(path) else { return [] }
-        defer { closedir(stream) }
-        var files: [(UInt, String)] = []
-        while let entry = readdir(stream) {
-            let name = withUnsafePointer(to: &entry.pointee.d_name) {
-                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-            }
-            files.append((UInt(entry.pointee.d_ino), name))
-        }
-        return files
+        (listDirectory(path) ?? []).contains { ImageName.id(of: $0.name) != nil }
     }
 
     /// Finds the node's image files and their human-readable links.
     private func findFiles() {
         var idsByInode: [UInt: String] = [:]
         var others: [(UInt, String)] = []
-        for (file, name) in Self.files(in: path) {
+        for (file, name) in listDirectory(path) ?? [] {
             if let id = ImageName.id(of: name) {
                 idsByInode[file] = id
                 names[id] = .some(nil)

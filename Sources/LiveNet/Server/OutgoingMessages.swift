@@ -32,8 +32,6 @@ struct OutgoingMessages {
     private var plain = PackedBytes()
     private var compressed = PackedBytes()
 
-    init() {}
-
     var count: Int { texts.count }
     var byteCount: Int { texts.bytes.count }
     /// True when adding more messages would only delay the first.
@@ -60,10 +58,8 @@ struct OutgoingMessages {
 
     /// The frame of a text message for one client.
     static func frame(_ text: [UInt8], _ codec: MessageDeflate?) -> [UInt8] {
-        guard let deflated = codec?.deflated(text) else {
-            return WebSocketFrame.encoded(.text, text)
-        }
-        return WebSocketFrame.encoded(.text, deflated, isCompressed: true)
+        let deflated = codec?.deflated(text)
+        return WebSocketFrame.encoded(.text, deflated ?? text, isCompressed: deflated != nil)
     }
 
     private static func write(

@@ -121,11 +121,6 @@ public final class RPCConnection: StreamHandler {
         if case .idle = state { true } else { false }
     }
 
-    /// True before `connected`.
-    public var isConnecting: Bool {
-        if case .connecting = state { true } else { false }
-    }
-
     /// Sends a call; the connection must be idle.
     public func send(_ body: [UInt8]) {
         guard case .idle(let stream) = state else {
@@ -148,9 +143,7 @@ public final class RPCConnection: StreamHandler {
     public func close() {
         switch state {
         case .connecting(let connector): connector.cancel()
-        case .idle(let stream), .calling(let stream):
-            state = .ended
-            stream.close()
+        case .idle(let stream), .calling(let stream): stream.close()
         case .ended: break
         }
         state = .ended
@@ -164,37 +157,24 @@ public final class RPCConnection: StreamHandler {
     // MARK: The stream
 
     public func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
-        switch state {
-        case .calling: break
-        case .idle: return end(.unsolicitedBytes)
-        case .connecting, .ended: return
-        }
         parser.feed(Array(bytes))
-        do {
-            guard let response = try parser.next() else { return }
-            handle(response)
-        } catch {
-            end(.notHTTP(error))
-        }
+        readResponse(isAtEnd: false)
     }
 
     /// The end of the stream may delimit a response.
-    public func streamReachedEnd(_ stream: Stream) { streamEnded() }
+    public func streamReachedEnd(_ stream: Stream) { readResponse(isAtEnd: true) }
 
-    /// Ignored, because calls are short.
-    public func stream(_ stream: Stream, backlog bytes: Int) {}
+    public func stream(_ stream: Stream, closed end: StreamEnd) { readResponse(isAtEnd: true) }
 
-    public func stream(_ stream: Stream, closed end: StreamEnd) { streamEnded() }
-
-    private func streamEnded() {
+    private func readResponse(isAtEnd: Bool) {
         switch state {
         case .calling: break
-        case .idle: return end(.closedWithoutAnswer)
+        case .idle: return end(isAtEnd ? .closedWithoutAnswer : .unsolicitedBytes)
         case .connecting, .ended: return
         }
         do {
-            guard let response = try parser.end() else { return end(.closedWithoutAnswer) }
-            handle(response)
+            let response = try isAtEnd ? parser.end() : parser.next()
+            if let response { handle(response) } else if isAtEnd { end(.closedWithoutAnswer) }
         } catch {
             end(.notHTTP(error))
         }

@@ -33,7 +33,7 @@ final class Recorder {
     ) -> Recorder? {
         guard let directory = settings.recordDirectory else { return nil }
         let files: RecordingFiles
-        do throws(RecordingFilesError) {
+        do throws(SettingError) {
             files = try RecordingFiles(
                 directory: directory, node: settings.node,
                 id: Recording.id(of: node.configuration), limit: settings.recordLimit)
@@ -57,16 +57,14 @@ final class Recorder {
             return outcome == .written
         }
         emit(recorder.writer.takeBlock())
-        guard outcome == .written else {
-            recorder.report(outcome)
-            return nil
-        }
+        recorder.stopUnlessWritten(outcome)
+        guard !recorder.isStopped else { return nil }
         recorder.thread.start()
-        CrashFlush.arm(recorder)
+        CrashReporter.onTrap = recorder.flushFromTrap
         log.info(
             "recording",
             [
-                "file": .text(path), "bytes": .int(files.byteCount),
+                "file": .text(path), "bytes": .int(files.bytes),
                 "limit": .int(settings.recordLimit),
             ]
         )
@@ -122,33 +120,22 @@ final class Recorder {
         pushBlock()
     }
 
-    private func pushBlock() {
-        switch thread.push(writer.takeBlock()) {
-        case .accepted: break
-        case .queueFull:
-            isStopped = true
-            log.warning(
-                "recording stopped: the disk is too slow", ["events": .int(writer.steps)])
-        case .stopped(let outcome): report(outcome)
-        }
-    }
+    private func pushBlock() { stopUnlessWritten(thread.push(writer.takeBlock())) }
 
-    private func report(_ outcome: RecordingFiles.Outcome) {
-        isStopped = true
-        let fields: LogFields = ["events": .int(writer.steps)]
+    private func stopUnlessWritten(_ outcome: RecordingFiles.Outcome) {
+        let reason: String
         switch outcome {
-        case .written: break
-        case .full:
-            log.warning(
-                "recording stopped: it is full; raise RECORD_LIMIT or restart the node",
-                fields)
-        case .failed(let line): log.warning("recording stopped: \(line)", fields)
+        case .written: return
+        case .full: reason = "it is full; raise RECORD_LIMIT or restart the node"
+        case .failed(let line): reason = line
         }
+        isStopped = true
+        log.warning("recording stopped: \(reason)", ["events": .int(writer.steps)])
     }
 
     /// Writes the last check and the end of the recording. Call it when the node stops.
     func close(_ node: Node) {
-        CrashFlush.disarm()
+        CrashReporter.onTrap = nil
         if !isStopped {
             writer.fullCheck(node)
             writer.end(.stopped)
@@ -159,43 +146,10 @@ final class Recorder {
     }
 
     /// Writes the block that is in memory. Called when the loop's thread traps.
-    fileprivate func flushFromTrap() {
+    private func flushFromTrap() {
         guard !isStopped, thread.waitUntilIdle() else { return }
         isStopped = true
         thread.appendNow(writer.takeBlock())
-    }
-}
-
-/// Writes the last block when the process traps. Swift traps with `ud2` or `brk` when a
-/// precondition fails.
-///
-/// Such a signal is raised synchronously by the loop's thread, never from inside the allocator or a
-/// lock, so the handler may use both.
-private enum CrashFlush {
-    nonisolated(unsafe) private static var recorder: Recorder?
-    nonisolated(unsafe) private static var owner = pthread_t()
-
-    static func arm(_ recorder: Recorder) {
-        self.recorder = recorder
-        owner = pthread_self()
-        for number in [SIGILL, SIGTRAP] {
-            signal(number) { number in
-                CrashFlush.flush()
-                CrashReporter.report(number)
-                // Die as without this handler, with a core dump if the system is configured for
-                // one.
-                signal(number, SIG_DFL)
-                raise(number)
-            }
-        }
-    }
-
-    static func disarm() { recorder = nil }
-
-    private static func flush() {
-        guard let recorder, pthread_equal(owner, pthread_self()) != 0 else { return }
-        self.recorder = nil
-        recorder.flushFromTrap()
     }
 }
 
@@ -207,13 +161,6 @@ final class RecorderThread: @unchecked Sendable {
 
     /// The maximum number of queued bytes. Beyond it, the disk is considered too slow.
     private static let queueLimit = 32 << 20
-
-    /// The result of `push`.
-    enum PushResult {
-        case accepted
-        case queueFull
-        case stopped(RecordingFiles.Outcome)
-    }
 
     private let files: RecordingFiles
     private let monitor = Monitor()
@@ -228,19 +175,18 @@ final class RecorderThread: @unchecked Sendable {
 
     func start() { thread = startThread("recorder") { self.run() } }
 
-    /// Queues a block that is not sealed yet.
-    func push(_ block: [UInt8]) -> PushResult {
-        let (result, isAwaited) = monitor.locked { enqueue(block) }
-        if isAwaited { monitor.signal() }
-        return result
-    }
-
-    private func enqueue(_ block: [UInt8]) -> (PushResult, isAwaited: Bool) {
-        guard outcome == .written else { return (.stopped(outcome), false) }
-        guard queuedBytes + block.count <= Self.queueLimit else { return (.queueFull, false) }
-        queue.append(block)
-        queuedBytes += block.count
-        return (.accepted, queue.count == 1 && !isWriting)
+    /// Queues a block that is not sealed yet, unless an earlier one could not be written.
+    func push(_ block: [UInt8]) -> RecordingFiles.Outcome {
+        defer { monitor.signal() }
+        return monitor.locked {
+            guard outcome == .written else { return outcome }
+            guard queuedBytes + block.count <= Self.queueLimit else {
+                return .failed("the disk is too slow")
+            }
+            queue.append(block)
+            queuedBytes += block.count
+            return .written
+        }
     }
 
     /// Lets the thread write what is queued, then joins it.

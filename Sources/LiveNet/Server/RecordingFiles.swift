@@ -35,19 +35,20 @@ final class RecordingFiles {
     private var descriptor: Int32 = -1
     private var part: UInt32 = 0
     private var partBytes = 0
-    private var bytes = 0
+    /// The size of this recording so far.
+    private(set) var bytes = 0
 
     /// Creates the directory if necessary, and deletes the oldest recordings.
     init(
         directory: String, node: NodeID, id: UInt64, limit: Int,
         partLimit: Int = RecordingFiles.defaultPartLimit
-    ) throws(RecordingFilesError) {
+    ) throws(SettingError) {
         self.directory = directory
         self.id = id
         self.limit = limit
         self.partLimit = partLimit
         guard mkdir(directory, 0o750) == 0 || errno == EEXIST else {
-            throw RecordingFilesError(
+            throw SettingError(
                 "RECORD=\(directory) cannot be created: \(errnoMessage(errno))")
         }
         let files = try Self.list(directory, node)
@@ -62,15 +63,13 @@ final class RecordingFiles {
         }
         stem = "\(node)-" + Self.padded(serial + 1, 6)
         while older.count >= Self.maxRecordings { removeOldest() }
-        if let failure = openPart() { throw RecordingFilesError(failure) }
+        if let failure = openPart() { throw SettingError(failure) }
     }
 
     deinit { if descriptor >= 0 { Glibc.close(descriptor) } }
 
     /// The path of the part being written.
     var path: String { "\(directory)/\(stem)-\(Self.padded(Int(part), 4)).rec" }
-    /// The bytes of this recording so far.
-    var byteCount: Int { bytes }
 
     /// Seals a block and appends it.
     func seal(_ block: [UInt8]) -> Outcome {
@@ -140,16 +139,12 @@ final class RecordingFiles {
     /// The node's files in the directory, sorted by recording, then by part.
     private static func list(
         _ directory: String, _ node: NodeID
-    ) throws(RecordingFilesError) -> [(name: String, recording: Int, size: Int)] {
-        guard let stream = opendir(directory) else {
-            throw RecordingFilesError("RECORD=\(directory) cannot be read: \(errnoMessage(errno))")
+    ) throws(SettingError) -> [(name: String, recording: Int, size: Int)] {
+        guard let entries = listDirectory(directory) else {
+            throw SettingError("RECORD=\(directory) cannot be read: \(errnoMessage(errno))")
         }
-        defer { closedir(stream) }
         var files: [(name: String, recording: Int, size: Int)] = []
-        while let entry = readdir(stream) {
-            let name = withUnsafePointer(to: &entry.pointee.d_name) {
-                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-            }
+        for (_, name) in entries {
             let words = name.split(separator: "-")
             guard words.count == 3, words[0] == "\(node)", name.hasSuffix(".rec"),
                 let recording = Int(words[1])
@@ -160,11 +155,4 @@ final class RecordingFiles {
         }
         return files.sorted { ($0.recording, $0.name) < ($1.recording, $1.name) }
     }
-}
-
-/// A one-line explanation of why recording cannot start.
-struct RecordingFilesError: Error, CustomStringConvertible {
-    let description: String
-
-    init(_ line: String) { description = line }
 }

@@ -95,9 +95,7 @@ final class RedisLink: StreamHandler {
         case .close:
             connector?.cancel()
             connector = nil
-            let stream = stream
-            self.stream = nil
-            stream?.close()
+            stream.take()?.close()
         case .send(let command): stream?.write { RedisCodec.encode(command, into: &$0) }
         }
     }
@@ -135,8 +133,6 @@ final class RedisLink: StreamHandler {
         lastError = "Redis has closed the connection"
         stream.close()
     }
-
-    func stream(_ stream: Stream, backlog bytes: Int) {}
 
     func stream(_ stream: Stream, closed end: StreamEnd) {
         guard stream === self.stream else { return }

@@ -69,7 +69,6 @@ private final class Probe: StreamHandler {
     }
 
     func streamReachedEnd(_ stream: Stream) { stream.close() }
-    func stream(_ stream: Stream, backlog bytes: Int) {}
     func stream(_ stream: Stream, closed end: StreamEnd) {}
 }
 

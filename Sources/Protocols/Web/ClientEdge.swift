@@ -42,15 +42,10 @@ public struct ClientEdge: Equatable, Sendable {
         if case .finished = state { true } else { false }
     }
 
-    /// False while the driver should stop reading, because the client sends faster than it is
-    /// served.
-    public var wantsBytes: Bool { status.wantsBytes }
-    /// The buffered bytes of incomplete requests and messages.
-    public var heldBytes: Int { status.heldBytes }
     /// When the connection next needs a tick.
     public var deadline: Instant? { status.deadline }
 
-    /// All of the properties above, computed with a single switch over the state.
+    /// Computed with a single switch over the state.
     @inline(__always)
     public var status: ConnectionStatus {
         var status = ConnectionStatus()

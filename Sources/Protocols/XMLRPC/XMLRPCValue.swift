@@ -127,9 +127,5 @@ extension RPCValue {
     public var isNull: Bool { self == .null }
 
     /// A member of a struct; nil if this is not a struct or has no such member.
-    public subscript(name: String) -> RPCValue? {
-        guard case .structure(let members) = self else { return nil }
-        for member in members where member.name == name { return member.value }
-        return nil
-    }
+    public subscript(name: String) -> RPCValue? { members?.first { $0.name == name }?.value }
 }

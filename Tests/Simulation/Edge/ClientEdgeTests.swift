@@ -313,9 +313,9 @@ struct ClientEdgeHTTPTests {
     func backlog() {
         var driver = Driver(.http)
         _ = driver.receive(health)
-        #expect(driver.edge.wantsBytes)
+        #expect(driver.edge.status.wantsBytes)
         #expect(driver.step(.received([UInt8](repeating: 0x47, count: 65_536))) == [])
-        #expect(!driver.edge.wantsBytes)
+        #expect(!driver.edge.status.wantsBytes)
         let flood = [UInt8](repeating: 0x47, count: 8 * 65_536)
         #expect(driver.step(.received(flood)) == [.disconnect])
     }
@@ -324,19 +324,19 @@ struct ClientEdgeHTTPTests {
     func overfull() {
         var reading = Driver(.http)
         _ = reading.receive("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 900\r\n\r\nabc")
-        #expect(reading.edge.heldBytes > 3)
+        #expect(reading.edge.status.heldBytes > 3)
         let refused = HTTPResponse.problem(
             .serviceUnavailable, "The node holds too many unfinished requests; try again shortly.",
             fields: ["Retry-After": "5"], closes: true)
         #expect(reading.step(.memoryExhausted) == refusal(refused))
-        #expect(reading.edge.heldBytes == 0)
+        #expect(reading.edge.status.heldBytes == 0)
 
         // The request in progress still gets its response; later ones are dropped.
         var answering = Driver(.http)
         #expect(answering.receive(health + health) == [.request(healthRequest)])
-        #expect(answering.edge.heldBytes == health.utf8.count)
+        #expect(answering.edge.status.heldBytes == health.utf8.count)
         #expect(answering.step(.memoryExhausted) == [])
-        #expect(answering.edge.heldBytes == 0)
+        #expect(answering.edge.status.heldBytes == 0)
         #expect(
             answering.step(.respond(ok)) == [.write(ok.encoded(keepsAlive: false)), .disconnect])
 
@@ -344,12 +344,12 @@ struct ClientEdgeHTTPTests {
         var fragment = frame(.text, "hello")
         fragment[0] &= 0x7F
         #expect(open.step(.received(fragment)) == [])
-        #expect(open.edge.heldBytes == 5)
+        #expect(open.edge.status.heldBytes == 5)
         let close = WebSocketFrame.close(
             .tryAgainLater, reason: "the node holds too many unfinished messages")
         #expect(
             open.step(.memoryExhausted) == [.write(close), .closed(.tryAgainLater), .endOutput])
-        #expect(open.edge.heldBytes == 0)
+        #expect(open.edge.status.heldBytes == 0)
     }
 
     @Test("random events never trap, and equal inputs lead to equal states")
@@ -382,7 +382,7 @@ struct ClientEdgeHTTPTests {
                     if effect == .disconnect { #expect(effect == effects.last) }
                 }
                 #expect(one.edge == two.edge)
-                #expect(!one.edge.isFinished || one.edge.heldBytes == 0)
+                #expect(!one.edge.isFinished || one.edge.status.heldBytes == 0)
             }
             #expect(closed == opened - (one.edge.isOpen ? 1 : 0))
         }

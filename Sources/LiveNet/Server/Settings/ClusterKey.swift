@@ -3,10 +3,6 @@ extension NodeSettings {
     public static func clusterKey(
         in environment: [String: String]
     ) throws(SettingError) -> EncryptionKey? {
-        let source = try SettingSource(arguments: [], environment: environment)
-        guard let text = source["CLUSTER_KEY"] else { return nil }
-        do { return try EncryptionKey(hex: text) } catch {
-            throw SettingError("CLUSTER_KEY has \(error)")
-        }
+        try SettingSource(arguments: [], environment: environment).key("CLUSTER_KEY")
     }
 }

@@ -141,7 +141,7 @@ public struct NodeSettings: Sendable {
         }
         guard let first = lists.first else { return [] }
         for other in lists.dropFirst()
-        where ids(other.members, with: node) != ids(first.members, with: node) {
+        where Set(other.members.map(\.id) + [node]) != Set(first.members.map(\.id) + [node]) {
             throw SettingError("\(first.variable) and \(other.variable) name different members")
         }
         // In the legacy chat system, `PEER_NODES` lists only the other nodes.
@@ -150,11 +150,6 @@ public struct NodeSettings: Sendable {
             throw SettingError("\(first.variable) does not name this node, which is \(node)")
         }
         return first.members
-    }
-
-    private static func ids(_ members: [PeerAddress], with node: NodeID) -> [NodeID] {
-        let all = members.map(\.id)
-        return all.contains(node) ? all : (all + [node]).sorted()
     }
 
     private static func lostTail(
@@ -175,15 +170,9 @@ public struct NodeSettings: Sendable {
     }
 
     private mutating func readKeys(_ source: SettingSource) throws(SettingError) {
-        func key(_ variable: String) throws(SettingError) -> EncryptionKey? {
-            guard let text = source[variable] else { return nil }
-            do { return try EncryptionKey(hex: text) } catch {
-                throw SettingError("\(variable) has \(error)")
-            }
-        }
-        let shared = try key("ENCRYPTION_KEY")
+        let shared = try source.key("ENCRYPTION_KEY")
         clientKey = shared ?? .none
-        if let clusterKey = try key("CLUSTER_KEY") {
+        if let clusterKey = try source.key("CLUSTER_KEY") {
             (self.key, keySource) = (clusterKey, .cluster)
         } else if let shared {
             (self.key, keySource) = (shared, .clients)

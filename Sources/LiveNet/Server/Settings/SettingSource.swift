@@ -108,6 +108,13 @@ struct SettingSource {
         try number(variable, of: "seconds", in: range).map { .seconds(Int64($0)) }
     }
 
+    func key(_ variable: String) throws(SettingError) -> EncryptionKey? {
+        guard let text = self[variable] else { return nil }
+        do { return try EncryptionKey(hex: text) } catch {
+            throw SettingError("\(variable) has \(error)")
+        }
+    }
+
     func port(_ variable: String) throws(SettingError) -> UInt16? {
         try number(variable, of: "a port", in: 1...65_535).map { UInt16($0) }
     }
