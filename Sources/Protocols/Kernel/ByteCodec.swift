@@ -158,17 +158,13 @@ public struct ByteReader: Sendable {
     public mutating func fixed32() throws(DecodeError) -> UInt32 {
         guard remaining >= 4 else { throw .truncated }
         defer { offset += 4 }
-        return bytes.withUnsafeBytes {
-            UInt32(littleEndian: $0.loadUnaligned(fromByteOffset: offset, as: UInt32.self))
-        }
+        return bytes.load32(at: offset)
     }
 
     public mutating func fixed64() throws(DecodeError) -> UInt64 {
         guard remaining >= 8 else { throw .truncated }
         defer { offset += 8 }
-        return bytes.withUnsafeBytes {
-            UInt64(littleEndian: $0.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
-        }
+        return bytes.load64(at: offset)
     }
 
     /// Reads a length-prefixed byte string of at most `limit` bytes.

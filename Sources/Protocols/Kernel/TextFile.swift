@@ -31,12 +31,8 @@ public enum TextFile {
         let text =
             bytes.starts(with: byteOrderMark) ? Array(bytes.dropFirst(byteOrderMark.count)) : bytes
         guard UTF8Validator.isValid(text) else {
-            var line = 1
-            for part in lines(of: text) {
-                guard UTF8Validator.isValid(Array(part)) else { break }
-                line += 1
-            }
-            throw .notUTF8(line: line)
+            let valid = lines(of: text).prefix { UTF8Validator.isValid(Array($0)) }
+            throw .notUTF8(line: valid.count + 1)
         }
         if let index = text.firstIndex(of: 0) {
             throw .binary(line: lines(of: Array(text[..<index])).count)
