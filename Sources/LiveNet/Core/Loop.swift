@@ -32,13 +32,12 @@ public final class Loop {
     private let check: UnsafeMutablePointer<uv_check_t>
     private let timer: UnsafeMutablePointer<uv_timer_t>
     private let async: UnsafeMutablePointer<uv_async_t>
-    private var signals: [SignalHandle] = []
     private var isClosed = false
 
     /// Streams that were written to since their last flush.
     private var dirty: [Stream] = []
     private var flushing: [Stream] = []
-    private var flushQueue = FlushQueue()
+    private var flushQueue = FlushQueue<Stream>()
     /// A pool of empty buffers for streams that have something to write. An idle stream holds no
     /// buffer.
     private var spareBuffers: [[UInt8]] = []
@@ -106,11 +105,9 @@ public final class Loop {
 
     /// The current monotonic time, not libuv's cached time. It keeps advancing while the machine is
     /// suspended.
-    public var now: Instant {
-        var now = timespec()
-        clock_gettime(CLOCK_BOOTTIME, &now)
-        return Instant(nanoseconds: Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec))
-    }
+    public var now: Instant { readClock(CLOCK_BOOTTIME) }
+    /// A clock that advances only while the calling thread runs.
+    package var cpuTime: Instant { readClock(CLOCK_THREAD_CPUTIME_ID) }
 
     /// The wall clock, for display.
     public var wallTime: WallTime { .now }
@@ -136,7 +133,7 @@ public final class Loop {
 
     /// Calls `handler` on the loop's thread whenever the process receives this signal.
     public func onSignal(_ number: Int32, _ handler: @escaping () -> Void) {
-        signals.append(SignalHandle(loop: self, number: number, handler: handler))
+        _ = SignalHandle(loop: self, number: number, handler: handler)
     }
 
     /// Adds a handler for wake-ups from other threads and returns the waker. `run` does not return
@@ -238,7 +235,9 @@ public final class Loop {
         // takes several rounds. Too many would starve the sockets; the rest waits for the next
         // iteration.
         var rounds = 0
-        if !flushQueue.isEmpty { for stream in flushQueue.nextSlice() { stream.flush() } }
+        if !flushQueue.isEmpty {
+            for stream in flushQueue.nextSlice(backlog: { $0.backlog }) { stream.flush() }
+        }
         repeat {
             exchangeMessages()
             // Run the deadline handler only in the first round, so that sockets are not starved.
@@ -258,7 +257,11 @@ public final class Loop {
 
     private func flushDirty() {
         swap(&dirty, &flushing)
-        for stream in flushing where !flushQueue.take(stream) { stream.flush() }
+        for stream in flushing {
+            let waits = flushQueue.take(
+                stream, &stream.flushState, backlog: stream.backlog, heldBytes: stream.heldBytes)
+            if waits { stream.isDirty = false } else { stream.flush() }
+        }
         flushing.removeAll(keepingCapacity: true)
     }
 

@@ -37,9 +37,9 @@ public final class Stream: Handle {
     /// A queued run of bytes.
     private struct Part {
         var bytes: [UInt8]
-        var sent: Int
+        var sent = 0
         /// True if the buffer is borrowed from the loop and must be returned.
-        var isBorrowed: Bool
+        var isBorrowed = false
         /// Set if other streams may send the same bytes. `ticket` is set once this stream has
         /// claimed them.
         var shared: SharedPayload?
@@ -60,10 +60,7 @@ public final class Stream: Handle {
     /// The length of the copy that libuv is sending; 0 if there is none.
     private var headInFlight = 0
     var isDirty = false
-    /// It is in the `FlushQueue`.
-    var isQueued = false
-    /// Applies until everything that is queued has been sent.
-    package var flushPriority = FlushPriority.normal
+    package var flushState = FlushState()
     private var isReading = false
     private var reportedBacklog = false
     private var isClosing = false
@@ -117,7 +114,7 @@ public final class Stream: Handle {
     }
 
     var rawTCP: UnsafeMutablePointer<uv_tcp_t> { tcp }
-    private var rawStream: UnsafeMutablePointer<uv_stream_t> {
+    var rawStream: UnsafeMutablePointer<uv_stream_t> {
         UnsafeMutableRawPointer(tcp).assumingMemoryBound(to: uv_stream_t.self)
     }
 
@@ -230,11 +227,11 @@ public final class Stream: Handle {
             if deferredParts.isEmpty, bytes.count < Self.sharedPayloadLength {
                 plaintext += bytes
             } else {
-                deferEncryption(bytes)
+                appendDeferred(Part(bytes: bytes))
             }
         } else if bytes.count >= Self.sharedPayloadLength {
             queueTail()
-            append(Part(bytes: bytes, sent: 0, isBorrowed: false))
+            append(Part(bytes: bytes))
         } else {
             borrowTail()
             tail.append(contentsOf: bytes)
@@ -248,7 +245,7 @@ public final class Stream: Handle {
         guard mayWrite, payload.bytes.count >= Self.sharedPayloadLength else {
             return write(payload.bytes)
         }
-        let part = Part(bytes: payload.bytes, sent: 0, isBorrowed: false, shared: payload)
+        let part = Part(bytes: payload.bytes, shared: payload)
         unclaimed += 1
         if tls != nil {
             appendDeferred(part)
@@ -270,7 +267,7 @@ public final class Stream: Handle {
             }
             var bytes: [UInt8] = []
             body(&bytes)
-            deferEncryption(bytes)
+            appendDeferred(Part(bytes: bytes))
         } else {
             borrowTail()
             body(&tail)
@@ -279,10 +276,6 @@ public final class Stream: Handle {
     }
 
     private var mayWrite: Bool { !isClosed && !isClosing }
-
-    private func deferEncryption(_ bytes: [UInt8]) {
-        appendDeferred(Part(bytes: bytes, sent: 0, isBorrowed: false))
-    }
 
     private func appendDeferred(_ part: Part) {
         deferredParts.append(part)
@@ -350,7 +343,7 @@ public final class Stream: Handle {
 
     private func queueTail() {
         guard !tail.isEmpty else { return }
-        append(Part(bytes: tail, sent: 0, isBorrowed: true))
+        append(Part(bytes: tail, isBorrowed: true))
         tail = []
     }
 
@@ -385,7 +378,7 @@ public final class Stream: Handle {
         if tls?.hasFailed == true { return fail(UV_EPROTO.rawValue) }
         if unclaimed > 0 { claimShared() }
         let backlog = backlog
-        if backlog == 0 { flushPriority = .normal }
+        flushState.didFlush(backlog: backlog)
         if backlog > 0 || reportedBacklog {
             reportedBacklog = backlog > 0
             handler?.stream(self, backlog: backlog)
@@ -399,7 +392,7 @@ public final class Stream: Handle {
         tls.seal(&plaintext)
         if isClosing, plaintext.isEmpty, deferredParts.isEmpty { tls.end() }
         let sealed = tls.output
-        if !sealed.isEmpty { append(Part(bytes: sealed, sent: 0, isBorrowed: false)) }
+        if !sealed.isEmpty { append(Part(bytes: sealed)) }
     }
 
     /// The fast path: one buffer, sent completely by one system call.
@@ -515,7 +508,8 @@ public final class Stream: Handle {
     /// Sends what is queued, then shuts down the sending side. Reading continues.
     public func endWriting() {
         guard mayWrite else { return }
-        (isClosing, flushPriority) = (true, .high)
+        isClosing = true
+        flushState.addReply()
         markDirty()
     }
 
@@ -600,9 +594,7 @@ public final class Stream: Handle {
 
     override func didClose() {
         discard()
-        let handler = self.handler
-        self.handler = nil
-        handler?.stream(self, closed: end)
+        handler.take()?.stream(self, closed: end)
     }
 
     // MARK: - The socket

@@ -111,11 +111,7 @@ package final class Monitor: @unchecked Sendable {
     package func wait() { pthread_cond_wait(condition, mutex) }
 
     /// The clock of `wait(until:)`.
-    package static var now: Instant {
-        var now = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &now)
-        return Instant(nanoseconds: Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec))
-    }
+    package static var now: Instant { readClock(CLOCK_MONOTONIC) }
 
     /// Like `wait`, but returns at the deadline at the latest.
     package func wait(until deadline: Instant) {
@@ -126,17 +122,4 @@ package final class Monitor: @unchecked Sendable {
 
     /// Wakes one waiting thread.
     package func signal() { pthread_cond_signal(condition) }
-}
-
-/// Repeats a read or write that may be partial until all `count` bytes are transferred. `call`
-/// receives the number of bytes transferred so far. Returns false on an error or at end of file.
-package func transferAll(_ count: Int, _ call: (_ done: Int) -> Int) -> Bool {
-    var done = 0
-    while done < count {
-        let part = call(done)
-        if part < 0, errno == EINTR { continue }
-        guard part > 0 else { return false }
-        done += part
-    }
-    return true
 }
