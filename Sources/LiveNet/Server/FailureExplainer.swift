@@ -19,7 +19,8 @@ struct FailureExplainer {
         current = (connection, request)
         switch request {
         // These are frequent, and their late errors have only one cause.
-        case .chat(.sendMessage), .chat(.sendMessageWithData), .chat(.sendAndMarkRead),
+        case .chat(.send), .chat(.sendMessage), .chat(.sendMessageWithData),
+            .chat(.sendAndMarkRead),
             .chat(.signal):
             break
         case .chat: pending[connection] = request

@@ -32,13 +32,13 @@ extension Chat {
     public func cannotFail(_ command: ChatCommand, of key: String, isFirst: Bool) -> Bool {
         guard case .room(let command) = command else { return false }
         switch command.action {
-        case .create, .deleteRoom, .removeUser, .setRole, .setClosed,
-            .publish(_, _, clientMessageID: .some):
-            return false
+        case .create, .deleteRoom, .removeUser, .setRole, .setClosed: return false
         // An earlier publication may trim the history, and an earlier deletion prevents an edit.
         case .edit, .deleteMessage: guard isFirst else { return false }
-        case .publish:
-            guard let id = try? check(command, for: key) else { return false }
+        case .publish(let draft):
+            guard draft.clientMessageID == nil, let id = try? check(command, for: key) else {
+                return false
+            }
             return rooms.mayPost(id, as: command.requester)
         case .markRead, .addUser, .update: break
         }
@@ -53,12 +53,12 @@ extension Chat {
         switch command.action {
         case .create: preconditionFailure("a new room has no ID yet")
         case .deleteRoom: deleteRoom(room, as: user, origin, &entry)
-        case .publish(let content, let data, let clientMessageID):
-            var submission = MessageSubmission(
-                room: room, user: user, connection: .guest, id: origin.id, content: content,
-                clientMessageID: clientMessageID, at: origin.at)
-            (submission.data, submission.marksRead) = (data, command.marksRead)
-            return try publish(submission, &entry)
+        case .publish(let draft):
+            let new = MessageSubmission(
+                room: room, user: user, connection: .guest, id: origin.id, draft: draft,
+                at: origin.at)
+            let message = try rooms.append(new, limits: limits(of: entry), &entry)
+            return .published(id: message.id, sequence: message.sequence, at: message.at)
         case .edit(let sequence, let edit):
             return try changeMessage(sequence, in: room, edit, command, &entry)
         case .deleteMessage(let sequence):
@@ -128,26 +128,6 @@ extension Chat {
         entry.emit(.deletionBegun(room: room, transaction: origin.id, by: .nobody, user: user))
         rooms.table.update(room) { $0.deletion = deletion }
         decideDeletion(of: room, origin.id, .commit(without: []), &entry)
-    }
-
-    private mutating func publish(
-        _ submission: MessageSubmission, _ entry: inout AppliedEntry
-    ) throws(RoomFailure) -> RoomAnswer {
-        let answer: ChatAnswer
-        do throws(Refusal) {
-            answer = try rooms.append(submission, limits: limits(of: entry), &entry)
-        } catch {
-            switch error {
-            case .nameTaken: throw .messageIDReused
-            case .unauthorized: throw .unauthorized
-            case .invalidState: throw .invalidState
-            default: throw .invalidRequest
-            }
-        }
-        guard case .sent(_, let id, let sequence, let at) = answer else {
-            preconditionFailure("\(answer) is not the answer to a message")
-        }
-        return .published(id: id, sequence: sequence, at: at)
     }
 
     /// Edits a message, or deletes it if `edit` is nil.

@@ -48,9 +48,9 @@ public struct Chat: Service {
     }
 
     public static func identity(of message: ServiceMessage) -> ServiceMessage {
-        guard let command = message.roomCommand else { return message }
-        var identity = RoomCommand(command.action, by: command.requester.user)
-        (identity.roles, identity.data) = (command.roles, command.data)
+        guard var identity = message.roomCommand else { return message }
+        (identity.requester.role, identity.origin) = (.user, RoomCommand.Origin())
+        identity.draft?.marksRead = false
         return .room(message.key, identity)
     }
 
@@ -89,10 +89,7 @@ public struct Chat: Service {
     public mutating func apply(
         _ command: ChatCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ChatAnswer> {
-        // The shortcut must name the highest `since` of all commands.
-        guard entry.version.supports(.roomUpdates) || command.since <= max(entry.version, 1) else {
-            throw .malformed
-        }
+        guard command.isSupported(by: entry.version) else { throw .malformed }
         let session = entry.ticket.session
         func member(_ connection: ConnectionID) -> MemberConnection {
             MemberConnection(session: session, connection: connection)

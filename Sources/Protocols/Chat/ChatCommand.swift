@@ -27,17 +27,14 @@ public enum ChatCommand: Wire {
     /// The only command that clients send themselves.
     indirect case room(RoomCommand)
 
-    /// The first cluster version that supports the command.
-    var since: UInt32 {
+    func isSupported(by version: UInt32) -> Bool {
         switch self {
-        case .send(let submission):
-            submission.marksRead
-                ? ClusterFeature.readEvents.version : submission.data == nil ? 1 : RoomCommand.since
-        case .joinAsModerator: RoomCommand.since
-        case .room(let command): command.since
+        case .send(let submission): submission.draft.feature.version <= max(version, 1)
+        case .joinAsModerator: RoomCommand.since <= version
+        case .room(let command): command.since <= version
         case .createRoom, .join, .leave, .disconnect, .deleteRoom, .decideDeletion,
             .setHistoryLimits, .federation:
-            1
+            true
         }
     }
 
@@ -51,8 +48,9 @@ public enum ChatCommand: Wire {
         case .disconnect(let connection, let reason, let at):
             writer.write(kind: 4, connection, reason, at)
         case .send(let submission):
-            if submission.marksRead { return writer.write(kind: 13, submission, submission.data) }
-            guard let data = submission.data else { return writer.write(kind: 5, submission) }
+            let data = submission.draft.data
+            if submission.draft.marksRead { return writer.write(kind: 13, submission, data) }
+            guard let data else { return writer.write(kind: 5, submission) }
             writer.write(kind: 10, submission, data)
         case .deleteRoom(let deletion): writer.write(kind: 6, deletion)
         case .decideDeletion(let room, let transaction, let verdict):
@@ -65,7 +63,8 @@ public enum ChatCommand: Wire {
             writer.write(kind: 16, command, command.roles, command.data)
         case .room(let command) where !command.roles.isEmpty:
             writer.write(kind: 15, command, command.roles)
-        case .room(let command): writer.write(kind: command.marksRead ? 14 : 12, command)
+        case .room(let command):
+            writer.write(kind: command.draft?.marksRead == true ? 14 : 12, command)
         }
     }
 
@@ -82,18 +81,18 @@ public enum ChatCommand: Wire {
         case 9: self = try reader.read(Self.federation)
         case 10:
             var submission = try MessageSubmission(from: &reader)
-            submission.data = try reader.byteString()
+            submission.draft.data = try reader.byteString()
             self = .send(submission)
         case 11: self = try reader.read(Self.joinAsModerator)
         case 12: self = try reader.read(Self.room)
         case 13:
             var submission = try MessageSubmission(from: &reader)
-            submission.data = try reader.read()
-            submission.marksRead = true
+            submission.draft.data = try reader.read()
+            submission.draft.marksRead = true
             self = .send(submission)
         case 14:
             var command = try RoomCommand(from: &reader)
-            command.marksRead = true
+            command.draft?.marksRead = true
             self = .room(command)
         case 15:
             var command = try RoomCommand(from: &reader)
@@ -138,46 +137,6 @@ public struct RoomCreation: Wire {
 
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: id, name, creator, description, admin, at)
-    }
-
-    public init(from reader: inout ByteReader) throws(DecodeError) {
-        self = try reader.read(Self.init)
-    }
-}
-
-/// A message that a user wants to send.
-public struct MessageSubmission: Wire {
-    public var room: UniqueID
-    public var user: String
-    /// The connection through which the user joined.
-    public var connection: ConnectionID
-    public var id: UniqueID
-    /// 1 to 5,000 characters.
-    public var content: String
-    /// The client's own id for the message, which makes retries idempotent.
-    public var clientMessageID: String?
-    /// When it was sent, for display.
-    public var at: WallTime
-    /// A JSON value. `ChatCommand` encodes it, because it never crosses between clusters.
-    public var data: [UInt8]?
-    /// The sender's read position moves to the message. `ChatCommand` encodes this too.
-    public var marksRead = false
-
-    public init(
-        room: UniqueID, user: String, connection: ConnectionID, id: UniqueID, content: String,
-        clientMessageID: String?, at: WallTime
-    ) {
-        self.room = room
-        self.user = user
-        self.connection = connection
-        self.id = id
-        self.content = content
-        self.clientMessageID = clientMessageID
-        self.at = at
-    }
-
-    public func write(to writer: inout ByteWriter) {
-        writer.write(fields: room, user, connection, id, content, clientMessageID, at)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {

@@ -123,30 +123,25 @@ public struct Room: Equatable, Sendable {
     mutating func send(
         _ submission: MessageSubmission, at stamp: ClusterTime, version: UInt32,
         limits: StateLimits
-    ) -> Result<Sent, Refusal> {
+    ) -> Result<Sent, RoomFailure> {
         let user = TextKey(submission.user)
-        let clientMessageID = submission.clientMessageID.map { TextKey($0) }
+        let clientMessageID = submission.draft.clientMessageID.map { TextKey($0) }
         let lookup = clientMessageID.map { keys.find(user: user, clientMessageID: $0) }
-        var message = ChatMessage(
-            id: submission.id, sequence: 0, user: submission.user, content: submission.content,
-            at: submission.at)
-        if let data = submission.data { message.data = data }
+        var message = submission.message
         if let first = lookup?.message, stamp - first.stamp < limits.messageKeyLife {
             // Nothing is left of content that was edited or deleted, not even a hash.
             if version.supports(.messageIDCheck), let original = history[first.sequence],
-                original.id == first.id,
-                original.revision == 0,
-                original.content != message.content || original.data != message.data
+                original.id == first.id, original.revision == 0, !submission.draft.matches(original)
             {
-                return .failure(.nameTaken)
+                return .failure(.messageIDReused)
             }
             (message.id, message.sequence, message.at) = (first.id, first.sequence, first.at)
             return .success(Sent(message: message, isNew: false))
         }
         // A retry is answered first: its sender must not be told that the message was refused.
-        if let failure = failure(ofPostBy: submission.user) { return .failure(Refusal(failure)) }
+        if let failure = failure(ofPostBy: submission.user) { return .failure(failure) }
         if let expired = lookup?.message { keys.remove(expired) }
-        guard History.fits(message) else { return .failure(.malformed) }
+        guard History.fits(message) else { return .failure(.invalidRequest) }
         let isTrimmed: Bool
         (message.sequence, isTrimmed) = history.append(message, stamp: stamp, limits: limits)
         if let clientMessageID, let lookup {

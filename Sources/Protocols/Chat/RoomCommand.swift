@@ -39,7 +39,8 @@ public struct RoomCommand: Wire {
         /// The requester is the creator. A room with `users` is private.
         case create(description: String, users: [String]?)
         case deleteRoom
-        case publish(content: String, data: [UInt8]?, clientMessageID: String?)
+        /// `ChatCommand` encodes the draft's `marksRead`.
+        case publish(MessageDraft)
         case edit(sequence: UInt64, MessageEdit)
         case deleteMessage(sequence: UInt64)
         case markRead(sequence: UInt64)
@@ -50,6 +51,12 @@ public struct RoomCommand: Wire {
         case setRole(String, UserRole)
         case setClosed(Bool)
         case update(RoomEdit)
+
+        public static func publish(content: String, data: [UInt8]?, clientMessageID: String?)
+            -> Self
+        {
+            .publish(MessageDraft(content: content, data: data, clientMessageID: clientMessageID))
+        }
     }
 
     /// What the node that received the command adds to it.
@@ -76,9 +83,7 @@ public struct RoomCommand: Wire {
     public var action: Action
     public var requester: RoomRequester
     public var origin = Origin()
-    /// For `publish`: the sender's read position moves to the message. `ChatCommand` encodes it.
-    public var marksRead = false
-    /// For `create`: the roles of some of its `users`. `ChatCommand` encodes these too.
+    /// For `create`: the roles of some of its `users`. `ChatCommand` encodes them.
     package var roles: [InitialRole] = []
     /// For `create`: the room's JSON value. `ChatCommand` encodes this too.
     public var data: [UInt8]?
@@ -115,6 +120,12 @@ public struct RoomCommand: Wire {
         return command
     }
 
+    /// The message of `publish`; nil for other actions.
+    package var draft: MessageDraft? {
+        get { if case .publish(let draft) = action { draft } else { nil } }
+        set { if let newValue { action = .publish(newValue) } }
+    }
+
     /// The first cluster version that supports this command.
     var since: UInt32 {
         switch action {
@@ -122,7 +133,8 @@ public struct RoomCommand: Wire {
         case .update: ClusterFeature.roomUpdates.version
         case .create where data != nil: ClusterFeature.roomUpdates.version
         case .create where !roles.isEmpty: InitialRole.since
-        default: marksRead ? ClusterFeature.readEvents.version : Self.since
+        case .publish(let draft): max(draft.feature.version, Self.since)
+        default: Self.since
         }
     }
 
@@ -157,7 +169,8 @@ extension RoomCommand.Action: Wire {
         switch self {
         case .create(let description, let users): writer.write(kind: 1, description, users)
         case .deleteRoom: writer.write(kind: 2)
-        case .publish(let content, let data, let id): writer.write(kind: 3, content, data, id)
+        case .publish(let draft):
+            writer.write(kind: 3, draft.content, draft.data, draft.clientMessageID)
         case .edit(let sequence, let edit): writer.write(kind: 4, sequence, edit)
         case .deleteMessage(let sequence): writer.write(kind: 5, sequence)
         case .markRead(let sequence): writer.write(kind: 6, sequence)
@@ -173,7 +186,7 @@ extension RoomCommand.Action: Wire {
         switch try reader.byte() {
         case 1: self = try reader.read(Self.create)
         case 2: self = .deleteRoom
-        case 3: self = try reader.read(Self.publish)
+        case 3: self = try reader.read(Self.publish(content:data:clientMessageID:))
         case 4: self = try reader.read(Self.edit)
         case 5: self = try reader.read(Self.deleteMessage)
         case 6: self = try reader.read(Self.markRead)

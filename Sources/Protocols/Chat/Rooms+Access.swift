@@ -77,5 +77,13 @@ extension Rooms {
 
 extension Refusal {
     /// The same for a member's command.
-    init(_ failure: RoomFailure) { self = failure == .unauthorized ? .unauthorized : .invalidState }
+    init(_ failure: RoomFailure) {
+        switch failure {
+        case .unauthorized: self = .unauthorized
+        case .invalidState: self = .invalidState
+        case .roomNotFound: self = .roomNotFound
+        case .nameTaken, .messageIDReused: self = .nameTaken
+        case .invalidRequest, .messageNotFound: self = .malformed
+        }
+    }
 }

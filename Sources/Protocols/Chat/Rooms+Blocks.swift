@@ -80,8 +80,9 @@ extension Rooms {
     /// The stored blocks that applying a command may read: that of a message which it changes, or
     /// of which it is a retry.
     package func blocks(readBy command: ChatCommand, of key: String) -> [BlockReference] {
-        func original(of id: String?, by user: String, in room: UniqueID) -> [BlockReference] {
-            guard let id else { return [] }
+        func original(of new: MessageDraft, by user: String, in room: UniqueID) -> [BlockReference]
+        {
+            guard let id = new.clientMessageID else { return [] }
             let sent = table.read(room) {
                 $0.keys.find(user: TextKey(user), clientMessageID: TextKey(id)).message?.sequence
             }
@@ -94,12 +95,12 @@ extension Rooms {
         }
         switch command {
         case .send(let new), .federation(.send(_, let new)):
-            return original(of: new.clientMessageID, by: new.user, in: new.room)
+            return original(of: new.draft, by: new.user, in: new.room)
         case .room(let command):
             guard let room = UniqueID(key) else { return [] }
             switch command.action {
-            case .publish(_, _, let id):
-                return original(of: id, by: command.requester.user ?? "", in: room)
+            case .publish(let draft):
+                return original(of: draft, by: command.requester.user ?? "", in: room)
             case .edit(let number, _), .deleteMessage(let number):
                 return blocks(of: room, changedWith: number)
             case .create, .deleteRoom, .markRead, .addUser, .removeUser, .setRole, .setClosed,

@@ -226,18 +226,23 @@ public struct Rooms: Equatable, Sendable {
         guard isMember(submission.user, of: room, via: connection) else {
             throw table.contains(room) ? .notMember : .roomNotFound
         }
-        return try append(submission, limits: limits, &entry)
+        do {
+            let message = try append(submission, limits: limits, &entry)
+            return .sent(room: room, id: message.id, sequence: message.sequence, at: message.at)
+        } catch {
+            throw table[room]?.host == nil ? Refusal(error) : .hostUnavailable
+        }
     }
 
-    /// Appends a message to the history of an existing room.
+    /// Appends a message to the history of an existing room. A retry returns the original.
     mutating func append(
         _ submission: MessageSubmission, limits: StateLimits, _ entry: inout AppliedEntry
-    ) throws(Refusal) -> ChatAnswer {
+    ) throws(RoomFailure) -> ChatMessage {
         let room = submission.room
         var sweepAt: ClusterTime?
-        let sending = change(room) { stored -> Result<Room.Sent, Refusal> in
+        let sending = change(room) { stored -> Result<Room.Sent, RoomFailure> in
             // Messages to a mirror go to the room's host.
-            guard stored.host == nil else { return .failure(.hostUnavailable) }
+            guard stored.host == nil else { return .failure(.invalidState) }
             entry.work += stored.fanOutWork
             let sending = stored.send(
                 submission, at: entry.stamp, version: entry.version, limits: limits)
@@ -255,13 +260,13 @@ public struct Rooms: Equatable, Sendable {
         if sent.isNew {
             entry.emit(.message(room: room, message))
             report(.message, in: room, user: message.user, sequence: message.sequence, &entry)
-            if submission.marksRead {
+            if submission.draft.marksRead {
                 markRead(message.sequence, in: room, by: message.user, &entry)
             }
         } else {
             entry.marks.insert(.retryByMessageID)
         }
-        return .sent(room: room, id: message.id, sequence: message.sequence, at: message.at)
+        return message
     }
 
     /// Removes a few expired message keys from one room.

@@ -15,7 +15,7 @@ extension TextRules {
     }
 
     /// The same for a name of which only the length is checked.
-    fileprivate static func fault(ofReference name: String?, in field: String) -> String? {
+    static func fault(ofReference name: String?, in field: String) -> String? {
         name.map(hasValidNameLength) == false ? fault(ofName: name, in: field) : nil
     }
 
@@ -101,7 +101,7 @@ extension RoomCommand.Action {
                 ofName: key, in: "room_name")
                 ?? TextRules.fault(
                     ofName: users?.first { !TextRules.isName($0) }, in: "users has a name that")
-        case .publish(_, _, let id): TextRules.fault(ofReference: id, in: "client_message_id")
+        case .publish(let draft): draft.fieldFault
         case .addUser(let user), .setRole(let user, _): TextRules.fault(ofName: user, in: "user")
         case .removeUser(let user): TextRules.fault(ofReference: user, in: "user")
         case .deleteRoom, .edit, .deleteMessage, .markRead, .setClosed: nil
@@ -110,7 +110,7 @@ extension RoomCommand.Action {
 
     package var contentFault: String? {
         switch self {
-        case .publish(let content, let data, _): TextRules.fault(ofContent: content, data: data)
+        case .publish(let draft): draft.contentFault
         case .edit(_, let edit):
             TextRules.fault(ofContent: edit.content, data: edit.data.applied(to: nil))
         case .update(let update):

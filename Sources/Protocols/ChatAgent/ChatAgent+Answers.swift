@@ -154,7 +154,7 @@ extension ChatAgent {
                 connection,
                 .messageSent(
                     room: room, id: id, sequence: sequence, at: at,
-                    clientMessageID: submission.clientMessageID))
+                    clientMessageID: submission.draft.clientMessageID))
         case (_, .failure(let refusal)): fail(pending, RequestError(refusal), &node)
         case (_, .success(let answer)):
             preconditionFailure("\(answer) is not an answer to \(pending.command)")
@@ -201,7 +201,8 @@ extension ChatAgent {
             node.reply(
                 connection,
                 .messageFailed(
-                    room: submission.room, clientMessageID: submission.clientMessageID, error))
+                    room: submission.room, clientMessageID: submission.draft.clientMessageID, error)
+            )
         case .deleteRoom(let deletion):
             replyDeletionEnded(
                 of: deletion.transaction, to: connection,

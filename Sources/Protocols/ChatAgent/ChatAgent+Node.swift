@@ -27,10 +27,10 @@ extension ChatAgent: ServiceAgent {
             let limit = query?.name == nil ? Int(clamping: query?.limit ?? .max) : 1
             facts.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
         case .createRoom: facts.growth = .full
-        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            guard let message = request.send else { break }
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            guard let message = request.message else { break }
             facts.growth = isDuplicate(message, node) ? .none : .full
-            facts.since = message.feature.version
+            facts.since = message.draft.feature.version
         case .listenWithPositions: facts.since = ClusterFeature.readEvents.version
         case .listenWithInbox: facts.since = ClusterFeature.liveInboxes.version
         case .joinRoom, .joinWithUpdates: facts.growth = .small
@@ -53,7 +53,7 @@ extension ChatAgent: ServiceAgent {
     private func isDuplicate(_ message: MemberMessage, _ node: NodeCore) -> Bool {
         guard
             node.state.byteCount >= StateLedger.start(limit: node.stateLimit),
-            let clientMessageID = message.clientMessageID
+            let clientMessageID = message.draft.clientMessageID
         else { return false }
         let keys = node.state.room(message.room)?.keys
         return keys?.find(user: TextKey(message.user), clientMessageID: TextKey(clientMessageID))

@@ -24,8 +24,8 @@ extension ChatAgent {
                 .leave(room: room, user: user, connection: connection, at: at), for: connection,
                 &node)
         case .deleteRoom(let room, let user): delete(room, as: user, for: connection, &node)
-        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            if let message = request.send { send(message, for: connection, &node) }
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            if let message = request.message { send(message, for: connection, &node) }
         case .createPrivateRoom, .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
             submitRoomCommand(of: request, for: connection, &node)
         case .watchRoom, .getHistory: catchUp(before: request, for: connection, &node)
@@ -53,15 +53,12 @@ extension ChatAgent {
     private mutating func send(
         _ message: MemberMessage, for connection: ConnectionID, _ node: inout NodeCore
     ) {
-        let (room, user, name) = (message.room, message.user, message.clientMessageID)
-        if message.data == nil, !message.marksRead, let host = federation.host(of: room, node) {
-            return federation.forward(
-                room, user, message.content, name, to: host, for: connection, &node)
+        if message.draft.isPlain, let host = federation.host(of: message.room, node) {
+            return federation.forward(message, to: host, for: connection, &node)
         }
-        var submission = MessageSubmission(
-            room: room, user: user, connection: connection, id: UniqueID(drawing: &node.prng),
-            content: message.content, clientMessageID: name, at: node.wallTime)
-        (submission.data, submission.marksRead) = (message.data, message.marksRead)
+        let submission = MessageSubmission(
+            room: message.room, user: message.user, connection: connection,
+            id: UniqueID(drawing: &node.prng), draft: message.draft, at: node.wallTime)
         submit(.send(submission), for: connection, &node)
     }
 
@@ -105,8 +102,10 @@ extension ChatAgent {
                 return .limit(node.storageLimit)
             }
             return node.isFull(room, for: user) ? .limit(.roomMembers) : nil
-        case .sendMessageWithData(let room, _, _, _, _), .sendAndMarkRead(let room, _, _, _, _):
-            if node.state.rooms.table.read(room, { $0.host != nil }) == true {
+        case .send, .sendMessageWithData, .sendAndMarkRead:
+            if let room = request.message?.room,
+                node.state.rooms.table.read(room, { $0.host != nil }) == true
+            {
                 return .error(.invalidState)
             }
             fallthrough
@@ -122,7 +121,7 @@ extension ChatAgent {
             return node.hasValidActingUser(signal.user, connection) ? nil : .error(.invalidRequest)
         case .listen(let user), .listenWithPositions(let user), .listenWithInbox(let user, _):
             let users = fanOut.followers.listenedUsers(of: connection)
-            return users.count < ChatAgent.maxListenedUsers || users.contains(TextKey(user))
+            return users.count < ChatRequest.maxListenedUsers || users.contains(TextKey(user))
                 ? nil : .limit(.listenedUsers)
         case .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .unlisten: return nil
         }
@@ -179,12 +178,12 @@ extension ChatRequest {
             guard TextRules.isName(user) else { return .invalidRequest }
         case .leaveRoom(_, let user), .unlisten(let user):
             guard TextRules.hasValidNameLength(user) else { return .invalidRequest }
-        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
             // A member's name was validated when it joined.
-            guard let send, TextRules.hasValidNameLength(send.user), case let action = send.action,
-                action.fieldFault(for: "") == nil
+            guard let message, TextRules.hasValidNameLength(message.user),
+                message.draft.fieldFault == nil
             else { return .invalidRequest }
-            guard action.contentFault == nil else { return .invalidContent }
+            guard message.draft.contentFault == nil else { return .invalidContent }
         case .watchRoom(_, let user, _):
             guard user.map(TextRules.hasValidNameLength) ?? true else { return .invalidRequest }
         case .getHistory(_, let user, let range):

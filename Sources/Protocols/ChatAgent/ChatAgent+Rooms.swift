@@ -8,9 +8,6 @@ extension ChatAgent {
         var unwatchCount = 0
     }
 
-    /// The maximum number of rooms that one connection may be in when it asks to watch another.
-    static let maxWatchedRooms = 1_000
-
     // MARK: Commands
 
     mutating func submitRoomCommand(
@@ -117,7 +114,7 @@ extension ChatAgent {
             return RequestError(failure)
         }
         let rooms = fanOut.members.read(connection) { $0.rooms } ?? []
-        guard rooms.count < ChatAgent.maxWatchedRooms || rooms.contains(room) else {
+        guard rooms.count < ChatRequest.maxWatchedRooms || rooms.contains(room) else {
             return node.reject(.limit(.watchedRooms), connection)
         }
         fanOut.followers.setWatcher(requester, connection, of: room)

@@ -12,8 +12,6 @@ extension ChatAgent {
         let deadline: Instant
     }
 
-    /// The maximum number of users as whom one connection may listen.
-    static let maxListenedUsers = 100
     /// Further signals are dropped while this many are held.
     private static let maxHeldSignals = 256
 

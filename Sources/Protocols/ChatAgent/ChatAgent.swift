@@ -90,7 +90,7 @@ public struct ChatAgent: Equatable, Sendable {
     ) {
         var info = RequestInfo(caller: caller)
         if caller != nil, case .send(let message) = command {
-            let bytes = message.content.utf8.count + (message.data?.count ?? 0)
+            let bytes = message.draft.payloadBytes
             reserveWork(bytes: bytes, in: message.room, &info, &node)
         }
         self.pendingCommands[node.submit(chat: command, info)] = pending

@@ -102,15 +102,15 @@ package struct BackupReplay: Sendable {
     private static func room(rereadBy message: ServiceMessage, _ messageIDs: inout Set<String>)
         -> UniqueID?
     {
-        func isRepeated(_ id: String?) -> Bool {
-            id.map { !messageIDs.insert($0).inserted } == true
+        func isRepeated(_ draft: MessageDraft) -> Bool {
+            draft.clientMessageID.map { !messageIDs.insert($0).inserted } == true
         }
         switch message.command(to: Chat.self) {
         case .send(let new)?, .federation(.send(_, let new))?:
-            return isRepeated(new.clientMessageID) ? new.room : nil
+            return isRepeated(new.draft) ? new.room : nil
         case .room(let command)?:
             switch command.action {
-            case .publish(_, _, let id): return isRepeated(id) ? UniqueID(message.key) : nil
+            case .publish(let draft): return isRepeated(draft) ? UniqueID(message.key) : nil
             case .edit, .deleteMessage: return UniqueID(message.key)
             default: return nil
             }

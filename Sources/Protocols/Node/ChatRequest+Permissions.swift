@@ -11,9 +11,9 @@ extension ChatRequest {
         case .deleteRoom(let room, let user):
             return Requirements(
                 authorizer.decide(.write, of: room, as: user, in: rooms, mayBeForeign: true))
-        case .sendMessage(let room, let user, _, _),
-            .sendMessageWithData(let room, let user, _, _, _),
-            .sendAndMarkRead(let room, let user, _, _, _):
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            guard let message else { preconditionFailure("\(self) sends no message") }
+            let (room, user) = (message.room, message.user)
             // A membership proves that the user is listed, unless a moderator has joined.
             let isUnlistedModerator =
                 rooms.table.read(room) { $0.isPrivate && !$0.lists(user) } == true

@@ -18,8 +18,9 @@ extension PermissionModel {
             return needs(.read, room, as: user, mayBeForeign: true, node)
         case .deleteRoom(let room, let user):
             return needs(.write, room, as: user, mayBeForeign: true, node)
-        case .sendMessage(let id, let user, _, _), .sendMessageWithData(let id, let user, _, _, _),
-            .sendAndMarkRead(let id, let user, _, _, _):
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            guard let message = request.message else { preconditionFailure("it has no message") }
+            let (id, user) = (message.room, message.user)
             var needs = needs(.write, id, as: user, mayBeForeign: true, node)
             // A moderator who may only read can join a private room, but not write to it.
             if let room = node.pointee.state.room(id), room.isPrivate, !room.lists(user) {

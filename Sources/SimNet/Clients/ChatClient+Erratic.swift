@@ -127,10 +127,10 @@ extension ChatClient {
         case .joinRoom(let room, _, _, _), .joinWithUpdates(let room, _, _): subject = .join(room)
         case .leaveRoom(let room, _): subject = .leave(room)
         case .deleteRoom(let room, _): (subject, copies) = (.delete(room), 1)
-        case .sendMessage(let room, _, _, let key),
-            .sendMessageWithData(let room, _, _, let key, _),
-            .sendAndMarkRead(let room, _, _, let key, _):
-            subject = .message(room, key)
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            guard let message = request.message else { preconditionFailure("it has no message") }
+            let key = message.draft.clientMessageID
+            subject = .message(message.room, key)
             if key == nil || options.isFederated { copies = 1 }
         case .watchRoom(let room, _, _), .unwatchRoom(let room): subject = .watch(room)
         case .getHistory(let room, _, _): subject = .history(room)

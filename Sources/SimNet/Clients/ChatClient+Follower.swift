@@ -90,14 +90,11 @@ extension ChatClient {
         case 7, 8: return .getHistory(room: room.id, user: user, HistoryRange(limit: 20))
         default:
             out.emit(.record(.submitted(room: room.id, clientMessageID: name)))
-            if prng.chance(1, in: 3) {
-                return .sendAndMarkRead(
-                    room: room.id, user: user, content: name + " read", clientMessageID: name,
-                    data: nil)
-            }
-            return .sendMessageWithData(
-                room: room.id, user: user, content: name + " with data", clientMessageID: name,
-                data: data)
+            let draft =
+                prng.chance(1, in: 3)
+                ? MessageDraft(content: name + " read", clientMessageID: name, marksRead: true)
+                : MessageDraft(content: name + " with data", data: data, clientMessageID: name)
+            return ChatRequest(sending: draft, to: room.id, as: user)
         }
     }
 

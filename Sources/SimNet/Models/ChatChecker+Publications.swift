@@ -49,8 +49,8 @@ extension ChatChecker {
 extension ServiceMessage {
     /// The room and the name of the message, if this command publishes one.
     fileprivate var publication: (room: UniqueID, name: String)? {
-        guard case .publish(let content, _, _)? = roomCommand?.action else { return nil }
-        return UniqueID(key).map { ($0, ChatChecker.clientMessageID(in: content)) }
+        guard case .publish(let draft)? = roomCommand?.action else { return nil }
+        return UniqueID(key).map { ($0, ChatChecker.clientMessageID(in: draft.content)) }
     }
 
     /// The room that this command deletes, if any.

@@ -118,7 +118,8 @@ enum MicroCodecs {
             .send(
                 MessageSubmission(
                     room: room, user: "alice", connection: ConnectionID(slot: 3, generation: 1),
-                    id: room, content: text, clientMessageID: "0123456789abcdef-17",
+                    id: room,
+                    draft: MessageDraft(content: text, clientMessageID: "0123456789abcdef-17"),
                     at: WallTime(milliseconds: 1_767_323_045_678)))))
 
     static let append: PeerMessage = {

@@ -108,8 +108,9 @@ enum MicroMachines {
             (0..<count).map { number in
                 let submission = MessageSubmission(
                     room: MicroCodecs.room, user: "alice", connection: connection,
-                    id: UniqueID(high: sequence, low: 1), content: MicroCodecs.text,
-                    clientMessageID: "0123456789abcdef-\(sequence)",
+                    id: UniqueID(high: sequence, low: 1),
+                    draft: MessageDraft(
+                        content: MicroCodecs.text, clientMessageID: "0123456789abcdef-\(sequence)"),
                     at: WallTime(milliseconds: 0))
                 return entry(.command, payload(.send(submission)), after: number)
             }
@@ -143,8 +144,8 @@ enum MicroMachines {
             let submission = MessageSubmission(
                 room: MicroCodecs.room, user: "alice", connection: fixture.connection,
                 id: UniqueID(high: number, low: 1),
-                content: "a message of forty bytes, or thereabouts",
-                clientMessageID: nil, at: WallTime(milliseconds: 0))
+                draft: MessageDraft(content: "a message of forty bytes, or thereabouts"),
+                at: WallTime(milliseconds: 0))
             fixture.apply(.send(submission))
             fixture.effects.removeAll(keepingCapacity: true)
         }

@@ -119,7 +119,7 @@ struct RoleTests {
     func olderVersion() {
         var room = RoomDriver.withMessage(version: 16)
         var marking = RoomCommand(post(), by: "ann")
-        marking.marksRead = true
+        marking.draft?.marksRead = true
         let messages = [
             room.message(.setClosed(true), by: nil),
             room.message(.setRole("ann", .reader), by: nil),

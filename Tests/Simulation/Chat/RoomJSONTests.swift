@@ -13,8 +13,9 @@ struct RoomJSONTests {
     func requests() {
         let start = DeliveryStart(since: 1 << 40 + 3, limit: 0, revision: 1 << 40 + 2)
         let requests: [ChatRequest] = [
-            .sendMessageWithData(
-                room: room, user: "u", content: "c", clientMessageID: "k", data: data),
+            ChatRequest(
+                sending: MessageDraft(content: "c", data: data, clientMessageID: "k"), to: room,
+                as: "u"),
             .createPrivateRoom(name: "n", creator: "u", description: "", users: []),
             .createRoomWithRoles(
                 name: "n", creator: "u", description: "", users: ["v"],
@@ -32,7 +33,8 @@ struct RoomJSONTests {
             .unlisten(user: "u"), .listenWithPositions(user: "u"),
             .listenWithInbox(user: "u", withPositions: true),
             .listenWithInbox(user: "u", withPositions: false),
-            .sendAndMarkRead(room: room, user: "u", content: "c", clientMessageID: nil, data: data),
+            ChatRequest(
+                sending: MessageDraft(content: "c", data: data, marksRead: true), to: room, as: "u"),
         ]
         for request in requests {
             var text: [UInt8] = []

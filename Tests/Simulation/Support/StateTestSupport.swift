@@ -183,7 +183,8 @@ func sendOperation(
         .send(
             MessageSubmission(
                 room: roomID(room), user: user, connection: connection(slot),
-                id: UniqueID(high: 77, low: id), content: content, clientMessageID: key, at: wall(4)
+                id: UniqueID(high: 77, low: id),
+                draft: MessageDraft(content: content, clientMessageID: key), at: wall(4)
             )))
 }
 
@@ -240,8 +241,11 @@ func randomOperation(_ prng: inout Prng) -> Operation {
             .send(
                 MessageSubmission(
                     room: roomID(room), user: user, connection: connection(slot),
-                    id: UniqueID(drawing: &prng), content: randomText(&prng, upTo: 60),
-                    clientMessageID: prng.chance(1, in: 2) ? "key \(prng.below(6))" : nil, at: at)))
+                    id: UniqueID(drawing: &prng),
+                    draft: MessageDraft(
+                        content: randomText(&prng, upTo: 60),
+                        clientMessageID: prng.chance(1, in: 2) ? "key \(prng.below(6))" : nil),
+                    at: at)))
     case 32:
         return .openNodeSession(
             node: NodeID(UInt32(prng.below(4))), incarnation: Incarnation(prng.below(2)),
@@ -279,8 +283,9 @@ func randomFederationOperation(
             from: cluster,
             MessageSubmission(
                 room: room, user: user, connection: connection(0), id: UniqueID(drawing: &prng),
-                content: randomText(&prng, upTo: 9),
-                clientMessageID: prng.chance(1, in: 2) ? "key \(prng.below(6))" : nil, at: at))
+                draft: MessageDraft(
+                    content: randomText(&prng, upTo: 9),
+                    clientMessageID: prng.chance(1, in: 2) ? "key \(prng.below(6))" : nil), at: at))
     case 4...5:
         let known = prng.chance(1, in: 2) ? position : nil
         return .message(known, room: room, message(1 + prng.below(9)))
@@ -383,8 +388,10 @@ struct RandomLog {
             .send(
                 MessageSubmission(
                     room: member.room, user: member.user, connection: member.connection.connection,
-                    id: UniqueID(drawing: &prng), content: randomText(&prng, upTo: 60),
-                    clientMessageID: prng.chance(1, in: 2) ? "key \(prng.below(9))" : nil,
+                    id: UniqueID(drawing: &prng),
+                    draft: MessageDraft(
+                        content: randomText(&prng, upTo: 60),
+                        clientMessageID: prng.chance(1, in: 2) ? "key \(prng.below(9))" : nil),
                     at: wall(5))))
     }
 

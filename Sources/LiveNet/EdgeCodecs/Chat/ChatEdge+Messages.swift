@@ -26,7 +26,7 @@ extension ChatEdge {
             out.text(#","next":"#, next)
         case .published(let id, let sequence, let at):
             var clientMessageID: String?
-            if case .publish(_, _, let sent)? = action { clientMessageID = sent }
+            if case .publish(let draft)? = action { clientMessageID = draft.clientMessageID }
             ChatFields.sent(room, id, sequence, at, clientMessageID, &out)
             response.status = HTTPStatus(201)
         case .changed(let receipt): ChatFields.receipt(receipt, in: room, &out)
@@ -123,12 +123,12 @@ extension ChatEdge {
             }
             return HTTPRequest(.post, "rooms", body: body)
         case .deleteRoom: return HTTPRequest(.delete, "rooms", key, query: ["username": user])
-        case .publish(let content, let data, let clientMessageID):
+        case .publish(let draft):
             let body = body(#"{"username":"#, user) {
-                $0.text(#","content":"#, content)
-                ChatFields.data(data, &$0)
-                $0.text(#","client_message_id":"#, ifAny: clientMessageID)
-                if command.marksRead { $0.text(#","mark_read":true"#) }
+                $0.text(#","content":"#, draft.content)
+                ChatFields.data(draft.data, &$0)
+                $0.text(#","client_message_id":"#, ifAny: draft.clientMessageID)
+                if draft.marksRead { $0.text(#","mark_read":true"#) }
             }
             return HTTPRequest(.post, "rooms", key, "messages", body: body)
         case .edit(let sequence, let edit):

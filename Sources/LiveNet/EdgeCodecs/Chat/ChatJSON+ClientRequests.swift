@@ -30,20 +30,13 @@ extension ChatJSON {
         case .leaveRoom(let room, let user): begin("leave_room", room, user, &out)
         case .unwatchRoom(let room): begin("unwatch_room", room, nil, &out)
         case .deleteRoom(let room, let user): begin("delete_room", room, user, &out)
-        case .sendMessage(let room, let user, let content, let name):
-            begin("send_message", room, user, &out)
-            out.text(#","content":"#, content)
-            out.text(#","client_message_id":"#, ifAny: name)
-        case .sendMessageWithData(let room, let user, let content, let name, let data):
-            append(
-                .sendMessage(room: room, user: user, content: content, clientMessageID: name),
-                to: &out)
-            ChatFields.data(data, &out)
-        case .sendAndMarkRead(let room, let user, let content, let name, let data):
-            begin("send_message", room, user, &out)
-            out.text(#","mark_read":true,"content":"#, content)
-            out.text(#","client_message_id":"#, ifAny: name)
-            ChatFields.data(data, &out)
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            guard let message = request.message else { break }
+            begin("send_message", message.room, message.user, &out)
+            if message.draft.marksRead { out.text(#","mark_read":true"#) }
+            out.text(#","content":"#, message.draft.content)
+            out.text(#","client_message_id":"#, ifAny: message.draft.clientMessageID)
+            ChatFields.data(message.draft.data, &out)
         case .getHistory(let room, let user, let range):
             begin("get_history", room, user, &out)
             out.text(#","before":"#, ifAny: range.before.map(History.numberInEpoch))

@@ -164,15 +164,9 @@ extension ChatJSON {
         let name = fields.optional("client_message_id")
         let (data, marksRead) = (fields.json("data"), fields.flag("mark_read"))
         let id = try id(of: room, fields) { messageFailed($0, name, $1, $2, &$3) }
-        if marksRead {
-            return .sendAndMarkRead(
-                room: id, user: user, content: content, clientMessageID: name, data: data)
-        }
-        guard let data else {
-            return .sendMessage(room: id, user: user, content: content, clientMessageID: name)
-        }
-        return .sendMessageWithData(
-            room: id, user: user, content: content, clientMessageID: name, data: data)
+        let draft = MessageDraft(
+            content: content, data: data, clientMessageID: name, marksRead: marksRead)
+        return ChatRequest(sending: draft, to: id, as: user)
     }
 
     private static func creationRequest(_ fields: Fields) throws(Refusal) -> ChatRequest {

@@ -3,7 +3,7 @@ extension RouteRequest {
     /// A command for the room in the path.
     func roomCommand(_ action: RoomCommand.Action) throws(HTTPProblem) -> ServiceMessage {
         var command = RoomCommand(action, by: try actingUser())
-        command.marksRead = self[RoomFields.marksRead]
+        command.draft?.marksRead = self[RoomFields.marksRead]
         return .room(self[RoomFields.room].description, command)
     }
 

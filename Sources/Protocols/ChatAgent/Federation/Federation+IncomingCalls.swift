@@ -149,8 +149,9 @@ extension Federation {
         case .forwardMessage(let room, let user, let content, let from):
             let submission = MessageSubmission(
                 room: room, user: user, connection: .guest, id: UniqueID(drawing: &node.prng),
-                content: content, clientMessageID: context.clientMessageID.map { "\(from)/\($0)" },
-                at: at)
+                draft: MessageDraft(
+                    content: content,
+                    clientMessageID: context.clientMessageID.map { "\(from)/\($0)" }), at: at)
             return .send(from: from, submission)
         case .messageBroadcast(let room, let message):
             return .message(context.caller.map(position), room: room, message)
@@ -233,7 +234,7 @@ extension Federation {
     ) -> (ClusterName, OutboxItem)? {
         switch (pending.operation, result) {
         case (.send(let cluster, let submission), .success(.sent(let room, _, let sequence, _)))
-        where submission.clientMessageID == nil:
+        where submission.draft.clientMessageID == nil:
             return (cluster, .message(room: room, sequence: sequence))
         case (.join(let position, let room, let user, let at), .success(.joined))
         where position.number == 0:
@@ -288,7 +289,7 @@ extension Federation {
         case (.leave, .failure(.notMember)): return .notInRoom
         case (.send(_, let submission), .success(.sent(_, let id, let sequence, let at))):
             // A legacy system, whose messages have no client id, does not support epochs.
-            let isLegacy = submission.clientMessageID == nil
+            let isLegacy = submission.draft.clientMessageID == nil
             return .forwarded(
                 id: id, sequence: isLegacy ? History.numberInEpoch(of: sequence) : sequence, at: at)
         case (.send, .failure(.nameTaken)):

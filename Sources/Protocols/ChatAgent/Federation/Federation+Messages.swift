@@ -16,38 +16,33 @@ extension Federation {
 
     /// Sends a client's message to the host of the room, and answers the client.
     mutating func forward(
-        _ room: UniqueID, _ user: String, _ content: String, _ clientMessageID: String?,
-        to host: ClusterName, for connection: ConnectionID, _ node: inout NodeCore
+        _ message: MemberMessage, to host: ClusterName, for connection: ConnectionID,
+        _ node: inout NodeCore
     ) {
         func refuse(_ error: RequestError) {
-            node.reply(
-                connection,
-                .messageFailed(
-                    room: room, clientMessageID: clientMessageID, error,
-                    away: error == .unavailable ? host : nil))
+            node.reply(connection, message.failure(error, away: host))
         }
-        guard isMember(user, of: room, connection, node) else { return refuse(.notMember) }
+        guard isFromMember(message, connection, node) else { return refuse(.notMember) }
         guard node.state.clusters.table[host]?.isAway == false else { return refuse(.unavailable) }
         // Messages are sent one at a time, so limit each client's share of the common queue.
         let waiting = forwards.count { $0.connection == connection }
         guard waiting < Federation.maxForwards else {
             return refuse(node.reject(.limit(.connectionRequests), connection))
         }
+        let key = message.draft.clientMessageID ?? UniqueID(drawing: &node.prng).description
         forwards.append(
             Forward(
-                connection: connection, room: room, user: user, content: content,
-                clientMessageID: clientMessageID,
-                key: clientMessageID ?? UniqueID(drawing: &node.prng).description, host: host,
+                connection: connection, message: message, key: key, host: host,
                 deadline: node.now + node.configuration.limits.requestTimeout, retryAt: node.now))
         forwardNext(&node)
     }
 
-    private func isMember(
-        _ user: String, of room: UniqueID, _ connection: ConnectionID, _ node: NodeCore
+    private func isFromMember(
+        _ message: MemberMessage, _ connection: ConnectionID, _ node: NodeCore
     ) -> Bool {
         guard let session = node.session else { return false }
-        return node.state.rooms.isMember(
-            user, of: room, via: MemberConnection(session: session, connection: connection))
+        let member = MemberConnection(session: session, connection: connection)
+        return node.state.rooms.isMember(message.user, of: message.room, via: member)
     }
 
     /// Sends the first queued message of each connection that has none in flight.
@@ -78,11 +73,11 @@ extension Federation {
                 continue
             }
             forwards[index - 1].isInFlight = true
-            let name = node.configuration.federation.name
+            let (name, new) = (node.configuration.federation.name, forward.message)
             call(
                 forward.host,
                 .forwardMessage(
-                    room: forward.room, user: forward.user, content: forward.content, from: name),
+                    room: new.room, user: new.user, content: new.draft.content, from: name),
                 CallContext(caller: name, clientMessageID: forward.key),
                 for: .forward(forward.connection), within: forward.deadline - node.now, &node)
         }
@@ -99,23 +94,19 @@ extension Federation {
         case .answered(.forwarded(let id, let sequence, let at)):
             forwards.remove(at: index)
             guard node.clients.touch(connection, node.now) else { break }
-            node.reply(
-                connection,
-                .messageSent(
-                    room: forward.room, id: id, sequence: sequence, at: at,
-                    clientMessageID: forward.clientMessageID))
+            node.reply(connection, forward.message.success(id: id, sequence: sequence, at: at))
         case .answered(.refused(.unavailable, _)), .failed(wasSent: false):
             retry(index, &node)
         case .failed(wasSent: true) where canRepeat:
             forwards[index].mayHaveHappened = true
             retry(index, &node)
         case .answered(.refused(.notMember, _))
-        where isMember(forward.user, of: forward.room, connection, node):
+        where isFromMember(forward.message, connection, node):
             // The host has removed this cluster's users, perhaps because they were idle. Rejoin
             // them, then resend the message.
             node.mark(.federationRejoined)
             retry(index, &node)
-            submit(.rejoin(room: forward.room), &node)
+            submit(.rejoin(room: forward.message.room), &node)
         case .answered(.refused(.invalidRequest, FederationRefusal.storageFullText)):
             forwards.remove(at: index)
             fail(forward, .stateFull, &node)
@@ -123,7 +114,7 @@ extension Federation {
             forwards.remove(at: index)
             if refusal == .roomNotFound {
                 // Rejoin, so that the host's answer removes the mirror.
-                submit(.rejoin(room: forward.room), &node)
+                submit(.rejoin(room: forward.message.room), &node)
             }
             fail(forward, RequestError(refusal), &node)
         case .answered, .fault, .failed:
@@ -142,10 +133,7 @@ extension Federation {
         guard node.clients.isOpen(forward.connection) else { return }
         // The first attempt may have succeeded even if a later one is refused.
         let error = forward.mayHaveHappened ? .outcomeUnknown : error
-        node.reply(
-            forward.connection,
-            .messageFailed(
-                room: forward.room, clientMessageID: forward.clientMessageID, error,
-                away: error == .unavailable ? awayHost(of: forward.room, node) : nil))
+        let away = awayHost(of: forward.message.room, node)
+        node.reply(forward.connection, forward.message.failure(error, away: away))
     }
 }

@@ -69,10 +69,7 @@ struct Federation: Equatable, Sendable {
     /// preserves their order.
     struct Forward: Equatable, Sendable {
         var connection: ConnectionID
-        var room: UniqueID
-        var user: String
-        var content: String
-        var clientMessageID: String?
+        var message: MemberMessage
         /// The id by which the host deduplicates retries.
         var key: String
         var host: ClusterName

@@ -51,6 +51,8 @@ public enum ChatRequest: Wire {
         name: String, creator: String, description: String, users: [String], roles: [InitialRole])
     /// Like `listen`, but the client also receives `ChatReply.inboxChanged`.
     case listenWithInbox(user: String, withPositions: Bool)
+    /// Sends a message with any fields. The other cases that send one are shorthands for it.
+    indirect case send(MemberMessage)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
@@ -92,6 +94,7 @@ public enum ChatRequest: Wire {
             writer.write(kind: 25, name, creator, description, users, roles)
         case .listenWithInbox(let user, let withPositions):
             writer.write(kind: 26, user, withPositions)
+        case .send(let message): writer.write(kind: 27, message.room, message.user, message.draft)
         }
     }
 
@@ -123,6 +126,7 @@ public enum ChatRequest: Wire {
         case 24: self = try reader.read(Self.listenWithPositions)
         case 25: self = try reader.read(Self.createRoomWithRoles)
         case 26: self = try reader.read(Self.listenWithInbox)
+        case 27: self = .send(try reader.read(MemberMessage.init))
         default: throw .malformed
         }
     }
@@ -154,6 +158,10 @@ extension ChatRequest {
     package static let scope = "room"
     /// The name for the moderation of rooms in tokens.
     package static let moderationScope = "moderate"
+    /// The maximum number of rooms that one connection may be in when it asks to watch another.
+    package static let maxWatchedRooms = 1_000
+    /// The maximum number of users as whom one connection may listen.
+    package static let maxListenedUsers = 100
 
     /// The reply that reports this error.
     package func failure(_ error: RequestError) -> ServerMessage {
@@ -164,10 +172,8 @@ extension ChatRequest {
         case .leaveRoom(let room, _): .chat(.leaveFailed(room: room, error))
         case .deleteRoom(let room, _):
             .chat(.deletionFailed(room: room, transaction: nil, error, reason: nil))
-        case .sendMessage(let room, _, _, let name),
-            .sendMessageWithData(let room, _, _, let name, _),
-            .sendAndMarkRead(let room, _, _, let name, _):
-            .chat(.messageFailed(room: room, clientMessageID: name, error))
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            message.map { .chat($0.failure(error)) } ?? .failed(error)
         case .watchRoom(let room, _, _), .unwatchRoom(let room):
             .chat(.requestFailed(.watch(room: room), error))
         case .getHistory(let room, _, _): .chat(.requestFailed(.history(room: room), error))
@@ -226,42 +232,57 @@ extension ChatRequest {
         case .createRoom(let name, let creator, let description):
             (name, RoomCommand(.create(description: description, users: nil), by: creator))
         case .deleteRoom(let room, let user): (room.description, RoomCommand(.deleteRoom, by: user))
-        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            send.map { ($0.room.description, RoomCommand($0.action, by: $0.user)) }
-        default: roomCommand
+        default:
+            message.map { ($0.room.description, RoomCommand(.publish($0.draft), by: $0.user)) }
+                ?? roomCommand
         }
     }
 
-    /// The three cases that send a member's message, as one value; nil for all others.
-    package var send: MemberMessage? {
+    /// Sends a member's message. A plain one becomes `sendMessage`, which needs no allocation.
+    public init(sending draft: MessageDraft, to room: UniqueID, as user: String) {
+        let id = draft.clientMessageID
+        self =
+            draft.isPlain
+            ? .sendMessage(room: room, user: user, content: draft.content, clientMessageID: id)
+            : .send(MemberMessage(room: room, user: user, draft: draft))
+    }
+
+    /// The message of `send` or one of its shorthands; nil for other requests.
+    public var message: MemberMessage? {
         switch self {
-        case .sendMessage(let room, let user, let content, let id):
-            MemberMessage(room: room, user: user, content: content, clientMessageID: id)
-        case .sendMessageWithData(let room, let user, let content, let id, let data):
-            MemberMessage(room: room, user: user, content: content, clientMessageID: id, data: data)
-        case .sendAndMarkRead(let room, let user, let content, let id, let data):
-            MemberMessage(
-                room: room, user: user, content: content, clientMessageID: id, data: data,
-                marksRead: true)
-        default: nil
+        case .send(let message): return message
+        case .sendMessage(let room, let user, let text, let id):
+            let draft = MessageDraft(content: text, clientMessageID: id)
+            return MemberMessage(room: room, user: user, draft: draft)
+        case .sendMessageWithData(let room, let user, let text, let id, let data):
+            let draft = MessageDraft(content: text, data: data, clientMessageID: id)
+            return MemberMessage(room: room, user: user, draft: draft)
+        case .sendAndMarkRead(let room, let user, let text, let id, let data):
+            let draft = MessageDraft(
+                content: text, data: data, clientMessageID: id, marksRead: true)
+            return MemberMessage(room: room, user: user, draft: draft)
+        default: return nil
         }
     }
 }
 
 /// A message that a user sends to a room which its connection has joined.
-package struct MemberMessage {
-    package let room: UniqueID
-    package let user: String
-    package let content: String
-    package let clientMessageID: String?
-    package var data: [UInt8]?
-    package var marksRead = false
+public struct MemberMessage: Equatable, Sendable {
+    public let room: UniqueID
+    public let user: String
+    public let draft: MessageDraft
 
-    package var action: RoomCommand.Action {
-        .publish(content: content, data: data, clientMessageID: clientMessageID)
+    package func success(id: UniqueID, sequence: UInt64, at: WallTime) -> ChatReply {
+        .messageSent(
+            room: room, id: id, sequence: sequence, at: at, clientMessageID: draft.clientMessageID)
     }
 
-    package var feature: ClusterFeature {
-        marksRead ? .readEvents : data == nil ? .chat : .roomCommands
+    /// `away` is the room's host, if it is unreachable.
+    package func failure(_ error: RequestError, away: ClusterName? = nil) -> ChatReply {
+        // In the log, `nameTaken` means that the `client_message_id` belongs to another message.
+        .messageFailed(
+            room: room, clientMessageID: draft.clientMessageID,
+            error == .nameTaken ? .alreadyAcknowledged : error,
+            away: error == .unavailable ? away : nil)
     }
 }

@@ -168,7 +168,6 @@ extension NodeCore {
         var resolved = RoomCommand(command.action, by: nil)
         resolved.requester =
             authorizer(of: connection).decide(command, for: key, in: state.rooms).requester
-        resolved.marksRead = command.marksRead
         (resolved.roles, resolved.data) = (command.roles, command.data)
         resolved.origin.at = wallTime
         resolved.origin.node = configuration.id

@@ -62,7 +62,8 @@ enum FirstVersionCommand {
         let at: WallTime = try reader.read()
         return MessageSubmission(
             room: room, user: user, connection: connection, id: try reader.read(),
-            content: try reader.read(), clientMessageID: isNamed ? try reader.string() : nil,
+            draft: MessageDraft(
+                content: try reader.read(), clientMessageID: isNamed ? try reader.string() : nil),
             at: at)
     }
 
@@ -87,8 +88,10 @@ enum FirstVersionCommand {
                 from: try reader.read(),
                 MessageSubmission(
                     room: try reader.read(), user: try reader.read(), connection: .guest,
-                    id: try reader.read(), content: try reader.read(),
-                    clientMessageID: try reader.read(), at: try reader.read()))
+                    id: try reader.read(),
+                    draft: MessageDraft(
+                        content: try reader.read(), clientMessageID: try reader.read()),
+                    at: try reader.read()))
         case 10:
             // The number refers to the old outbox, which held more items, so clear the whole
             // outbox.

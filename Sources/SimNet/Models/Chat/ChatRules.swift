@@ -38,6 +38,8 @@ enum ChatRules {
             return error(in: request.basic) ?? error(inData: data)
         case .sendAndMarkRead(_, _, _, _, let data):
             return error(in: request.basic) ?? error(inData: data)
+        case .send(let message):
+            return error(in: request.basic) ?? error(inData: message.draft.data)
         case .editMessage(_, let user, _, let edit):
             guard user.map(hasNameLength) != false, edit.content != nil || edit.data != .keep else {
                 return .invalidRequest
@@ -99,6 +101,10 @@ extension ChatRequest {
         case .sendMessageWithData(let room, let user, let content, let id, _),
             .sendAndMarkRead(let room, let user, let content, let id, _):
             .sendMessage(room: room, user: user, content: content, clientMessageID: id)
+        case .send(let new):
+            .sendMessage(
+                room: new.room, user: new.user, content: new.draft.content,
+                clientMessageID: new.draft.clientMessageID)
         case .createPrivateRoom(let name, let creator, let description, _),
             .createRoomWithRoles(let name, let creator, let description, _, _):
             .createRoom(name: name, creator: creator, description: description)
@@ -118,6 +124,7 @@ extension ChatRequest {
             .deleteMessage(let room, _, _), .markRead(let room, _, _),
             .sendAndMarkRead(let room, _, _, _, _):
             room
+        case .send(let message): message.room
         case .listRooms, .discoverRooms, .findRooms, .createRoom, .createPrivateRoom, .call,
             .createRoomWithRoles, .signal, .postSignal, .listen, .unlisten, .listenWithPositions,
             .listenWithInbox:
@@ -132,6 +139,7 @@ extension ChatRequest {
             .signal, .postSignal:
             13
         case .sendAndMarkRead, .listenWithPositions: 17
+        case .send(let message): message.draft.marksRead ? 17 : 13
         case .createRoomWithRoles: 18
         case .listenWithInbox: 21
         default: 0

@@ -64,8 +64,8 @@ struct RoleChecker: Sendable {
             change = Change(user: TextKey(user), role: .editor, sentAt: now)
         case .setClosed(let isClosed)?:
             change = Change(user: nil, role: isClosed ? .reader : .editor, sentAt: now)
-        case .publish(let content, _, _)?:
-            let name = ChatChecker.clientMessageID(in: content)
+        case .publish(let draft)?:
+            let name = ChatChecker.clientMessageID(in: draft.content)
             if sentAt[name] == nil { sentAt[name] = now }
         default: break
         }
@@ -119,8 +119,8 @@ struct RoleChecker: Sendable {
                 Change(user: TextKey($0.user), role: $0.role, sentAt: 0, confirmedAt: 0)
             }
             return 0
-        case (.publish(let content, _, _), .published?):
-            return try checkPost(content, by: user, in: room)
+        case (.publish(let draft), .published?):
+            return try checkPost(draft.content, by: user, in: room)
         case (.edit, .changed?), (.deleteMessage, .changed?):
             return try require(
                 [.editor], of: user, in: room, since: attempt.sentAt, "changes a message")

@@ -35,12 +35,11 @@ extension RoomModel {
                 admin: origin.node, at: origin.at)
             return try create(creation, users: users, command)
         case .deleteRoom: try deleteRoom(room(), command)
-        case .publish(let content, let data, let id):
+        case .publish(let draft):
             let number = try room()
-            var new = MessageSubmission(
+            let new = MessageSubmission(
                 room: records[number].id, user: user, connection: .guest, id: origin.id,
-                content: content, clientMessageID: id, at: origin.at)
-            (new.data, new.marksRead) = (data, command.marksRead)
+                draft: draft, at: origin.at)
             let message = try add(new, to: number)
             return .published(id: message.id, sequence: message.sequence, at: message.at)
         case .edit(let sequence, let edit):

@@ -380,7 +380,7 @@ struct RoomModel: Sendable {
 
     /// Adds a message, or returns the original if its client message ID is still remembered.
     mutating func add(_ new: MessageSubmission, to number: Int) throws(RoomFailure) -> ChatMessage {
-        let key = new.clientMessageID.map { MessageIDModel.key(new.user, $0) }
+        let key = new.draft.clientMessageID.map { MessageIDModel.key(new.user, $0) }
         if let original = key.flatMap({ records[number].messageIDs[$0] }),
             stamp - original.stamp < limits.messageKeyLife
         {
@@ -388,7 +388,7 @@ struct RoomModel: Sendable {
             // Different content is noticed only while the history has the original.
             let kept = records[number].message(first.sequence, at: index)
             let isKept = kept?.revision == 0 && kept?.isDeleted == false
-            let differs = first.content != new.content || first.data != new.data
+            let differs = first.content != new.draft.content || first.data != new.draft.data
             if version.supports(.messageIDCheck), isKept, differs { throw .messageIDReused }
             return first
         }
@@ -397,11 +397,11 @@ struct RoomModel: Sendable {
         }
         var message = ChatMessage(
             id: new.id, sequence: self[number].history.last + 1, user: new.user,
-            content: new.content, at: new.at)
-        message.data = new.data
+            content: new.draft.content, at: new.at)
+        message.data = new.draft.data
         append(message, to: number)
         report(.message, in: number, user: new.user)
-        if new.marksRead { self[number].readPositions[TextKey(new.user)] = message.sequence }
+        if new.draft.marksRead { self[number].readPositions[TextKey(new.user)] = message.sequence }
         if let key {
             records[number].messageIDs.remember(
                 .init(message: message, stamp: stamp), as: key, limits)

@@ -187,9 +187,9 @@ package struct ArchiveWorkload: ServiceWorkload {
         case (.deleteRoom?, .done?), (_, .failed(.roomNotFound)?):
             rooms[index] = Room(name: rooms[index].name)
         case (.deleteRoom?, .failed(.invalidState)?): break
-        case (.publish(let content, _, _)?, .published(_, let sequence, _)?):
+        case (.publish(let draft)?, .published(_, let sequence, _)?):
             rooms[index].messages[sequence] = Message(
-                author: command?.requester.user ?? "", content: content,
+                author: command?.requester.user ?? "", content: draft.content,
                 missingEdits: options.editsEveryMessage ? 1 + Int(sequence % 2) : 0)
         case (.edit(_, let edit)?, .changed(let receipt)?):
             return changed(receipt, to: edit.content ?? "", in: index)

@@ -189,7 +189,7 @@ struct RoomWorkload: ServiceWorkload {
             if prng.chance(3, in: 4) { acting = nil }
         }
         var command = RoomCommand(action, by: acting)
-        if case .publish = action { command.marksRead = prng.chance(1, in: 4) }
+        if case .publish = action { command.draft?.marksRead = prng.chance(1, in: 4) }
         return .room(room.creation.id.description, command)
     }
 

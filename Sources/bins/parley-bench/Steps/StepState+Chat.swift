@@ -83,6 +83,9 @@ extension StepState {
                 "send and mark",
                 .sendAndMarkRead(
                     room: room, user: "ann", content: "a", clientMessageID: nil, data: nil)),
+            .chat(
+                "send a draft",
+                ChatRequest(sending: MessageDraft(content: "a", data: [49]), to: room, as: "ann")),
             .chat("watch", .watchRoom(room: room, user: "ann", DeliveryStart())),
             .chat("unwatch", .unwatchRoom(room: room)),
             .chat("signal", .signal(signal)),
@@ -96,7 +99,7 @@ extension StepState {
             .ask("publish and mark") { _ in
                 var command = RoomCommand(
                     .publish(content: "a", data: nil, clientMessageID: nil), by: "ann")
-                command.marksRead = true
+                command.draft?.marksRead = true
                 return .room(room.description, command)
             },
             .ask("edit") { command(room, .edit(sequence: UInt64($0 + 1), edit)) },
@@ -186,8 +189,8 @@ extension StepState {
         let deletion = RoomDeletion(
             room: room, user: "ann", connection: .guest, transaction: room, participants: [peer])
         let message = MessageSubmission(
-            room: room, user: "u0", connection: .guest, id: room, content: "a",
-            clientMessageID: nil, at: at)
+            room: room, user: "u0", connection: .guest, id: room, draft: MessageDraft(content: "a"),
+            at: at)
         let decision = ChatCommand.decideDeletion(
             room: room, transaction: room, .commit(without: []))
         return [
