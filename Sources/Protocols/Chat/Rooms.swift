@@ -96,12 +96,7 @@ public struct Rooms: Equatable, Sendable {
 
     /// The memberships of one connection, ordered by room and user.
     public func memberships(of connection: MemberConnection) -> [Membership] {
-        memberships(of: connection.session, via: connection.connection, limit: .max)
-    }
-
-    /// The memberships of one session, ordered by connection, room and user.
-    public func memberships(of session: SessionID) -> [Membership] {
-        memberships(of: session, limit: .max)
+        memberships(of: connection.session, via: connection.connection)
     }
 
     package func hasMemberships(of session: SessionID) -> Bool {
@@ -110,9 +105,9 @@ public struct Rooms: Equatable, Sendable {
 
     /// The first memberships of a session, or of one of its connections. The users of a connection in
     /// one room stay together, even beyond the limit.
-    func memberships(of session: SessionID, via connection: ConnectionID? = nil, limit: Int)
-        -> [Membership]
-    {
+    public func memberships(
+        of session: SessionID, via connection: ConnectionID? = nil, limit: Int = .max
+    ) -> [Membership] {
         let lowest = MemberConnection(
             session: session, connection: connection ?? ConnectionID(slot: 0, generation: 0))
         var found: [Membership] = []
@@ -128,9 +123,21 @@ public struct Rooms: Equatable, Sendable {
         return found
     }
 
-    /// True when any user is in the room through this connection.
-    package func hasMembership(_ connection: MemberConnection, in room: UniqueID) -> Bool {
-        usersByKey.contains(MembershipKey(connection, room))
+    /// True when any user is in the room through this connection of a node's session.
+    package func hasMembership(
+        _ connection: ConnectionID, of session: SessionID?, in room: UniqueID
+    ) -> Bool {
+        guard let session else { return false }
+        let member = MemberConnection(session: session, connection: connection)
+        return usersByKey.contains(MembershipKey(member, room))
+    }
+
+    /// True if the room has `limit` members, and the user is none of them. Zero means no limit.
+    package func isFull(_ room: UniqueID, for user: String, limit: Int) -> Bool {
+        guard limit > 0, let room = table[room] else { return false }
+        // A stranger is refused for another reason, and a moderator is always let in.
+        guard !room.isPrivate || room.lists(user) else { return false }
+        return room.memberCount >= limit && !room.members.contains(TextKey(user))
     }
 
     /// The keys of one room, ordered by session and connection.

@@ -8,13 +8,13 @@ extension ChatAgent {
                 let revision = node.state.rooms.table.read(room) { $0.history.revision } ?? 0
                 fanOut.begin(with: message.sequence, in: room, revision: revision, node.now)
             }
-            node.deliver(
-                .newMessage(room: room, message), with: message,
-                to: fanOut.receivers(of: message.sequence, in: room))
+            ChatReply.newMessage(room: room, message).deliver(
+                to: fanOut.receivers(of: message.sequence, in: room),
+                chargedBytes: message.payloadBytes, &node)
         case .messageChanged(let room, let message):
-            node.deliver(
-                .messageChanged(room: room, message), with: message,
-                to: fanOut.receivers(ofRevision: message.revision, in: room))
+            ChatReply.messageChanged(room: room, message).deliver(
+                to: fanOut.receivers(ofRevision: message.revision, in: room),
+                chargedBytes: message.payloadBytes, &node)
         case .markedRead(let room, let position): deliver(position, in: room, &node)
         case .notice(let room, let notice): deliver(notice, in: room, &node)
         case .inboxesChanged: break
@@ -23,17 +23,17 @@ extension ChatAgent {
         case .member(let room, let event, let by):
             var receivers = others(in: room, than: event.user, node)
             if by.session == node.session { receivers.removeAll { $0 == by.connection } }
-            node.deliver(ChatReply(event, in: room), to: receivers)
+            ChatReply(event, in: room).deliver(to: receivers, &node)
         case .deletionBegun(let room, _, let by, let user):
             let requester = by.session == node.session ? by.connection : nil
-            node.deliver(
-                .deletionBegun(room: room, transaction: nil, initiator: user),
-                to: fanOut.receivers(in: room).filter { $0 != requester })
+            let reply = ChatReply.deletionBegun(room: room, transaction: nil, initiator: user)
+            reply.deliver(to: fanOut.receivers(in: room).filter { $0 != requester }, &node)
         case .roomDeleted(let room, let name, let transaction, let requester, let without):
             if let requester {
                 onDecided(room, transaction, requester, isCommitted: true, without: without, &node)
             }
-            node.deliver(.roomDeleted(room: room, name: name), to: fanOut.receivers(in: room))
+            let reply = ChatReply.roomDeleted(room: room, name: name)
+            reply.deliver(to: fanOut.receivers(in: room), &node)
             fanOut.remove(room)
         case .deletionAborted(let room, let transaction, let requester, let by, let reason):
             onDecided(
@@ -81,7 +81,7 @@ extension ChatAgent {
     // MARK: Answers
 
     mutating func onAnswer(
-        _ result: Result<ChatAnswer, Refusal>, to pending: PendingCommand, _ node: inout NodeCore
+        _ result: Result<ChatAnswer, Refusal>, to pending: PendingChange, _ node: inout NodeCore
     ) {
         if case .disconnect(let connection, let reason, let at) = pending.command,
             case .success(let answer) = result
@@ -111,7 +111,7 @@ extension ChatAgent {
     }
 
     private mutating func answer(
-        _ pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>,
+        _ pending: PendingChange, _ result: Result<ChatAnswer, Refusal>,
         _ connection: ConnectionID,
         _ node: inout NodeCore
     ) {
@@ -136,25 +136,25 @@ extension ChatAgent {
             (.leave(let id, let user, _, _), .failure(.roomNotFound)):
             // Leaving also succeeds if the client was not in the room.
             fanOut.followers.setUpdates(false, for: user, connection, in: id)
-            if node.session != nil, !node.hasMembership(connection, in: id) {
+            if node.session != nil,
+                !node.state.rooms.hasMembership(connection, of: node.session, in: id)
+            {
                 fanOut.endMembership(of: connection, in: id)
             }
-            node.reply(connection, .left(room: id, user: user))
+            node.emit(.chat(connection, .left(room: id, user: user)))
         case (.createRoom, .success(.roomCreated(let id))):
             guard let room = node.state.room(id), let summary = node.state.summary(of: id) else {
                 return fail(pending, .roomNotFound, &node)
             }
-            node.reply(
-                connection,
-                .roomCreated(
-                    summary, createdAt: room.createdAt, members: node.state.members(of: id)))
+            let reply = ChatReply.roomCreated(
+                summary, createdAt: room.createdAt, members: node.state.members(of: id))
+            node.emit(.chat(connection, reply))
         case (.send(let submission), .success(.sent(let room, let id, let sequence, let at))):
             if id != submission.id { node.mark(.retryByMessageID) }
-            node.reply(
-                connection,
-                .messageSent(
-                    room: room, id: id, sequence: sequence, at: at,
-                    clientMessageID: submission.draft.clientMessageID))
+            let reply = ChatReply.messageSent(
+                room: room, id: id, sequence: sequence, at: at,
+                clientMessageID: submission.draft.clientMessageID)
+            node.emit(.chat(connection, reply))
         case (_, .failure(let refusal)): fail(pending, RequestError(refusal), &node)
         case (_, .success(let answer)):
             preconditionFailure("\(answer) is not an answer to \(pending.command)")
@@ -162,7 +162,7 @@ extension ChatAgent {
     }
 
     mutating func onJoined(
-        _ id: UniqueID, _ pending: PendingCommand, _ connection: ConnectionID,
+        _ id: UniqueID, _ pending: PendingChange, _ connection: ConnectionID,
         _ node: inout NodeCore
     ) {
         guard let room = node.state.room(id), case .join(_, let user, _, _) = pending.command else {
@@ -182,7 +182,7 @@ extension ChatAgent {
     /// Tells the client that its command failed or has an unknown outcome. `away` is the
     /// unreachable cluster, if any.
     mutating func fail(
-        _ pending: PendingCommand, _ error: RequestError, away: ClusterName? = nil,
+        _ pending: PendingChange, _ error: RequestError, away: ClusterName? = nil,
         _ node: inout NodeCore
     ) {
         guard let connection = pending.connection, node.clients.isOpen(connection) else { return }
@@ -190,19 +190,19 @@ extension ChatAgent {
         case .createRoom(let creation):
             let other = node.state.rooms.room(
                 named: creation.name, visibleTo: RoomRequester(creation.creator))
-            node.reply(connection, .createFailed(error, room: error == .nameTaken ? other : nil))
+            let reply = ChatReply.createFailed(error, room: error == .nameTaken ? other : nil)
+            node.emit(.chat(connection, reply))
         case .join(let room, _, _, _):
             let away = error == .unavailable ? away ?? federation.awayHost(of: room, node) : nil
-            node.reply(connection, .joinFailed(room: room, error, away: away))
-        case .leave(let room, _, _, _): node.reply(connection, .leaveFailed(room: room, error))
+            node.emit(.chat(connection, .joinFailed(room: room, error, away: away)))
+        case .leave(let room, _, _, _):
+            node.emit(.chat(connection, .leaveFailed(room: room, error)))
         case .send(let submission):
             // The `client_message_id` belongs to a different message.
             let error = error == .nameTaken ? .alreadyAcknowledged : error
-            node.reply(
-                connection,
-                .messageFailed(
-                    room: submission.room, clientMessageID: submission.draft.clientMessageID, error)
-            )
+            let reply = ChatReply.messageFailed(
+                room: submission.room, clientMessageID: submission.draft.clientMessageID, error)
+            node.emit(.chat(connection, reply))
         case .deleteRoom(let deletion):
             replyDeletionEnded(
                 of: deletion.transaction, to: connection,
@@ -245,17 +245,15 @@ extension ChatAgent {
             for (user, _) in old where !new.contains(user) {
                 // A client that is being removed as idle gets a separate notification once the
                 // outcome is known.
-                node.deliver(
-                    .memberLeft(
-                        room: room, user: user.text, memberCount: new.count,
-                        reason: .disconnected, at: node.wallTime),
-                    to: fanOut.receivers(in: room, excludingExpiring: user.text))
+                let reply = ChatReply.memberLeft(
+                    room: room, user: user.text, memberCount: new.count, reason: .disconnected,
+                    at: node.wallTime)
+                reply.deliver(to: fanOut.receivers(in: room, excludingExpiring: user.text), &node)
             }
             for (user, _) in new where !old.contains(user) {
-                node.deliver(
-                    .memberJoined(
-                        room: room, user: user.text, memberCount: new.count, at: node.wallTime),
-                    to: fanOut.receivers(in: room, excludingExpiring: user.text))
+                let reply = ChatReply.memberJoined(
+                    room: room, user: user.text, memberCount: new.count, at: node.wallTime)
+                reply.deliver(to: fanOut.receivers(in: room, excludingExpiring: user.text), &node)
             }
         }
     }

@@ -16,9 +16,9 @@ extension ChatAgent {
     }
 
     func replyDeletionBegun(_ deletion: RoomDeletion, _ node: inout NodeCore) {
-        node.reply(
-            deletion.connection,
-            .deletionBegun(room: deletion.room, transaction: deletion.transaction, initiator: nil))
+        let reply = ChatReply.deletionBegun(
+            room: deletion.room, transaction: deletion.transaction, initiator: nil)
+        node.emit(.chat(deletion.connection, reply))
     }
 
     /// Tells the requester how its deletion ended, unless it has already been told.
@@ -26,7 +26,7 @@ extension ChatAgent {
         of transaction: UniqueID, to connection: ConnectionID, _ end: ChatReply,
         _ node: inout NodeCore
     ) {
-        if fanOut.stopAwaitingEnd(of: transaction, connection) { node.reply(connection, end) }
+        if fanOut.stopAwaitingEnd(of: transaction, connection) { node.emit(.chat(connection, end)) }
     }
 
     /// Records the decision on a deletion, and replies if the requester is a local client.
@@ -68,7 +68,8 @@ extension ChatAgent {
             // `afterStateReplaced` disconnects its clients, who find out when they rejoin.
             guard node.state.room(room) == nil, let known = before.room(room), known.host == nil
             else { continue }
-            node.deliver(.roomDeleted(room: room, name: known.name), to: fanOut.receivers(in: room))
+            let reply = ChatReply.roomDeleted(room: room, name: known.name)
+            reply.deliver(to: fanOut.receivers(in: room), &node)
             fanOut.remove(room)
         }
     }

@@ -24,7 +24,8 @@ extension ChatAgent {
         of user: String, _ connection: ConnectionID, _ node: inout NodeCore
     ) {
         inboxes.setListening(true, as: TextKey(user), connection)
-        node.deliver(.inboxChanged(InboxNotice(user: user, needsReload: true)), to: [connection])
+        let reply = ChatReply.inboxChanged(InboxNotice(user: user, needsReload: true))
+        reply.deliver(to: [connection], &node)
     }
 
     mutating func stopInboxes(of connection: ConnectionID) {
@@ -102,7 +103,7 @@ extension ChatAgent {
             bytes += entry.byteCount
         }
         if notice.needsReload || !notice.rooms.isEmpty || !notice.removed.isEmpty {
-            node.deliver(.inboxChanged(notice), to: listener.connections)
+            ChatReply.inboxChanged(notice).deliver(to: listener.connections, &node)
         }
         // A user with thousands of connections pays for them, instead of delaying all others.
         let copies = (listener.connections.count - 1) * (Self.workPerWrite + bytes >> 11)

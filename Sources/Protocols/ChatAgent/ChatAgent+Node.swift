@@ -68,7 +68,15 @@ extension ChatAgent: ServiceAgent {
         guard info.messages.contains(where: { $0.service == Chat.number }),
             info.validationError == nil, case .service(let message, let numbering) = request
         else { return }
-        info.messages = info.messages.map { node.resolve(chat: $0, from: connection) }
+        info.messages = info.messages.map { message in
+            if let command = message.roomCommand {
+                return command.resolved(for: message.key, from: connection, &node)
+            }
+            guard var query = message.chatQuery else { return message }
+            RoomAuthorizer(of: connection, node).resolve(
+                &query, for: message.key, in: node.state.rooms)
+            return .room(message.key, query: query)
+        }
         for command in info.messages { reserveWork(for: command, &info, &node) }
         let batch = message.batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
         request = .service(batch ?? info.messages[0], request: numbering)
@@ -101,7 +109,7 @@ extension ChatAgent: ServiceAgent {
             node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
         else { return false }
         node.clients.adjustPendingLists(1, of: connection)
-        listKnownRooms(query, for: connection, &node)
+        enqueue(RoomLists.Request(connection: connection, query: query, isOutdated: true), &node)
         return true
     }
 
@@ -156,6 +164,6 @@ extension ChatAgent: ServiceAgent {
             digest.combine(pending.start.since ?? .max)
             pending.connection.digest(into: &digest)
         }
-        for (number, _) in federation.pendingCommands { digest.combine(number) }
+        for (number, _) in federation.operations { digest.combine(number) }
     }
 }

@@ -23,13 +23,14 @@ extension ChatAgent {
         let idle = fanOut.idle(limit: ChatAgent.idleBatch) { connection in
             node.clients.table.read(connection) { $0.lastActive <= time } == true
                 && !hasCommand(of: connection) && !federation.isWaiting(connection)
-                && !node.memberships(of: connection, session).isEmpty
+                && !node.state.rooms.memberships(of: session, via: connection).isEmpty
         }
         // After a full batch, check again in the next period.
         if idle.count < ChatAgent.idleBatch { idleCheckedAt = node.now }
         for connection in idle {
             node.mark(.idleMemberRemoved)
-            fanOut.beginExpiring(node.memberships(of: connection, session), of: connection)
+            let memberships = node.state.rooms.memberships(of: session, via: connection)
+            fanOut.beginExpiring(memberships, of: connection)
             endMemberships(of: connection, because: .inactive, &node)
         }
     }
@@ -42,12 +43,10 @@ extension ChatAgent {
     ) {
         guard reason == .inactive else { return }
         for ended in fanOut.finishExpiring(of: connection) {
-            node.reply(
-                connection,
-                .memberLeft(
-                    room: ended.room, user: ended.user,
-                    memberCount: node.state.room(ended.room)?.memberCount ?? 0, reason: reason,
-                    at: at))
+            let reply = ChatReply.memberLeft(
+                room: ended.room, user: ended.user,
+                memberCount: node.state.room(ended.room)?.memberCount ?? 0, reason: reason, at: at)
+            node.emit(.chat(connection, reply))
         }
     }
 
@@ -62,8 +61,7 @@ extension ChatAgent {
         for room in rooms {
             for connection in fanOut.receivers(in: room)
             where includingIdle || !fanOut.isExpiring(connection) {
-                let member = MemberConnection(session: session, connection: connection)
-                guard !node.state.rooms.hasMembership(member, in: room),
+                guard !node.state.rooms.hasMembership(connection, of: session, in: room),
                     fanOut.hasJoined(connection, room)
                 else { continue }
                 node.mark(.lateLeaveClosed)
@@ -85,13 +83,5 @@ extension ChatAgent {
         for (member, count) in orphans {
             node.emit(.note(.roomsTakenOver(from: member, count: count)))
         }
-    }
-}
-
-extension NodeCore {
-    fileprivate func memberships(
-        of connection: ConnectionID, _ session: SessionID
-    ) -> [Membership] {
-        state.rooms.memberships(of: MemberConnection(session: session, connection: connection))
     }
 }

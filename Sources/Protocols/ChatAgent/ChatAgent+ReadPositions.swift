@@ -9,9 +9,10 @@ extension ChatAgent {
         node.charge(listeners.count, to: first)
         // Listening takes no permission for any room, and a position tells how long its history is.
         let receivers = listeners.filter {
-            node.authorizer(of: $0).visibility(as: position.user).includes(room, for: position.user)
+            RoomAuthorizer(of: $0, node).visibility(as: position.user).includes(
+                room, for: position.user)
         }
-        node.deliver(.markedRead(room: id, position), to: receivers)
+        ChatReply.markedRead(room: id, position).deliver(to: receivers, &node)
     }
 
     /// Delivers the positions that have moved within an installed snapshot. In a large state, the

@@ -8,7 +8,7 @@ extension ChatAgent {
         switch request {
         case .listRooms, .discoverRooms, .findRooms:
             node.clients.adjustPendingLists(1, of: connection)
-            read(request.roomQuery ?? RoomQuery(), for: connection, &node)
+            readList(request, for: connection, &node)
         case .createRoom(let name, let creator, let description):
             let creation = RoomCreation(
                 id: UniqueID(drawing: &node.prng), name: name, creator: creator,
@@ -36,16 +36,16 @@ extension ChatAgent {
             fanOut.followers.setListening(
                 true, as: TextKey(user), connection, withPositions: request != .listen(user: user))
             inboxes.setListening(false, as: TextKey(user), connection)
-            node.reply(connection, .listening(user: user))
+            node.emit(.chat(connection, .listening(user: user)))
         case .listenWithInbox(let user, let withPositions):
             fanOut.followers.setListening(
                 true, as: TextKey(user), connection, withPositions: withPositions)
-            node.reply(connection, .listening(user: user))
+            node.emit(.chat(connection, .listening(user: user)))
             listenForInbox(of: user, connection, &node)
         case .unlisten(let user):
             inboxes.setListening(false, as: TextKey(user), connection)
             fanOut.followers.setListening(false, as: TextKey(user), connection)
-            node.reply(connection, .stoppedListening(user: user))
+            node.emit(.chat(connection, .stoppedListening(user: user)))
         case .call: preconditionFailure("a call from another cluster is not a client request")
         }
     }
@@ -68,14 +68,16 @@ extension ChatAgent {
     ) {
         fanOut.expectMembership(of: connection)
         let at = node.wallTime
-        var pending = PendingCommand(
+        var pending = PendingChange(
             connection: connection,
             command: .join(room: room, user: user, connection: connection, at: at), start: start,
             wantsUpdates: wantsUpdates)
         pending.isModerator =
             node.state.effectiveVersion.supports(.roomCommands)
             && node.state.rooms.table.read(room, { $0.isPrivate }) != false
-            && node.requester(.read, of: room, as: user, connection).role == .moderator
+            && RoomAuthorizer(of: connection, node)
+                .decide(.read, of: room, as: user, in: node.state.rooms).requester.role
+                == .moderator
         submit(
             pending.isModerator
                 ? .joinAsModerator(room: room, user: user, connection: connection, at: at)
@@ -101,7 +103,9 @@ extension ChatAgent {
             if isNew, node.state.byteCount >= node.stateLimit {
                 return .limit(node.storageLimit)
             }
-            return node.isFull(room, for: user) ? .limit(.roomMembers) : nil
+            let limit = node.configuration.limits.memberLimit
+            return node.state.rooms.isFull(room, for: user, limit: limit)
+                ? .limit(.roomMembers) : nil
         case .send, .sendMessageWithData, .sendAndMarkRead:
             if let room = request.message?.room,
                 node.state.rooms.table.read(room, { $0.host != nil }) == true
@@ -118,7 +122,8 @@ extension ChatAgent {
             guard let (key, command) = request.roomCommand else { return nil }
             return refusal(of: command, for: key, among: 1, from: connection, node)
         case .signal(let signal), .postSignal(let signal):
-            return node.hasValidActingUser(signal.user, connection) ? nil : .error(.invalidRequest)
+            return RoomAuthorizer(of: connection, node).hasValidActingUser(signal.user)
+                ? nil : .error(.invalidRequest)
         case .listen(let user), .listenWithPositions(let user), .listenWithInbox(let user, _):
             let users = fanOut.followers.listenedUsers(of: connection)
             return users.count < ChatRequest.maxListenedUsers || users.contains(TextKey(user))
@@ -132,7 +137,8 @@ extension ChatAgent {
         of command: RoomCommand, for key: String, among count: Int, from connection: ConnectionID,
         _ node: NodeCore
     ) -> Rejection? {
-        guard !command.needsUser || node.hasValidActingUser(command.requester.user, connection)
+        let user = command.requester.user
+        guard !command.needsUser || RoomAuthorizer(of: connection, node).hasValidActingUser(user)
         else { return .error(.invalidRequest) }
         switch command.action {
         case .create:
@@ -145,24 +151,6 @@ extension ChatAgent {
             .setClosed, .update:
             return nil
         }
-    }
-}
-
-extension NodeCore {
-    /// True if the request or its token names a user that can appear in chat. A token's `sub` may
-    /// be any string.
-    @inline(__always)  // A call would copy the node.
-    fileprivate func hasValidActingUser(_ named: String?, _ connection: ConnectionID) -> Bool {
-        authorizer(of: connection).actingUser(named).map(TextRules.isName) ?? false
-    }
-
-    /// True if the room has reached its member limit and the user is not a member.
-    func isFull(_ room: UniqueID, for user: String) -> Bool {
-        let limit = configuration.limits.memberLimit
-        guard limit > 0, let room = state.room(room) else { return false }
-        // A stranger is refused for another reason, and a moderator is always let in.
-        guard !room.isPrivate || room.lists(user) else { return false }
-        return room.memberCount >= limit && !room.members.contains(TextKey(user))
     }
 }
 

@@ -16,7 +16,7 @@ extension ChatAgent {
         guard let (key, command) = request.roomCommand else {
             preconditionFailure("\(request) is not a room command")
         }
-        let message = ServiceMessage.room(key, node.resolve(command, for: key, from: connection))
+        let message = command.resolved(for: key, from: connection, &node)
         var info = RequestInfo(caller: node.caller(of: connection))
         reserveWork(for: message, &info, &node)
         info.changedBlocks = node.changedBlocks(of: .chat(request))
@@ -43,7 +43,7 @@ extension ChatAgent {
         case (_, .success(let answer)):
             preconditionFailure("\(answer) is not an answer to \(pending.request)")
         }
-        node.reply(pending.connection, reply)
+        node.emit(.chat(pending.connection, reply))
     }
 
     func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout NodeCore) {
@@ -63,21 +63,27 @@ extension ChatAgent {
             query = ServiceMessage(Chat.self, "\(room)", query: ChatQuery(.history(range), by: nil))
         }
         let number = node.submitRead(.notifyAgent(loading: query), by: node.caller(of: connection))
-        roomReads[number] = RoomRequest(connection: connection, request: request)
+        reads[number] = RoomRequest(connection: connection, request: request)
     }
 
     /// Continues after `catchUp`, which failed unless `isCaughtUp`.
     mutating func onRoomRead(_ pending: RoomRequest, isCaughtUp: Bool, _ node: inout NodeCore) {
         let connection = pending.connection
         guard node.clients.touch(connection, node.now) else { return }
-        let error: RequestError?
+        var error: RequestError?
         switch pending.request {
         case _ where !isCaughtUp: error = .unavailable
         case _ where node.hasLostAccess(connection): error = .unauthenticated
-        case .getHistory(let room, let user, let range):
-            error = sendPage(range, of: room, as: user, to: connection, &node)
-        case .watchRoom(let room, let user, let start):
-            error = watch(room, as: user, from: start, for: connection, &node)
+        case .getHistory(let room, let user, _), .watchRoom(let room, let user, _):
+            let requester = RoomAuthorizer(of: connection, node)
+                .decide(.read, of: room, as: user, in: node.state.rooms).requester
+            if let failure = node.state.rooms.failure(for: requester, in: room) {
+                error = RequestError(failure)
+            } else if case .getHistory(_, _, let range) = pending.request {
+                error = sendPage(range, of: room, to: connection, &node)
+            } else if case .watchRoom(_, _, let start) = pending.request {
+                error = watch(room, as: requester, from: start, for: connection, &node)
+            }
         default: return send(pending, after: node.state.applied.index, &node)
         }
         if let error { fail(pending, error, &node) }
@@ -86,13 +92,9 @@ extension ChatAgent {
     }
 
     private func sendPage(
-        _ range: HistoryRange, of room: UniqueID, as user: String?, to connection: ConnectionID,
+        _ range: HistoryRange, of room: UniqueID, to connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError? {
-        let requester = node.requester(.read, of: room, as: user, connection)
-        if let failure = node.state.rooms.failure(for: requester, in: room) {
-            return RequestError(failure)
-        }
         guard let page = node.state.rooms.table.read(room, { $0.history.page(range) }) else {
             return .roomNotFound
         }
@@ -106,13 +108,9 @@ extension ChatAgent {
     // MARK: Watches
 
     private mutating func watch(
-        _ room: UniqueID, as user: String?, from start: DeliveryStart, for connection: ConnectionID,
-        _ node: inout NodeCore
+        _ room: UniqueID, as requester: RoomRequester, from start: DeliveryStart,
+        for connection: ConnectionID, _ node: inout NodeCore
     ) -> RequestError? {
-        let requester = node.requester(.read, of: room, as: user, connection)
-        if let failure = node.state.rooms.failure(for: requester, in: room) {
-            return RequestError(failure)
-        }
         let rooms = fanOut.members.read(connection) { $0.rooms } ?? []
         guard rooms.count < ChatRequest.maxWatchedRooms || rooms.contains(room) else {
             return node.reject(.limit(.watchedRooms), connection)
@@ -125,11 +123,11 @@ extension ChatAgent {
 
     mutating func unwatch(_ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore) {
         var lastWatch: UInt64?
-        for (number, pending) in roomReads where pending.connection == connection {
+        for (number, pending) in reads where pending.connection == connection {
             if case .watchRoom(room, _, _) = pending.request { lastWatch = number }
         }
         guard let lastWatch else { return confirmUnwatch(room, for: connection, &node) }
-        let isQueued = roomReads.update(lastWatch) { pending -> Bool in
+        let isQueued = reads.update(lastWatch) { pending -> Bool in
             guard pending.unwatchCount < ChatAgent.maxPendingLists else { return false }
             pending.unwatchCount += 1
             return true
@@ -144,20 +142,15 @@ extension ChatAgent {
         _ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore
     ) {
         if fanOut.isWatching(connection, room) { fanOut.endWatch(of: connection, in: room) }
-        node.reply(connection, .unwatched(room: room))
+        node.emit(.chat(connection, .unwatched(room: room)))
     }
 
     // MARK: Changes of the room itself
 
     func deliver(_ notice: RoomNotice, in room: UniqueID, _ node: inout NodeCore) {
-        let (reply, receivers) = (
-            ChatReply.roomNotice(room: room, notice), fanOut.followers.connections(in: room)
-        )
-        if node.chargesCallers {
-            let bytes = ServerMessage.chat(reply).estimatedSize
-            node.workSinceTick.deliveries += Work.delivering(bytes, to: receivers.count)
-        }
-        node.deliver(reply, to: receivers)
+        let reply = ChatReply.roomNotice(room: room, notice)
+        let bytes = ServerMessage.chat(reply).estimatedSize
+        reply.deliver(to: fanOut.followers.connections(in: room), chargedBytes: bytes, &node)
     }
 
     /// Delivers the net changes within an installed snapshot.
@@ -175,8 +168,8 @@ extension ChatAgent {
                 notices.append(.users(user: nil, role: nil, by: nil))
             }
             for notice in notices {
-                node.deliver(
-                    .roomNotice(room: id, notice), to: fanOut.followers.connections(in: id))
+                let reply = ChatReply.roomNotice(room: id, notice)
+                reply.deliver(to: fanOut.followers.connections(in: id), &node)
             }
         }
     }
@@ -193,7 +186,7 @@ extension ChatAgent {
         for member in connections where member.session == node.session {
             // A connection that stays in the room is notified along with the other members.
             if endDelivery(to: event.user, via: member.connection, in: room, &node) {
-                node.reply(member.connection, ChatReply(event, in: room))
+                node.emit(.chat(member.connection, ChatReply(event, in: room)))
             }
         }
     }
@@ -215,11 +208,10 @@ extension ChatAgent {
                     guard endDelivery(to: ended.user, via: connection, in: id, &node) else {
                         continue
                     }
-                    node.reply(
-                        connection,
-                        .memberLeft(
-                            room: id, user: ended.user, memberCount: room.memberCount,
-                            reason: .removed, at: node.wallTime))
+                    let reply = ChatReply.memberLeft(
+                        room: id, user: ended.user, memberCount: room.memberCount, reason: .removed,
+                        at: node.wallTime)
+                    node.emit(.chat(connection, reply))
                 }
             }
         }
@@ -235,7 +227,7 @@ extension ChatAgent {
                 watcher.role != .moderator, watcher.user.map(isRemoved) ?? true
             else { continue }
             fanOut.endWatch(of: connection, in: room)
-            node.reply(connection, .watchEnded(room: room))
+            node.emit(.chat(connection, .watchEnded(room: room)))
         }
     }
 
@@ -244,7 +236,9 @@ extension ChatAgent {
         to user: String, via connection: ConnectionID, in room: UniqueID, _ node: inout NodeCore
     ) -> Bool {
         fanOut.followers.setUpdates(false, for: user, connection, in: room)
-        guard fanOut.hasJoined(connection, room), !node.hasMembership(connection, in: room) else {
+        guard fanOut.hasJoined(connection, room),
+            !node.state.rooms.hasMembership(connection, of: node.session, in: room)
+        else {
             return false
         }
         fanOut.endMembership(of: connection, in: room)
@@ -252,21 +246,35 @@ extension ChatAgent {
     }
 }
 
-extension NodeCore {
-    /// On whose behalf an admitted request uses a room.
+extension RoomAuthorizer {
+    /// For a request that has been admitted. If that took catching up, the node has done so.
     @inline(__always)  // A call would copy the node.
-    func requester(
-        _ use: RoomAuthorizer.Use, of room: UniqueID, as user: String?, _ connection: ConnectionID
-    ) -> RoomRequester {
-        authorizer(of: connection).decide(use, of: room, as: user, in: state.rooms).requester
+    init(of connection: ConnectionID, _ node: NodeCore) {
+        let access = node.clients.access(of: connection)
+        self.init(access, mode: node.configuration.access, isCaughtUp: true)
     }
+}
 
-    /// True when any user is in the room through this connection of this node.
-    @inline(__always)
-    func hasMembership(_ connection: ConnectionID, in room: UniqueID) -> Bool {
-        guard let session else { return false }
-        return state.rooms.hasMembership(
-            MemberConnection(session: session, connection: connection), in: room)
+extension RoomCommand {
+    /// A client's command with everything that depends on this node or on the caller's token.
+    /// Whatever the client has put in those fields is replaced.
+    func resolved(for key: String, from connection: ConnectionID, _ node: inout NodeCore)
+        -> ServiceMessage
+    {
+        let authorizer = RoomAuthorizer(of: connection, node)
+        var resolved = self
+        resolved.requester = authorizer.decide(self, for: key, in: node.state.rooms).requester
+        resolved.origin = Origin()
+        (resolved.origin.at, resolved.origin.node) = (node.wallTime, node.configuration.id)
+        switch action {
+        case .create, .publish: resolved.origin.id = UniqueID(drawing: &node.prng)
+        case .deleteRoom:
+            resolved.origin.id = UniqueID(drawing: &node.prng)
+            resolved.origin.peers = node.configuration.federation.peers
+        case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed, .update:
+            break
+        }
+        return .room(key, resolved)
     }
 }
 

@@ -33,7 +33,7 @@ extension ChatAgent {
             preconditionFailure("\(pending.request) is not a signal")
         }
         let connection = pending.connection
-        let authorizer = node.authorizer(of: connection)
+        let authorizer = RoomAuthorizer(of: connection, node)
         let requester = authorizer.decide(requested, in: node.state.rooms).requester
         var signal = requested
         signal.user = requester.user
@@ -113,7 +113,7 @@ extension ChatAgent {
         let receivers = candidates.filter { connection in
             node.clients.table.read(connection) { $0.backlog <= maxBacklog } ?? false
         }
-        node.deliver(.signal(signal), to: receivers)
+        ChatReply.signal(signal).deliver(to: receivers, &node)
     }
 }
 

@@ -28,15 +28,3 @@ extension ChatAgent {
         if node.state.services.followsRooms { info.work += Self.maxSourceWork }
     }
 }
-
-extension NodeCore {
-    /// Sends a new or changed message to clients.
-    mutating func deliver(
-        _ event: ChatReply, with message: ChatMessage, to receivers: [ConnectionID]
-    ) {
-        if chargesCallers {
-            workSinceTick.deliveries += Work.delivering(message.payloadBytes, to: receivers.count)
-        }
-        deliver(event, to: receivers)
-    }
-}

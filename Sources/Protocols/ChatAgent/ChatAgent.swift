@@ -2,7 +2,7 @@
 /// delivers room events to clients.
 public struct ChatAgent: Equatable, Sendable {
     /// A submitted command whose outcome is not yet known.
-    struct PendingCommand: Equatable, Sendable {
+    struct PendingChange: Equatable, Sendable {
         /// The client to answer; `nil` for the node's own commands.
         var connection: ConnectionID?
         var command: ChatCommand
@@ -14,23 +14,16 @@ public struct ChatAgent: Equatable, Sendable {
         /// The request has timed out but continues, and the client has been told so.
         var isOverdue = false
         /// For a leave: the lists that the client requested after it.
-        var lists: [RoomQuery] = []
-    }
-
-    /// A read that waits for the leader's confirmation.
-    struct PendingRead: Equatable, Sendable {
-        var connection: ConnectionID
-        var query: RoomQuery
+        var lists: [RoomRequest] = []
     }
 
     var fanOut = FanOut()
     var federation: Federation
     var lists = RoomLists()
     var inboxes = InboxListeners()
-    private(set) var pendingCommands = OrderedMap<UInt64, PendingCommand>()
-    private var reads = OrderedMap<UInt64, PendingRead>()
+    private(set) var pendingCommands = OrderedMap<UInt64, PendingChange>()
     var roomCommands = OrderedMap<UInt64, RoomRequest>()
-    var roomReads = OrderedMap<UInt64, RoomRequest>()
+    var reads = OrderedMap<UInt64, RoomRequest>()
     var heldSignals: [HeldSignal] = []
     /// The connections that have missed read positions within a snapshot, until they are closed.
     var uninformedListeners: [ConnectionID] = []
@@ -61,11 +54,10 @@ public struct ChatAgent: Equatable, Sendable {
         hasCommand(of: connection) || federation.isWaiting(connection)
             || lists.isWaiting(connection)
             || reads.contains { $0.value.connection == connection }
-            || roomReads.contains { $0.value.connection == connection }
     }
 
     var commandCount: Int {
-        pendingCommands.count + roomCommands.count + federation.pendingCommands.count
+        pendingCommands.count + roomCommands.count + federation.operations.count
     }
 
     /// True while a command of this client waits for its outcome.
@@ -79,13 +71,13 @@ public struct ChatAgent: Equatable, Sendable {
     mutating func submit(
         _ command: ChatCommand, for connection: ConnectionID? = nil, _ node: inout NodeCore
     ) {
-        let pending = PendingCommand(connection: connection, command: command)
+        let pending = PendingChange(connection: connection, command: command)
         submit(command, for: pending, by: node.caller(of: connection), &node)
     }
 
     /// Submits a command on behalf of `pending`, whose original command may be a different one.
     mutating func submit(
-        _ command: ChatCommand, for pending: PendingCommand, by caller: TextKey? = nil,
+        _ command: ChatCommand, for pending: PendingChange, by caller: TextKey? = nil,
         _ node: inout NodeCore
     ) {
         var info = RequestInfo(caller: caller)
@@ -96,8 +88,8 @@ public struct ChatAgent: Equatable, Sendable {
         self.pendingCommands[node.submit(chat: command, info)] = pending
     }
 
-    mutating func read(
-        _ query: RoomQuery, for connection: ConnectionID, _ node: inout NodeCore
+    mutating func readList(
+        _ request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
     ) {
         // The legacy client leaves a room, immediately requests a list, and expects the answers in
         // that order.
@@ -105,12 +97,9 @@ public struct ChatAgent: Equatable, Sendable {
         for (number, pending) in pendingCommands where pending.connection == connection {
             if case .leave = pending.command { leave = number }
         }
-        if let leave {
-            pendingCommands.update(leave) { $0.lists.append(query) }
-            return
-        }
-        reads[node.submitRead(by: node.caller(of: connection))] = PendingRead(
-            connection: connection, query: query)
+        guard let leave else { return catchUp(before: request, for: connection, &node) }
+        let list = RoomRequest(connection: connection, request: request)
+        pendingCommands.update(leave) { $0.lists.append(list) }
     }
 
     public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
@@ -125,11 +114,9 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     /// Starts the list reads that were deferred until the leave was answered.
-    private mutating func readLists(after pending: PendingCommand, _ node: inout NodeCore) {
+    private mutating func readLists(after pending: PendingChange, _ node: inout NodeCore) {
         guard let connection = pending.connection, node.clients.isOpen(connection) else { return }
-        for query in pending.lists {
-            reads[node.submitRead()] = PendingRead(connection: connection, query: query)
-        }
+        for list in pending.lists { reads[node.submitRead()] = list }
     }
 
     /// Handles an abandoned command that was applied after all.
@@ -192,32 +179,30 @@ public struct ChatAgent: Equatable, Sendable {
     /// Performs a read, now that everything committed before it has been applied.
     public mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore) {
         guard let read = reads.removeValue(forKey: number) else {
-            if let pending = roomReads.removeValue(forKey: number) {
-                return onRoomRead(pending, isCaughtUp: true, &node)
-            }
             return federation.onReadReady(number, &node)
         }
-        guard node.clients.isOpen(read.connection) else { return }
-        let request = RoomLists.Request(connection: read.connection, query: read.query)
-        if read.query.isGlobal {
-            list(for: .discovery(request), &node)
-        } else {
-            enqueue(request, &node)
-        }
+        onRead(read, isCaughtUp: true, &node)
     }
 
     /// No leader confirmed the read in time.
     public mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {
         guard let read = reads.removeValue(forKey: number) else {
-            if let pending = roomReads.removeValue(forKey: number) {
-                return onRoomRead(pending, isCaughtUp: false, &node)
-            }
             return federation.onReadFailed(number, &node)
         }
+        onRead(read, isCaughtUp: false, &node)
+    }
+
+    private mutating func onRead(_ read: RoomRequest, isCaughtUp: Bool, _ node: inout NodeCore) {
+        guard let query = read.request.roomQuery else {
+            return onRoomRead(read, isCaughtUp: isCaughtUp, &node)
+        }
         guard node.clients.isOpen(read.connection) else { return }
-        if read.query.isGlobal { return listKnownRooms(read.query, for: read.connection, &node) }
+        let request = RoomLists.Request(
+            connection: read.connection, query: query, isOutdated: !isCaughtUp)
+        if isCaughtUp, query.isGlobal { return list(for: .discovery(request), &node) }
+        if isCaughtUp || query.isGlobal { return enqueue(request, &node) }
         node.clients.adjustPendingLists(-1, of: read.connection)
-        node.emit(.reply(read.connection, .failed(.unavailable)))
+        fail(read, .unavailable, &node)
     }
 
     // MARK: Maintenance
@@ -264,13 +249,18 @@ public struct ChatAgent: Equatable, Sendable {
     }
 }
 
-extension NodeCore {
-    mutating func reply(_ connection: ConnectionID, _ reply: ChatReply) {
-        emit(.reply(connection, .chat(reply)))
+extension NodeEffect {
+    static func chat(_ connection: ConnectionID, _ reply: ChatReply) -> NodeEffect {
+        .reply(connection, .chat(reply))
     }
+}
 
-    /// Sends the same reply to several clients.
-    mutating func deliver(_ notification: ChatReply, to receivers: [ConnectionID]) {
-        if !receivers.isEmpty { emit(.deliver(receivers, .chat(notification))) }
+extension ChatReply {
+    /// Sends the notification to several clients. Its author pays for `chargedBytes` to each.
+    func deliver(to receivers: [ConnectionID], chargedBytes: Int? = nil, _ node: inout NodeCore) {
+        if let chargedBytes, node.chargesCallers {
+            node.workSinceTick.deliveries += Work.delivering(chargedBytes, to: receivers.count)
+        }
+        if !receivers.isEmpty { node.emit(.deliver(receivers, .chat(self))) }
     }
 }

@@ -46,16 +46,9 @@ extension ChatAgent {
             let filter = RoomFilter(request.query, of: request.connection, node)
             let page = RoomPage(request.query, filter, foreign: lists.foreign, node)
             node.clients.adjustPendingLists(-1, of: request.connection)
-            node.reply(request.connection, reply(with: page, to: request))
+            node.emit(.chat(request.connection, reply(with: page, to: request)))
         }
         forgetForeignRooms()
-    }
-
-    /// Lists the rooms that this node knows, for use when there is no leader.
-    mutating func listKnownRooms(
-        _ query: RoomQuery, for connection: ConnectionID, _ node: inout NodeCore
-    ) {
-        enqueue(RoomLists.Request(connection: connection, query: query, isOutdated: true), &node)
     }
 
     /// A page of one round, and the clients that get it.
@@ -108,9 +101,9 @@ extension ChatAgent {
         for page in pages {
             for receiver in page.receivers { node.clients.adjustPendingLists(-1, of: receiver) }
             if page.receivers.count == 1 {
-                node.reply(page.receivers[0], page.reply)
+                node.emit(.chat(page.receivers[0], page.reply))
             } else {
-                node.deliver(page.reply, to: page.receivers)
+                page.reply.deliver(to: page.receivers, &node)
             }
         }
         // Each round also iterates over the requests that are still waiting.

@@ -5,7 +5,7 @@ struct RoomFilter: Equatable, Sendable {
     let user: TextKey?
 
     init(_ query: RoomQuery, of connection: ConnectionID, _ node: NodeCore) {
-        let authorizer = node.authorizer(of: connection)
+        let authorizer = RoomAuthorizer(of: connection, node)
         visibility = authorizer.visibility(as: query.user)
         user = authorizer.actingUser(query.user).map { TextKey($0) }
     }

@@ -244,7 +244,7 @@ struct GuestTests {
         let join = ChatCommand.join(
             room: tea, user: "bob", connection: bob, at: WallTime(milliseconds: 0))
         let waiting = Federation.WaitingJoin(
-            pending: ChatAgent.PendingCommand(connection: bob, command: join),
+            pending: ChatAgent.PendingChange(connection: bob, command: join),
             deadline: net.now + .seconds(5))
         node.agents.first.federation.joins = [waiting, waiting]
         var out = Outbox<NodeEffect>()

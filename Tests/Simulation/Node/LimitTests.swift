@@ -122,6 +122,7 @@ struct LimitTests {
             }
         }
         #expect(join("eve") == .chat(.joinFailed(room: room, .roomFull)))
+        #expect("\(RequestError.roomFull.explanation)" == Limit.roomMembers.message)
         _ = net.send(1, client, .leaveRoom(room: room, user: "bob"))
         guard case .chat(.joined)? = join("eve") else {
             Issue.record("eve could not join")

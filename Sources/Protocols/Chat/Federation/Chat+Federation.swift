@@ -7,7 +7,7 @@ extension Chat {
         switch operation {
         case .join(let position, let room, let user, let at):
             let guest = try admit(position, to: room, at: at, &entry)
-            if !rooms.hasMembership(guest, in: room) {
+            if !rooms.hasMembership(.guest, of: guest.session, in: room) {
                 discardStaleEvents(of: position.caller, in: room, entry)
             }
             return try rooms.join(room, user: user, via: guest, at: at, &entry)
@@ -137,10 +137,8 @@ extension Chat {
 
     /// The other clusters that have users in a room hosted here, ascending.
     public func guests(of room: UniqueID) -> [ClusterName] {
-        clusters.table.filter {
-            rooms.hasMembership(
-                MemberConnection(session: $0.value.visit, connection: .guest), in: room)
-        }.map(\.key)
+        clusters.table.filter { rooms.hasMembership(.guest, of: $0.value.visit, in: room) }.map(
+            \.key)
     }
 
     /// A cluster's users in a room hosted here, ordered by name.

@@ -50,7 +50,7 @@ extension ChatAgent {
     // MARK: Joins
 
     /// Looks up a room that is unknown locally in the other clusters.
-    mutating func lookUp(_ room: UniqueID, for pending: PendingCommand, _ node: inout NodeCore) {
+    mutating func lookUp(_ room: UniqueID, for pending: PendingChange, _ node: inout NodeCore) {
         if let host = federation.hosts[room] {
             join(pending, at: host, &node)
         } else {
@@ -59,7 +59,7 @@ extension ChatAgent {
     }
 
     private mutating func join(
-        _ pending: PendingCommand, at host: ClusterName, _ node: inout NodeCore
+        _ pending: PendingChange, at host: ClusterName, _ node: inout NodeCore
     ) {
         guard case .join(let room, let user, let connection, let at) = pending.command else {
             return
@@ -70,7 +70,7 @@ extension ChatAgent {
     }
 
     /// Waits for the host's answer to a join, which arrives as `RoomEvent.foreignJoin`.
-    mutating func awaitJoin(_ pending: PendingCommand, _ node: inout NodeCore) {
+    mutating func awaitJoin(_ pending: PendingChange, _ node: inout NodeCore) {
         let deadline =
             node.now + node.configuration.federation.callTimeout
             + node.configuration.limits.requestTimeout
@@ -102,7 +102,8 @@ extension ChatAgent {
             for join in waiting { fail(join.pending, error, &node) }
             // The client was in the room, but the host refused to readmit it. If the room was
             // deleted, the client is notified of that next instead.
-            if refused != .roomNotFound, !node.state.rooms.hasMembership(by, in: room),
+            if refused != .roomNotFound,
+                !node.state.rooms.hasMembership(by.connection, of: by.session, in: room),
                 fanOut.receivers(in: room).contains(by.connection)
             {
                 drop(by.connection, &node)

@@ -12,13 +12,14 @@ extension Federation {
         _ pendingCount: Int, _ node: inout NodeCore
     ) {
         if case .heartbeat = call {
-            return node.reply(connection, .answer(heartbeat(context, node)))
+            return node.emit(.chat(connection, .answer(heartbeat(context, node))))
         }
         if let from = call.caller, !node.configuration.federation.peers.contains(from) {
-            return node.reply(connection, .answer(answer(call, fromUnknownCluster: from, node)))
+            return node.emit(
+                .chat(connection, .answer(answer(call, fromUnknownCluster: from, node))))
         }
         if let (refusal, text) = refusal(of: call, pendingCount, node) {
-            return node.reply(connection, .answer(.refused(refusal, text)))
+            return node.emit(.chat(connection, .answer(.refused(refusal, text))))
         }
         if let caller = call.caller ?? context.caller { probeIfAway(caller, &node) }
         if let operation = operation(for: call, context, &node) {
@@ -81,26 +82,25 @@ extension Federation {
         // How many bytes beyond the state limit the call may use; nil if it adds nothing to the
         // state.
         var spare: Int?
+        let longName = (FederationRefusal.invalidRequest, "The name is too long")
         switch call {
         case .joinRoom(let room, let user, _):
             guard TextRules.isName(user) else {
                 return (.invalidRequest, "The name is empty, too long or has control characters")
             }
-            if !node.state.rooms.isPrivate(room), node.isFull(room, for: user) {
-                return (.invalidRequest, "The room has as many members as MEMBER_LIMIT allows")
+            if !node.state.rooms.isPrivate(room),
+                node.state.rooms.isFull(room, for: user, limit: limits.memberLimit)
+            {
+                return (.invalidRequest, Limit.roomMembers.info.cause)
             }
             // A cluster rejoins an existing member to fetch more of the history.
             let isMember = node.state.room(room)?.members.contains(TextKey(user)) == true
             spare = isMember ? nil : 0
         case .leaveRoom(_, let user, _), .memberDisconnected(_, let user, _, _):
-            guard TextRules.hasValidNameLength(user) else {
-                return (.invalidRequest, "The name is too long")
-            }
+            guard TextRules.hasValidNameLength(user) else { return longName }
         case .forwardMessage(_, let user, let content, _):
-            guard TextRules.hasValidNameLength(user) else {
-                return (.invalidRequest, "The name is too long")
-            }
-            guard TextRules.fitsContentLimit(content), TextRules.isContent(content) else {
+            guard TextRules.hasValidNameLength(user) else { return longName }
+            guard MessageDraft(content: content).contentFault == nil else {
                 return (.invalidContent, "The content must have 1 to 5,000 characters")
             }
             spare = 0
@@ -113,9 +113,7 @@ extension Federation {
             // The message will not be resent, so mirrors may exceed the limit by an eighth.
             spare = max(1 << 20, node.stateLimit / 8)
         case .memberEventBroadcast(_, let event):
-            guard TextRules.hasValidNameLength(event.user) else {
-                return (.invalidRequest, "The name is too long")
-            }
+            guard TextRules.hasValidNameLength(event.user) else { return longName }
         case .heartbeat, .hostedRooms, .prepareDeletion, .commitDeletion, .rollbackDeletion: break
         }
         if let spare, node.state.byteCount - spare >= node.stateLimit {
@@ -173,7 +171,7 @@ extension Federation {
 
     /// Answers the call whose command has this outcome.
     mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
-        guard let pending = pendingCommands.removeValue(forKey: number), pending.caller != nil
+        guard let pending = operations.removeValue(forKey: number), pending.caller != nil
         else { return }
         let result = outcome.ofChat
         let deadline = node.now + node.configuration.federation.callTimeout
@@ -191,7 +189,7 @@ extension Federation {
 
     /// Refuses the call whose command has timed out.
     mutating func onAbandoned(_ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore) {
-        guard let caller = pendingCommands.removeValue(forKey: number)?.caller else { return }
+        guard let caller = operations.removeValue(forKey: number)?.caller else { return }
         refuse(caller, mayHaveHappened ? .unknown : .unavailable, &node)
     }
 
@@ -200,7 +198,7 @@ extension Federation {
         guard let caller = reads.removeValue(forKey: number), node.clients.isOpen(caller) else {
             return
         }
-        node.reply(caller, .answer(.hostedRooms(hostedRooms(node))))
+        node.emit(.chat(caller, .answer(.hostedRooms(hostedRooms(node)))))
     }
 
     /// No leader confirmed that the list of rooms is current.
@@ -214,14 +212,14 @@ extension Federation {
     private func refuse(
         _ caller: ConnectionID, _ refusal: FederationRefusal, _ node: inout NodeCore
     ) {
-        node.reply(caller, .answer(.refused(refusal, "The node has no leader just now")))
+        node.emit(.chat(caller, .answer(.refused(refusal, "The node has no leader just now"))))
     }
 
     private func reply(
-        to pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>, _ node: inout NodeCore
+        to pending: PendingOperation, _ result: Result<ChatAnswer, Refusal>, _ node: inout NodeCore
     ) {
-        guard let operation = pending.operation, let caller = pending.caller else { return }
-        node.reply(caller, .answer(answer(to: operation, since: pending.since, result, node)))
+        guard let caller = pending.caller else { return }
+        node.emit(.chat(caller, .answer(answer(to: pending, result, node))))
     }
 
     /// The outbox item that a legacy system must receive before the answer to its call.
@@ -230,7 +228,7 @@ extension Federation {
     /// `join_room` in another, and both write to its clients. It is recognized by messages without
     /// a client id and joins without an outbox position.
     private func outboxItem(
-        before pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>, _ node: NodeCore
+        before pending: PendingOperation, _ result: Result<ChatAnswer, Refusal>, _ node: NodeCore
     ) -> (ClusterName, OutboxItem)? {
         switch (pending.operation, result) {
         case (.send(let cluster, let submission), .success(.sent(let room, _, let sequence, _)))
@@ -264,8 +262,9 @@ extension Federation {
             }
             heldAnswers.removeAll { $0.pending.caller == held.pending.caller }
             if isLoading, let caller = held.pending.caller {
-                node.reply(
-                    caller, .answer(.refused(.unknown, "The history cannot be read just now")))
+                let reply = ChatReply.answer(
+                    .refused(.unknown, "The history cannot be read just now"))
+                node.emit(.chat(caller, reply))
             } else {
                 reply(to: held.pending, held.result, &node)
             }
@@ -273,11 +272,11 @@ extension Federation {
     }
 
     private func answer(
-        to operation: FederationOperation, since: UInt64?,
-        _ result: Result<ChatAnswer, Refusal>, _ node: NodeCore
+        to pending: PendingOperation, _ result: Result<ChatAnswer, Refusal>, _ node: NodeCore
     ) -> FederationAnswer {
-        switch (operation, result) {
-        case (.join(_, let room, _, _), .success(.joined)): return joined(room, since: since, node)
+        switch (pending.operation, result) {
+        case (.join(_, let room, _, _), .success(.joined)):
+            return joined(room, since: pending.since, node)
         case (.join, .failure(.superseded)):
             return .refused(.outOfOrder, "A later call was taken before")
         // A later call from the caller's outbox was accepted, so this one was too.
@@ -318,7 +317,7 @@ extension Federation {
 
     /// True if the answer to a join needs messages that are evicted.
     private func awaitsHistory(for held: HeldAnswer, _ node: inout NodeCore) -> Bool {
-        guard case (.join(_, let room, _, _)?, .success) = (held.pending.operation, held.result),
+        guard case (.join(_, let room, _, _), .success) = (held.pending.operation, held.result),
             let caller = held.pending.caller, let history = node.state.room(room)?.history
         else { return false }
         let since = held.pending.since

@@ -20,7 +20,7 @@ extension Federation {
         _ node: inout NodeCore
     ) {
         func refuse(_ error: RequestError) {
-            node.reply(connection, message.failure(error, away: host))
+            node.emit(.chat(connection, message.failure(error, away: host)))
         }
         guard isFromMember(message, connection, node) else { return refuse(.notMember) }
         guard node.state.clusters.table[host]?.isAway == false else { return refuse(.unavailable) }
@@ -94,7 +94,8 @@ extension Federation {
         case .answered(.forwarded(let id, let sequence, let at)):
             forwards.remove(at: index)
             guard node.clients.touch(connection, node.now) else { break }
-            node.reply(connection, forward.message.success(id: id, sequence: sequence, at: at))
+            node.emit(
+                .chat(connection, forward.message.success(id: id, sequence: sequence, at: at)))
         case .answered(.refused(.unavailable, _)), .failed(wasSent: false):
             retry(index, &node)
         case .failed(wasSent: true) where canRepeat:
@@ -134,6 +135,6 @@ extension Federation {
         // The first attempt may have succeeded even if a later one is refused.
         let error = forward.mayHaveHappened ? .outcomeUnknown : error
         let away = awayHost(of: forward.message.room, node)
-        node.reply(forward.connection, forward.message.failure(error, away: away))
+        node.emit(.chat(forward.connection, forward.message.failure(error, away: away)))
     }
 }

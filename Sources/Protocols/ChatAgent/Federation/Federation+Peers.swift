@@ -27,7 +27,7 @@ extension Federation {
         _ operation: FederationOperation, since: UInt64? = nil, for caller: ConnectionID? = nil,
         _ node: inout NodeCore
     ) {
-        pendingCommands[node.submit(.chat(.federation(operation)))] = PendingCommand(
+        operations[node.submit(.chat(.federation(operation)))] = PendingOperation(
             operation: operation, caller: caller, since: since)
     }
 
@@ -362,12 +362,10 @@ extension Federation {
 
     /// True while the command with the answer to this join is pending.
     private func isAnswering(_ cluster: ClusterName, _ number: UInt64) -> Bool {
-        pendingCommands.contains {
-            guard case .joinAnswered(cluster, number, _, _, _)? = $0.value.operation else {
-                return false
-            }
-            return true
+        for (_, pending) in operations {
+            if case .joinAnswered(cluster, number, _, _, _) = pending.operation { return true }
         }
+        return false
     }
 
     // MARK: Votes
@@ -439,7 +437,6 @@ extension Federation {
         guard proposeAt <= node.now else { return wake(proposeAt) }
         let again = node.now + node.configuration.limits.requestTimeout
         votes.update(transaction) { $0.proposeAt = again }
-        let decision = ChatCommand.decideDeletion(room: room, transaction: transaction, verdict)
-        pendingCommands[node.submit(.chat(decision))] = PendingCommand()
+        node.submit(.chat(.decideDeletion(room: room, transaction: transaction, verdict)))
     }
 }

@@ -24,10 +24,9 @@ struct Federation: Equatable, Sendable {
         case forward(ConnectionID)
     }
 
-    /// A submitted command whose outcome is not yet known.
-    struct PendingCommand: Equatable, Sendable {
-        /// `nil` for the decision on a deletion.
-        var operation: FederationOperation?
+    /// A submitted operation whose outcome is not yet known.
+    struct PendingOperation: Equatable, Sendable {
+        var operation: FederationOperation
         /// The incoming call to answer with the outcome.
         var caller: ConnectionID?
         /// For a join by another cluster: the last sequence number that it has.
@@ -83,7 +82,7 @@ struct Federation: Equatable, Sendable {
     /// An answer to a join that waits for evicted messages, or one to a legacy system. That is held
     /// until the broadcast of the same message or join has been delivered there, or has failed.
     struct HeldAnswer: Equatable, Sendable {
-        var pending: PendingCommand
+        var pending: PendingOperation
         var result: Result<ChatAnswer, Refusal>
         var cluster = ClusterName("")
         /// The number of that broadcast in the cluster's outbox; 0 if there is none.
@@ -93,7 +92,7 @@ struct Federation: Equatable, Sendable {
 
     /// A client's join that was sent to the room's host through the outbox.
     struct WaitingJoin: Equatable, Sendable {
-        var pending: ChatAgent.PendingCommand
+        var pending: ChatAgent.PendingChange
         var deadline: Instant
     }
 
@@ -103,7 +102,7 @@ struct Federation: Equatable, Sendable {
             /// A client that wants a list of all rooms.
             case discovery(RoomLists.Request)
             /// A client that joins a room which this cluster does not know.
-            case join(ChatAgent.PendingCommand, UniqueID)
+            case join(ChatAgent.PendingChange, UniqueID)
         }
 
         var requester: Requester
@@ -124,7 +123,7 @@ struct Federation: Equatable, Sendable {
 
     private(set) var calls = OrderedMap<CallID, OpenCall>()
     private var lastCall: UInt64 = 0
-    var pendingCommands = OrderedMap<UInt64, PendingCommand>()
+    var operations = OrderedMap<UInt64, PendingOperation>()
     /// Incoming calls that request the rooms hosted here.
     var reads = OrderedMap<UInt64, ConnectionID>()
     var peerStatuses = SortedMap<ClusterName, PeerStatus>()
@@ -178,7 +177,7 @@ struct Federation: Equatable, Sendable {
                 case .join(let pending, _): pending.connection == connection
                 }
             }
-            || pendingCommands.contains { $0.value.caller == connection }
+            || operations.contains { $0.value.caller == connection }
             || reads.contains { $0.value == connection }
     }
 

@@ -58,8 +58,8 @@ extension RequestError {
             "The caller has asked for too much in a short time; nothing was done, try again in a second"
         case .roomLimit:
             "ROOM_LIMIT is reached; nothing was done, ask the operator"
-        case .roomFull:
-            "The room has as many members as MEMBER_LIMIT allows; nothing was done, try again later"
+        case .roomFull:  // `Limit.roomMembers.message`, which is no `StaticString`.
+            "The room has as many members as MEMBER_LIMIT allows; nothing was done, watch it instead, or join after a member has left"
         case .unauthorized:
             "Only the creator of a room may delete it"
         case .invalidState:

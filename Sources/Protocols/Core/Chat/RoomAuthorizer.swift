@@ -36,6 +36,12 @@ package struct RoomAuthorizer {
     /// The user whom a request acts for.
     package func actingUser(_ named: String?) -> String? { named ?? access?.user }
 
+    /// True if the request or its token names a user that can appear in chat. A token's `sub` may
+    /// be any string.
+    package func hasValidActingUser(_ named: String?) -> Bool {
+        actingUser(named).map(TextRules.isName) ?? false
+    }
+
     /// The permission to act as the user, if a request names one.
     package func permissions(toActAs user: String?) -> [Permission] {
         user.map { [Permission(Permission.user, $0, isWrite: true)] } ?? []
@@ -150,57 +156,18 @@ package struct RoomAuthorizer {
             readable: patterns(of: ChatRequest.scope),
             moderated: actsAsItself(user) ? patterns(of: ChatRequest.moderationScope) : [])
     }
-}
 
-extension NodeCore {
-    /// The authorizer for a request that has been admitted. If that took catching up, the node has
-    /// done so.
-    @inline(__always)  // A call would copy the node.
-    package func authorizer(of connection: ConnectionID) -> RoomAuthorizer {
-        RoomAuthorizer(clients.access(of: connection), mode: configuration.access, isCaughtUp: true)
-    }
-
-    /// A client's command with everything that depends on this node or on the caller's token.
-    /// Whatever the client has put in those fields is replaced.
-    package mutating func resolve(
-        _ command: RoomCommand, for key: String, from connection: ConnectionID
-    ) -> RoomCommand {
-        var resolved = RoomCommand(command.action, by: nil)
-        resolved.requester =
-            authorizer(of: connection).decide(command, for: key, in: state.rooms).requester
-        (resolved.roles, resolved.data) = (command.roles, command.data)
-        resolved.origin.at = wallTime
-        resolved.origin.node = configuration.id
-        switch command.action {
-        case .create, .publish: resolved.origin.id = UniqueID(drawing: &prng)
-        case .deleteRoom:
-            resolved.origin.id = UniqueID(drawing: &prng)
-            resolved.origin.peers = configuration.federation.peers
-        case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed, .update:
-            break
-        }
-        return resolved
-    }
-
-    /// Resolves a client's command or query for chat; returns any other message unchanged.
-    package mutating func resolve(
-        chat message: ServiceMessage, from connection: ConnectionID
-    ) -> ServiceMessage {
-        if let command = message.roomCommand {
-            return .room(message.key, resolve(command, for: message.key, from: connection))
-        }
-        guard var query = message.chatQuery else { return message }
-        let authorizer = authorizer(of: connection)
+    /// Replaces the fields of a client's query that depend on its token.
+    package func resolve(_ query: inout ChatQuery, for key: String, in rooms: Rooms) {
         let user = query.requester.user
         switch query.subject {
         case .rooms(let name, let paging, _):
-            query.subject = .rooms(name: name, paging, authorizer.visibility(as: user))
+            query.subject = .rooms(name: name, paging, visibility(as: user))
         case .inbox(let prefix, let paging, _):
-            let visibility = query.isListedOnly ? RoomVisibility() : authorizer.visibility(as: user)
+            let visibility = query.isListedOnly ? RoomVisibility() : visibility(as: user)
             query.subject = .inbox(prefix: prefix, paging, visibility)
         case .room, .history, .members, .users, .signal, .message, .changes: break
         }
-        query.requester = authorizer.decide(query, for: message.key, in: state.rooms).requester
-        return .room(message.key, query: query)
+        query.requester = decide(query, for: key, in: rooms).requester
     }
 }
