@@ -82,11 +82,7 @@ extension Rooms {
     package func blocks(readBy command: ChatCommand, of key: String) -> [BlockReference] {
         func original(of new: MessageDraft, by user: String, in room: UniqueID) -> [BlockReference]
         {
-            guard let id = new.clientMessageID else { return [] }
-            let sent = table.read(room) {
-                $0.keys.find(user: TextKey(user), clientMessageID: TextKey(id)).message?.sequence
-            }
-            guard let sequence = sent ?? nil else { return [] }
+            guard let sequence = self.original(of: new, by: user, in: room) else { return [] }
             // A message in the tail needs no copy. Nobody may have checked that one is left, because
             // a retry can be proposed before its original is applied.
             return blocks(of: room, holding: [sequence]).filter {

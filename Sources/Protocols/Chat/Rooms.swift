@@ -140,6 +140,14 @@ public struct Rooms: Equatable, Sendable {
         return room.memberCount >= limit && !room.members.contains(TextKey(user))
     }
 
+    /// The sequence number of the user's message with the draft's `clientMessageID`, if any.
+    package func original(of draft: MessageDraft, by user: String, in room: UniqueID) -> UInt64? {
+        guard let id = draft.clientMessageID else { return nil }
+        return table.read(room) {
+            $0.keys.find(user: TextKey(user), clientMessageID: TextKey(id)).message?.sequence
+        } ?? nil
+    }
+
     /// The keys of one room, ordered by session and connection.
     func keys(in room: UniqueID) -> [MembershipKey] {
         let lowest = MemberConnection(

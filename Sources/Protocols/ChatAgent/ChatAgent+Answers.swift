@@ -149,12 +149,6 @@ extension ChatAgent {
             let reply = ChatReply.roomCreated(
                 summary, createdAt: room.createdAt, members: node.state.members(of: id))
             node.emit(.chat(connection, reply))
-        case (.send(let submission), .success(.sent(let room, let id, let sequence, let at))):
-            if id != submission.id { node.mark(.retryByMessageID) }
-            let reply = ChatReply.messageSent(
-                room: room, id: id, sequence: sequence, at: at,
-                clientMessageID: submission.draft.clientMessageID)
-            node.emit(.chat(connection, reply))
         case (_, .failure(let refusal)): fail(pending, RequestError(refusal), &node)
         case (_, .success(let answer)):
             preconditionFailure("\(answer) is not an answer to \(pending.command)")
@@ -197,17 +191,12 @@ extension ChatAgent {
             node.emit(.chat(connection, .joinFailed(room: room, error, away: away)))
         case .leave(let room, _, _, _):
             node.emit(.chat(connection, .leaveFailed(room: room, error)))
-        case .send(let submission):
-            // The `client_message_id` belongs to a different message.
-            let error = error == .nameTaken ? .alreadyAcknowledged : error
-            let reply = ChatReply.messageFailed(
-                room: submission.room, clientMessageID: submission.draft.clientMessageID, error)
-            node.emit(.chat(connection, reply))
         case .deleteRoom(let deletion):
             replyDeletionEnded(
                 of: deletion.transaction, to: connection,
                 .deletionFailed(room: deletion.room, transaction: nil, error, reason: nil), &node)
-        case .disconnect, .decideDeletion, .setHistoryLimits, .federation, .joinAsModerator, .room:
+        case .send, .disconnect, .decideDeletion, .setHistoryLimits, .federation, .joinAsModerator,
+            .room:
             preconditionFailure("no client waits for \(pending.command)")
         }
     }

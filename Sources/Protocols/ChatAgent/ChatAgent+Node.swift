@@ -29,7 +29,8 @@ extension ChatAgent: ServiceAgent {
         case .createRoom: facts.growth = .full
         case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
             guard let message = request.message else { break }
-            facts.growth = isDuplicate(message, node) ? .none : .full
+            facts.growth = growth(of: message.draft, by: message.user, in: message.room, node)
+            facts.size += message.draft.payloadBytes
             facts.since = message.draft.feature.version
         case .listenWithPositions: facts.since = ClusterFeature.readEvents.version
         case .listenWithInbox: facts.since = ClusterFeature.liveInboxes.version
@@ -49,16 +50,15 @@ extension ChatAgent: ServiceAgent {
         return facts
     }
 
-    /// True if the state is nearly full and already has this message, so the retry needs no space.
-    private func isDuplicate(_ message: MemberMessage, _ node: NodeCore) -> Bool {
-        guard
-            node.state.byteCount >= StateLedger.start(limit: node.stateLimit),
-            let clientMessageID = message.draft.clientMessageID
-        else { return false }
-        let keys = node.state.room(message.room)?.keys
-        return keys?.find(user: TextKey(message.user), clientMessageID: TextKey(clientMessageID))
-            .message
-            != nil
+    /// A retry needs no space. Looking for its original pays only if the state is nearly full.
+    @inline(__always)  // A call would copy the node.
+    private func growth(
+        of draft: MessageDraft, by user: String, in room: @autoclosure () -> UniqueID?,
+        _ node: NodeCore
+    ) -> RequestInfo.Growth {
+        guard node.state.byteCount >= StateLedger.start(limit: node.stateLimit), let room = room()
+        else { return .full }
+        return node.state.rooms.original(of: draft, by: user, in: room) == nil ? .full : .none
     }
 
     public func resolve(
@@ -68,18 +68,22 @@ extension ChatAgent: ServiceAgent {
         guard info.messages.contains(where: { $0.service == Chat.number }),
             info.validationError == nil, case .service(let message, let numbering) = request
         else { return }
-        info.messages = info.messages.map { message in
-            if let command = message.roomCommand {
-                return command.resolved(for: message.key, from: connection, &node)
+        let batch = message.batch
+        for (index, original) in info.messages.enumerated() {
+            let key = original.key
+            if let command = original.roomCommand?.resolved(for: key, from: connection, &node) {
+                info.messages[index] = .room(key, command)
+                reserveWork(for: info.messages[index], &info, &node)
+                if batch == nil, let draft = command.draft, let user = command.requester.user {
+                    info.growth = growth(of: draft, by: user, in: UniqueID(key), node)
+                }
+            } else if var query = original.chatQuery {
+                RoomAuthorizer(of: connection, node).resolve(&query, for: key, in: node.state.rooms)
+                info.messages[index] = .room(key, query: query)
             }
-            guard var query = message.chatQuery else { return message }
-            RoomAuthorizer(of: connection, node).resolve(
-                &query, for: message.key, in: node.state.rooms)
-            return .room(message.key, query: query)
         }
-        for command in info.messages { reserveWork(for: command, &info, &node) }
-        let batch = message.batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
-        request = .service(batch ?? info.messages[0], request: numbering)
+        let resolved = batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
+        request = .service(resolved ?? info.messages[0], request: numbering)
     }
 
     public func refusal(

@@ -24,6 +24,7 @@ extension ChatAgent {
             node.clients.table.read(connection) { $0.lastActive <= time } == true
                 && !hasCommand(of: connection) && !federation.isWaiting(connection)
                 && !node.state.rooms.memberships(of: session, via: connection).isEmpty
+                && !node.requests.isWaiting(connection)
         }
         // After a full batch, check again in the next period.
         if idle.count < ChatAgent.idleBatch { idleCheckedAt = node.now }

@@ -24,10 +24,9 @@ extension ChatAgent {
                 .leave(room: room, user: user, connection: connection, at: at), for: connection,
                 &node)
         case .deleteRoom(let room, let user): delete(room, as: user, for: connection, &node)
-        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            if let message = request.message { send(message, for: connection, &node) }
-        case .createPrivateRoom, .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
-            submitRoomCommand(of: request, for: connection, &node)
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead, .createPrivateRoom,
+            .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
+            submitAsClient(request, for: connection, &node)
         case .watchRoom, .getHistory: catchUp(before: request, for: connection, &node)
         case .unwatchRoom(let room): unwatch(room, for: connection, &node)
         case .signal(let signal), .postSignal(let signal):
@@ -50,16 +49,32 @@ extension ChatAgent {
         }
     }
 
-    private mutating func send(
-        _ message: MemberMessage, for connection: ConnectionID, _ node: inout NodeCore
+    /// Submits a message or a `RoomCommand`, which the node then treats like one from HTTP.
+    private mutating func submitAsClient(
+        _ request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
     ) {
-        if message.draft.isPlain, let host = federation.host(of: message.room, node) {
-            return federation.forward(message, to: host, for: connection, &node)
+        var info = RequestInfo(caller: node.caller(of: connection))
+        let operation: Operation
+        if let message = request.message {
+            if message.draft.isPlain, let host = federation.host(of: message.room, node) {
+                return federation.forward(message, to: host, for: connection, &node)
+            }
+            let submission = MessageSubmission(
+                room: message.room, user: message.user, connection: connection,
+                id: UniqueID(drawing: &node.prng), draft: message.draft, at: node.wallTime)
+            // Only messages share an entry: the other answers describe the state right after them.
+            (operation, info.claims) = (.chat(.send(submission)), EntryClaims())
+            reserveWork(bytes: message.draft.payloadBytes, in: message.room, &info, &node)
+        } else if let (key, command) = request.roomCommand {
+            let message = ServiceMessage.room(
+                key, command.resolved(for: key, from: connection, &node))
+            operation = .service(message)
+            info.changedBlocks = node.changedBlocks(of: .chat(request))
+            reserveWork(for: message, &info, &node)
+        } else {
+            preconditionFailure("\(request) is not a client's command")
         }
-        let submission = MessageSubmission(
-            room: message.room, user: message.user, connection: connection,
-            id: UniqueID(drawing: &node.prng), draft: message.draft, at: node.wallTime)
-        submit(.send(submission), for: connection, &node)
+        node.submit(operation, for: connection, info, replyForm: .chat(request))
     }
 
     private mutating func join(

@@ -34,9 +34,9 @@ extension ChatAgent {
             guard case .createRoom = request.command else { return false }
             return request.connection.map(isOfCaller) ?? false
         }
-        pending += roomCommands.count { _, request in
-            switch request.request {
-            case .createPrivateRoom, .createRoomWithRoles: isOfCaller(request.connection)
+        pending += node.requests.commands.count { _, command in
+            switch command.replyForm {
+            case .chat(.createPrivateRoom), .chat(.createRoomWithRoles): command.caller == caller
             default: false
             }
         }

@@ -1,49 +1,11 @@
-/// Requests that need no membership: edits, deletions, read positions, history pages and watches.
+/// Requests that need no membership: history pages and watches.
 extension ChatAgent {
-    /// Such a request, while it waits for its outcome or for a linearizable read.
+    /// A request that waits for a linearizable read.
     struct RoomRequest: Equatable, Sendable {
         let connection: ConnectionID
         let request: ChatRequest
         /// For a watch: how many `unwatchRoom`s followed it. They are answered after it.
         var unwatchCount = 0
-    }
-
-    // MARK: Commands
-
-    mutating func submitRoomCommand(
-        of request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
-    ) {
-        guard let (key, command) = request.roomCommand else {
-            preconditionFailure("\(request) is not a room command")
-        }
-        let message = command.resolved(for: key, from: connection, &node)
-        var info = RequestInfo(caller: node.caller(of: connection))
-        reserveWork(for: message, &info, &node)
-        info.changedBlocks = node.changedBlocks(of: .chat(request))
-        roomCommands[node.submit(.service(message), info)] =
-            RoomRequest(connection: connection, request: request)
-    }
-
-    func onRoomOutcome(_ outcome: Outcome, of pending: RoomRequest, _ node: inout NodeCore) {
-        guard node.clients.touch(pending.connection, node.now) else { return }
-        let reply: ChatReply
-        switch (pending.request, outcome.ofChat) {
-        case (_, .failure(let refusal)): return fail(pending, RequestError(refusal), &node)
-        case (_, .success(.room(.failed(.nameTaken(let room))))):
-            reply = .createFailed(.nameTaken, room: room)
-        case (_, .success(.room(.failed(let failure)))):
-            return fail(pending, RequestError(failure), &node)
-        case (_, .success(.room(.room(let room)))):
-            reply = .roomCreated(RoomSummary(room), createdAt: room.creation.at, members: [])
-        case (.editMessage(let room, _, _, _), .success(.room(.changed(let receipt)))),
-            (.deleteMessage(let room, _, _), .success(.room(.changed(let receipt)))):
-            reply = .changeDone(room: room, receipt)
-        case (.markRead(let room, _, _), .success(.room(.readPosition(let position)))):
-            reply = .readPosition(room: room, position)
-        case (_, .success(let answer)):
-            preconditionFailure("\(answer) is not an answer to \(pending.request)")
-        }
-        node.emit(.chat(pending.connection, reply))
     }
 
     func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout NodeCore) {
@@ -258,9 +220,7 @@ extension RoomAuthorizer {
 extension RoomCommand {
     /// A client's command with everything that depends on this node or on the caller's token.
     /// Whatever the client has put in those fields is replaced.
-    func resolved(for key: String, from connection: ConnectionID, _ node: inout NodeCore)
-        -> ServiceMessage
-    {
+    func resolved(for key: String, from connection: ConnectionID, _ node: inout NodeCore) -> Self {
         let authorizer = RoomAuthorizer(of: connection, node)
         var resolved = self
         resolved.requester = authorizer.decide(self, for: key, in: node.state.rooms).requester
@@ -274,7 +234,7 @@ extension RoomCommand {
         case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed, .update:
             break
         }
-        return .room(key, resolved)
+        return resolved
     }
 }
 

@@ -10,7 +10,7 @@ extension ChatAgent {
     /// Reserves what a command will cause, as far as this node can tell.
     func reserveWork(for message: ServiceMessage, _ info: inout RequestInfo, _ node: inout NodeCore)
     {
-        guard node.chargesCallers, message.service == Chat.number, !message.isQuery else { return }
+        guard node.chargesCallers else { return }
         reserveWork(
             bytes: message.body.count, in: fanOut.rooms.isEmpty ? nil : UniqueID(message.key),
             &info, &node)

@@ -1,7 +1,8 @@
 /// A node's local part of chat: turns client requests into commands and reads, replies to them, and
 /// delivers room events to clients.
 public struct ChatAgent: Equatable, Sendable {
-    /// A submitted command whose outcome is not yet known.
+    /// A submitted command after which the agent has more to do than to reply. The node itself
+    /// answers messages and `RoomCommand`s, on every transport.
     struct PendingChange: Equatable, Sendable {
         /// The client to answer; `nil` for the node's own commands.
         var connection: ConnectionID?
@@ -22,7 +23,6 @@ public struct ChatAgent: Equatable, Sendable {
     var lists = RoomLists()
     var inboxes = InboxListeners()
     private(set) var pendingCommands = OrderedMap<UInt64, PendingChange>()
-    var roomCommands = OrderedMap<UInt64, RoomRequest>()
     var reads = OrderedMap<UInt64, RoomRequest>()
     var heldSignals: [HeldSignal] = []
     /// The connections that have missed read positions within a snapshot, until they are closed.
@@ -56,14 +56,11 @@ public struct ChatAgent: Equatable, Sendable {
             || reads.contains { $0.value.connection == connection }
     }
 
-    var commandCount: Int {
-        pendingCommands.count + roomCommands.count + federation.operations.count
-    }
+    var commandCount: Int { pendingCommands.count + federation.operations.count }
 
     /// True while a command of this client waits for its outcome.
     func hasCommand(of connection: ConnectionID) -> Bool {
         pendingCommands.contains { $0.value.connection == connection }
-            || roomCommands.contains { $0.value.connection == connection }
     }
 
     // MARK: Commands and reads
@@ -80,12 +77,7 @@ public struct ChatAgent: Equatable, Sendable {
         _ command: ChatCommand, for pending: PendingChange, by caller: TextKey? = nil,
         _ node: inout NodeCore
     ) {
-        var info = RequestInfo(caller: caller)
-        if caller != nil, case .send(let message) = command {
-            let bytes = message.draft.payloadBytes
-            reserveWork(bytes: bytes, in: message.room, &info, &node)
-        }
-        self.pendingCommands[node.submit(chat: command, info)] = pending
+        pendingCommands[node.submit(.chat(command), RequestInfo(caller: caller))] = pending
     }
 
     mutating func readList(
@@ -104,9 +96,6 @@ public struct ChatAgent: Equatable, Sendable {
 
     public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
         guard let pending = pendingCommands.removeValue(forKey: number) else {
-            if let pending = roomCommands.removeValue(forKey: number) {
-                return onRoomOutcome(outcome, of: pending, &node)
-            }
             return federation.onOutcome(outcome, of: number, &node)
         }
         onAnswer(outcome.ofChat, to: pending, &node)
@@ -150,9 +139,6 @@ public struct ChatAgent: Equatable, Sendable {
         _ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore
     ) {
         guard let pending = pendingCommands.removeValue(forKey: number) else {
-            if let pending = roomCommands.removeValue(forKey: number) {
-                return fail(pending, mayHaveHappened ? .outcomeUnknown : .unavailable, &node)
-            }
             return federation.onAbandoned(number, mayHaveHappened, &node)
         }
         // Without a session, it is unknown whether a deletion failed. Its connection is closed

@@ -5,7 +5,7 @@ extension NodeCore {
     package mutating func submit(
         _ operation: Operation, numbering: RequestNumbering? = nil,
         for client: ConnectionID? = nil, _ info: RequestInfo = RequestInfo(),
-        endsWait: Bool = false
+        endsWait: Bool = false, replyForm: PendingCommand.ReplyForm = .service
     ) -> UInt64 {
         // With an idempotency key or a sequence number, the client can retry at any node and get
         // the same answer, so its grants are not revoked.
@@ -17,7 +17,7 @@ extension NodeCore {
                 claims: info.claims, work: info.work * state.members.count + info.deliveryWork,
                 rewriteBytes: info.changedBlocks.totalLength,
                 payloadBlocks: info.payloadBlocks, retries: info.retries, endsWait: endsWait,
-                deadline: now + configuration.limits.requestTimeout))
+                replyForm: replyForm, deadline: now + configuration.limits.requestTimeout))
         propose(number)
         return number
     }
@@ -188,6 +188,9 @@ extension NodeCore {
         _ pending: PendingCommand, _ outcome: Outcome, to connection: ConnectionID
     ) {
         guard clients.touch(connection, now) else { return }
+        if case .chat(let request) = pending.replyForm {
+            return emit(.reply(connection, request.reply(to: outcome)))
+        }
         switch (pending.operation, outcome) {
         case (_, .refused(let refusal)): fail(pending, RequestError(refusal))
         case (.service(let command), .answered(let answer)):
@@ -207,7 +210,9 @@ extension NodeCore {
     /// Tells the client of a command that it failed, or that its outcome is unknown.
     package mutating func fail(_ pending: PendingCommand, _ error: RequestError) {
         guard let connection = pending.client, clients.isOpen(connection) else { return }
-        if case .service(let command) = pending.operation {
+        if case .chat(let request) = pending.replyForm {
+            emit(.reply(connection, request.failure(error)))
+        } else if case .service(let command) = pending.operation {
             refuse(command, error, to: connection)
         } else {
             emit(.reply(connection, .failed(error)))

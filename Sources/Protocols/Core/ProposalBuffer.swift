@@ -67,14 +67,6 @@ package struct ProposalBuffer: Equatable, Sendable {
 }
 
 extension NodeCore {
-    /// Submits a chat command. Only messages share an entry: the answers to the other commands
-    /// describe the state right after them.
-    package mutating func submit(chat command: ChatCommand, _ info: RequestInfo) -> UInt64 {
-        var info = info
-        if case .send = command { info.claims = EntryClaims() }
-        return submit(.chat(command), info)
-    }
-
     /// Proposes a command, in one entry with others if it has `claims`. Commands keep their order.
     mutating func propose(_ command: Command, claims: EntryClaims?) {
         let limit = configuration.limits.commandsPerEntry

@@ -1,5 +1,11 @@
 /// A command that waits for its outcome.
 public struct PendingCommand: Equatable, Sendable {
+    /// How the client expects its outcome: as a service's answer, or as the reply to a chat request.
+    package enum ReplyForm: Equatable, Sendable {
+        case service
+        indirect case chat(ChatRequest)
+    }
+
     /// The client that waits for the answer; nil for commands of the node or its agents.
     package var client: ConnectionID?
     package var operation: Operation
@@ -21,6 +27,7 @@ public struct PendingCommand: Equatable, Sendable {
     package var retries: UInt8 = 0
     /// It cancels a command that was waiting.
     package var endsWait = false
+    package var replyForm = ReplyForm.service
     package var deadline: Instant
     /// When it was last proposed; `nil` if it should be proposed as soon as possible.
     package var proposedAt: Instant?

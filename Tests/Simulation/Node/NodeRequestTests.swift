@@ -155,6 +155,13 @@ struct NodeRequestTests {
         #expect(
             net.send(1, next, .chat(sendMessage(room, "ann", "more")))
                 == [.chat(.messageFailed(room: room, clientMessageID: nil, .stateFull))])
+        for (id, expected) in [("k", nil), ("new", RequestError.stateFull)] {
+            let draft = MessageDraft(content: "hello", clientMessageID: id)
+            let post = ServiceMessage.room("\(room)", RoomCommand(.publish(draft), by: "ann"))
+            let before = net.received(1, next).count
+            _ = net.send(1, next, .service(post, request: nil))
+            #expect(net.received(1, next)[before...].map(\.reportedError) == [expected])
+        }
     }
 
     // MARK: Reads

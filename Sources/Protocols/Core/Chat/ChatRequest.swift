@@ -163,6 +163,28 @@ extension ChatRequest {
     /// The maximum number of users as whom one connection may listen.
     package static let maxListenedUsers = 100
 
+    /// The reply to a `message` or a `roomCommand` that has this outcome.
+    func reply(to outcome: Outcome) -> ServerMessage {
+        switch (self, outcome.ofChat) {
+        case (_, .success(.sent(_, let id, let sequence, let at))):
+            guard let message else { break }
+            return .chat(message.success(id: id, sequence: sequence, at: at))
+        case (_, .failure(let refusal)): return failure(RequestError(refusal))
+        case (_, .success(.room(.failed(.nameTaken(let room))))):
+            return .chat(.createFailed(.nameTaken, room: room))
+        case (_, .success(.room(.failed(let reason)))): return failure(RequestError(reason))
+        case (_, .success(.room(.room(let room)))):
+            return .chat(.roomCreated(RoomSummary(room), createdAt: room.creation.at, members: []))
+        case (.editMessage(let room, _, _, _), .success(.room(.changed(let receipt)))),
+            (.deleteMessage(let room, _, _), .success(.room(.changed(let receipt)))):
+            return .chat(.changeDone(room: room, receipt))
+        case (.markRead(let room, _, _), .success(.room(.readPosition(let position)))):
+            return .chat(.readPosition(room: room, position))
+        case (_, .success): break
+        }
+        preconditionFailure("\(outcome) is not an answer to \(self)")
+    }
+
     /// The reply that reports this error.
     package func failure(_ error: RequestError) -> ServerMessage {
         switch self {
