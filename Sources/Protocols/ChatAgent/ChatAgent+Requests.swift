@@ -2,12 +2,12 @@
 extension ChatAgent {
     /// Handles a request that has passed admission.
     mutating func onRequest(
-        _ request: ChatRequest, from connection: ConnectionID, _ node: inout NodeCore
+        _ request: ChatRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) {
         let at = node.wallTime
         switch request {
         case .listRooms, .discoverRooms, .findRooms:
-            node.clients.adjustPendingLists(1, of: connection)
+            node.adjustPendingLists(1, of: connection)
             readList(request, for: connection, &node)
         case .createRoom(let name, let creator, let description):
             let creation = RoomCreation(
@@ -51,7 +51,7 @@ extension ChatAgent {
 
     /// Submits a message or a `RoomCommand`, which the node then treats like one from HTTP.
     private mutating func submitAsClient(
-        _ request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
+        _ request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         var info = RequestInfo(caller: node.caller(of: connection))
         let operation: Operation
@@ -74,12 +74,12 @@ extension ChatAgent {
         } else {
             preconditionFailure("\(request) is not a client's command")
         }
-        node.submit(operation, for: connection, info, replyForm: .chat(request))
+        node.submit(operation, info, for: request, of: connection)
     }
 
     private mutating func join(
         _ room: UniqueID, as user: String, from start: DeliveryStart, wantsUpdates: Bool,
-        for connection: ConnectionID, _ node: inout NodeCore
+        for connection: ConnectionID, _ node: inout AgentContext
     ) {
         fanOut.expectMembership(of: connection)
         let at = node.wallTime
@@ -105,12 +105,9 @@ extension ChatAgent {
     /// Room and member limits are checked here rather than when the entry is applied, because nodes
     /// may be configured with different limits but must apply the log identically.
     func refusal(
-        of request: ChatRequest, from connection: ConnectionID, _ node: NodeCore
+        of request: ChatRequest, from connection: ConnectionID, _ node: AgentContext
     ) -> Rejection? {
         switch request {
-        case .createRoom(let name, _, _), .createPrivateRoom(let name, _, _, _),
-            .createRoomWithRoles(let name, _, _, _, _):
-            return refusal(ofRoom: name, by: node.caller(of: connection), node).map(Rejection.limit)
         case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):
             if fanOut.isExpiring(connection) { return .error(.unavailable) }
             // Joining a room of another cluster copies its history into the state.
@@ -133,8 +130,9 @@ extension ChatAgent {
         case .listRooms, .discoverRooms, .findRooms:
             return node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
                 ? nil : .limit(.connectionRequests)
-        case .editMessage, .deleteMessage, .markRead:
-            guard let (key, command) = request.roomCommand else { return nil }
+        case .createRoom, .createPrivateRoom, .createRoomWithRoles, .deleteRoom, .editMessage,
+            .deleteMessage, .markRead:
+            guard let (key, command) = request.change else { return nil }
             return refusal(of: command, for: key, among: 1, from: connection, node)
         case .signal(let signal), .postSignal(let signal):
             return RoomAuthorizer(of: connection, node).hasValidActingUser(signal.user)
@@ -143,28 +141,22 @@ extension ChatAgent {
             let users = fanOut.followers.listenedUsers(of: connection)
             return users.count < ChatRequest.maxListenedUsers || users.contains(TextKey(user))
                 ? nil : .limit(.listenedUsers)
-        case .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .unlisten: return nil
+        case .call, .watchRoom, .unwatchRoom, .getHistory, .unlisten: return nil
         }
     }
 
     /// Why a client's command, one of `count` in its request, must be refused, if at all.
     func refusal(
         of command: RoomCommand, for key: String, among count: Int, from connection: ConnectionID,
-        _ node: NodeCore
+        _ node: AgentContext
     ) -> Rejection? {
         let user = command.requester.user
         guard !command.needsUser || RoomAuthorizer(of: connection, node).hasValidActingUser(user)
         else { return .error(.invalidRequest) }
         switch command.action {
-        case .create:
-            return count > 1
-                ? .error(.invalidRequest)
-                : refusal(ofRoom: key, by: node.caller(of: connection), isKeyed: true, node).map(
-                    Rejection.limit)
-        case .deleteRoom: return count > 1 ? .error(.invalidRequest) : nil
-        case .publish, .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole,
-            .setClosed, .update:
-            return nil
+        case .create where count > 1, .deleteRoom where count > 1: return .error(.invalidRequest)
+        case .create: return refusal(ofRoom: key, by: node.caller(of: connection), node)
+        default: return nil
         }
     }
 }

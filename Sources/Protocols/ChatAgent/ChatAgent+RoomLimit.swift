@@ -1,47 +1,24 @@
 extension ChatAgent {
-    /// Why a new room must be refused, if at all. `isKeyed` means that it is requested with a
-    /// service command, which this agent does not track.
-    func refusal(ofRoom name: String, by caller: TextKey?, isKeyed: Bool = false, _ node: NodeCore)
-        -> Limit?
-    {
-        let limit = node.configuration.limits.roomLimit
+    /// Why a new room must be refused, if at all.
+    ///
+    /// With `closed` access, the last tenth of `ROOM_LIMIT` is reserved for callers with few rooms
+    /// (see `Reserve`).
+    func refusal(ofRoom name: String, by caller: TextKey?, _ node: AgentContext) -> Rejection? {
+        let (limit, used) = (node.configuration.limits.roomLimit, node.state.rooms.table.count)
         guard limit > 0, node.state.rooms.room(named: name) == nil else { return nil }
-        guard node.state.rooms.table.count < limit else { return .rooms }
-        return reserveRefusal(for: caller, isKeyed: isKeyed, node)
-    }
-
-    /// With `closed` access, refuses a new room if it would use the last tenth of `ROOM_LIMIT`,
-    /// which is reserved for callers with few rooms (see `Reserve`).
-    private func reserveRefusal(for caller: TextKey?, isKeyed: Bool, _ node: NodeCore) -> Limit? {
-        let limit = node.configuration.limits.roomLimit
+        guard used < limit else { return .limit(.rooms) }
         guard node.configuration.access == .closed, let caller,
             node.state.effectiveVersion.supports(.callers)
         else { return nil }
-        let used = node.state.rooms.table.count
         let held = node.state.rooms.countByOwner[caller.text]
         func admits(pending: Int) -> Bool {
             // With a small limit, the share of the reserve is less than one room.
             held + pending == 0
                 || Reserve.admits(1, held: held + pending, used: used + pending, limit: limit)
         }
-        guard admits(pending: 0) else { return .roomShare }
-        // Assume that the caller has as many pending requests at every other member.
-        func isOfCaller(_ connection: ConnectionID) -> Bool {
-            // The caller of a closed connection is no longer known, so count its request too.
-            (node.clients.access(of: connection)?.callerKey ?? caller) == caller
-        }
-        var pending = pendingCommands.count { _, request in
-            guard case .createRoom = request.command else { return false }
-            return request.connection.map(isOfCaller) ?? false
-        }
-        pending += node.requests.commands.count { _, command in
-            switch command.replyForm {
-            case .chat(.createPrivateRoom), .chat(.createRoomWithRoles): command.caller == caller
-            default: false
-            }
-        }
-        // Any of the caller's pending requests may be such a command.
-        if isKeyed { pending = max(pending, node.pendingRequestCount(of: caller)) }
-        return admits(pending: pending * node.members.count) ? nil : .pendingRooms
+        guard admits(pending: 0) else { return .limit(.roomShare) }
+        // Any of the caller's pending requests may create a room. Assume as many at every other node.
+        let pending = node.pendingRequestCount(of: caller) * node.members.count
+        return admits(pending: pending) ? nil : .limit(.pendingRooms)
     }
 }

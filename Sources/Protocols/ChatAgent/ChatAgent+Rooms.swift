@@ -8,7 +8,7 @@ extension ChatAgent {
         var unwatchCount = 0
     }
 
-    func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout NodeCore) {
+    func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout AgentContext) {
         guard node.clients.isOpen(pending.connection) else { return }
         node.emit(.reply(pending.connection, pending.request.failure(error)))
     }
@@ -17,21 +17,21 @@ extension ChatAgent {
 
     /// Continues with the request once everything committed before it is applied.
     mutating func catchUp(
-        before request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
+        before request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         // The query tells the node which blocks to load first.
         var query: ServiceMessage?
         if case .getHistory(let room, _, let range) = request {
             query = ServiceMessage(Chat.self, "\(room)", query: ChatQuery(.history(range), by: nil))
         }
-        let number = node.submitRead(.notifyAgent(loading: query), by: node.caller(of: connection))
+        let number = node.submitRead(loading: query, by: node.caller(of: connection))
         reads[number] = RoomRequest(connection: connection, request: request)
     }
 
     /// Continues after `catchUp`, which failed unless `isCaughtUp`.
-    mutating func onRoomRead(_ pending: RoomRequest, isCaughtUp: Bool, _ node: inout NodeCore) {
+    mutating func onRoomRead(_ pending: RoomRequest, isCaughtUp: Bool, _ node: inout AgentContext) {
         let connection = pending.connection
-        guard node.clients.touch(connection, node.now) else { return }
+        guard node.touch(connection) else { return }
         var error: RequestError?
         switch pending.request {
         case _ where !isCaughtUp: error = .unavailable
@@ -55,13 +55,13 @@ extension ChatAgent {
 
     private func sendPage(
         _ range: HistoryRange, of room: UniqueID, to connection: ConnectionID,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) -> RequestError? {
         guard let page = node.state.rooms.table.read(room, { $0.history.page(range) }) else {
             return .roomNotFound
         }
         let reply = ServerMessage.chat(.history(room: room, page))
-        node.answeredBytes += reply.estimatedSize
+        node.recordAnswer(bytes: reply.estimatedSize)
         node.charge(page.messages.reduce(0) { $0 + $1.decodingWork }, to: connection)
         node.emit(.reply(connection, reply))
         return nil
@@ -71,7 +71,7 @@ extension ChatAgent {
 
     private mutating func watch(
         _ room: UniqueID, as requester: RoomRequester, from start: DeliveryStart,
-        for connection: ConnectionID, _ node: inout NodeCore
+        for connection: ConnectionID, _ node: inout AgentContext
     ) -> RequestError? {
         let rooms = fanOut.members.read(connection) { $0.rooms } ?? []
         guard rooms.count < ChatRequest.maxWatchedRooms || rooms.contains(room) else {
@@ -83,7 +83,9 @@ extension ChatAgent {
         return nil
     }
 
-    mutating func unwatch(_ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore) {
+    mutating func unwatch(
+        _ room: UniqueID, for connection: ConnectionID, _ node: inout AgentContext
+    ) {
         var lastWatch: UInt64?
         for (number, pending) in reads where pending.connection == connection {
             if case .watchRoom(room, _, _) = pending.request { lastWatch = number }
@@ -101,7 +103,7 @@ extension ChatAgent {
     }
 
     private mutating func confirmUnwatch(
-        _ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore
+        _ room: UniqueID, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         if fanOut.isWatching(connection, room) { fanOut.endWatch(of: connection, in: room) }
         node.emit(.chat(connection, .unwatched(room: room)))
@@ -109,14 +111,14 @@ extension ChatAgent {
 
     // MARK: Changes of the room itself
 
-    func deliver(_ notice: RoomNotice, in room: UniqueID, _ node: inout NodeCore) {
+    func deliver(_ notice: RoomNotice, in room: UniqueID, _ node: inout AgentContext) {
         let reply = ChatReply.roomNotice(room: room, notice)
         let bytes = ServerMessage.chat(reply).estimatedSize
         reply.deliver(to: fanOut.followers.connections(in: room), chargedBytes: bytes, &node)
     }
 
     /// Delivers the net changes within an installed snapshot.
-    func notifyRoomChanges(before old: ReplicatedState, _ node: inout NodeCore) {
+    func notifyRoomChanges(before old: ReplicatedState, _ node: inout AgentContext) {
         guard node.state.clusterVersion.supports(.roomUpdates) else { return }
         for id in fanOut.subscribedRooms {
             guard let before = old.room(id), let room = node.state.room(id), room.host == nil,
@@ -141,7 +143,7 @@ extension ChatAgent {
     /// Ends the delivery to a removed user, before any later event of the same entry.
     mutating func onUserRemoved(
         _ event: MemberEvent, from room: UniqueID, _ connections: [MemberConnection],
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         let watchers = fanOut.followers.watchers(as: event.user, of: room)
         endWatches(of: watchers, in: room, &node) { $0.utf8.elementsEqual(event.user.utf8) }
@@ -155,7 +157,7 @@ extension ChatAgent {
 
     /// Ends the delivery to the users whom an installed snapshot has removed. It must come before
     /// anything else of that snapshot reaches the clients.
-    mutating func notifyRemovals(before old: ReplicatedState, _ node: inout NodeCore) {
+    mutating func notifyRemovals(before old: ReplicatedState, _ node: inout AgentContext) {
         for id in fanOut.subscribedRooms {
             guard let room = node.state.room(id), room.isPrivate else { continue }
             endWatches(of: fanOut.followers.connections(in: id), in: id, &node) { !room.lists($0) }
@@ -181,7 +183,7 @@ extension ChatAgent {
 
     /// Ends the watches that depend on the list entry of a removed user.
     private mutating func endWatches(
-        of connections: [ConnectionID], in room: UniqueID, _ node: inout NodeCore,
+        of connections: [ConnectionID], in room: UniqueID, _ node: inout AgentContext,
         where isRemoved: (String) -> Bool
     ) {
         for connection in connections {
@@ -195,7 +197,7 @@ extension ChatAgent {
 
     /// Returns true if this has unsubscribed the connection.
     private mutating func endDelivery(
-        to user: String, via connection: ConnectionID, in room: UniqueID, _ node: inout NodeCore
+        to user: String, via connection: ConnectionID, in room: UniqueID, _ node: inout AgentContext
     ) -> Bool {
         fanOut.followers.setUpdates(false, for: user, connection, in: room)
         guard fanOut.hasJoined(connection, room),
@@ -211,7 +213,7 @@ extension ChatAgent {
 extension RoomAuthorizer {
     /// For a request that has been admitted. If that took catching up, the node has done so.
     @inline(__always)  // A call would copy the node.
-    init(of connection: ConnectionID, _ node: NodeCore) {
+    init(of connection: ConnectionID, _ node: AgentContext) {
         let access = node.clients.access(of: connection)
         self.init(access, mode: node.configuration.access, isCaughtUp: true)
     }
@@ -220,7 +222,9 @@ extension RoomAuthorizer {
 extension RoomCommand {
     /// A client's command with everything that depends on this node or on the caller's token.
     /// Whatever the client has put in those fields is replaced.
-    func resolved(for key: String, from connection: ConnectionID, _ node: inout NodeCore) -> Self {
+    func resolved(for key: String, from connection: ConnectionID, _ node: inout AgentContext)
+        -> Self
+    {
         let authorizer = RoomAuthorizer(of: connection, node)
         var resolved = self
         resolved.requester = authorizer.decide(self, for: key, in: node.state.rooms).requester

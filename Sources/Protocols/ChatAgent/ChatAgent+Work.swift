@@ -8,8 +8,9 @@ extension ChatAgent {
     private static let longMessageBytes = 1_024
 
     /// Reserves what a command will cause, as far as this node can tell.
-    func reserveWork(for message: ServiceMessage, _ info: inout RequestInfo, _ node: inout NodeCore)
-    {
+    func reserveWork(
+        for message: ServiceMessage, _ info: inout RequestInfo, _ node: inout AgentContext
+    ) {
         guard node.chargesCallers else { return }
         reserveWork(
             bytes: message.body.count, in: fanOut.rooms.isEmpty ? nil : UniqueID(message.key),
@@ -17,7 +18,7 @@ extension ChatAgent {
     }
 
     func reserveWork(
-        bytes: Int, in room: UniqueID?, _ info: inout RequestInfo, _ node: inout NodeCore
+        bytes: Int, in room: UniqueID?, _ info: inout RequestInfo, _ node: inout AgentContext
     ) {
         guard node.chargesCallers else { return }
         let receivers = room.flatMap { id in fanOut.rooms.read(id) { $0.live.count } } ?? 0

@@ -66,7 +66,7 @@ public struct ChatAgent: Equatable, Sendable {
     // MARK: Commands and reads
 
     mutating func submit(
-        _ command: ChatCommand, for connection: ConnectionID? = nil, _ node: inout NodeCore
+        _ command: ChatCommand, for connection: ConnectionID? = nil, _ node: inout AgentContext
     ) {
         let pending = PendingChange(connection: connection, command: command)
         submit(command, for: pending, by: node.caller(of: connection), &node)
@@ -75,13 +75,13 @@ public struct ChatAgent: Equatable, Sendable {
     /// Submits a command on behalf of `pending`, whose original command may be a different one.
     mutating func submit(
         _ command: ChatCommand, for pending: PendingChange, by caller: TextKey? = nil,
-        _ node: inout NodeCore
+        _ node: inout AgentContext
     ) {
         pendingCommands[node.submit(.chat(command), RequestInfo(caller: caller))] = pending
     }
 
     mutating func readList(
-        _ request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
+        _ request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         // The legacy client leaves a room, immediately requests a list, and expects the answers in
         // that order.
@@ -94,7 +94,9 @@ public struct ChatAgent: Equatable, Sendable {
         pendingCommands.update(leave) { $0.lists.append(list) }
     }
 
-    public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
+    public mutating func onOutcome(
+        _ outcome: Outcome, of number: UInt64, _ node: inout AgentContext
+    ) {
         guard let pending = pendingCommands.removeValue(forKey: number) else {
             return federation.onOutcome(outcome, of: number, &node)
         }
@@ -103,14 +105,14 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     /// Starts the list reads that were deferred until the leave was answered.
-    private mutating func readLists(after pending: PendingChange, _ node: inout NodeCore) {
+    private mutating func readLists(after pending: PendingChange, _ node: inout AgentContext) {
         guard let connection = pending.connection, node.clients.isOpen(connection) else { return }
         for list in pending.lists { reads[node.submitRead()] = list }
     }
 
     /// Handles an abandoned command that was applied after all.
     public mutating func onLateOutcome(
-        of number: UInt64, _ outcome: Outcome, _ node: inout NodeCore
+        of number: UInt64, _ outcome: Outcome, _ node: inout AgentContext
     ) {
         guard let room = lateLeaves.removeValue(forKey: number), case .answered = outcome else {
             return
@@ -123,7 +125,7 @@ public struct ChatAgent: Equatable, Sendable {
     /// Returns true to keep waiting for a command that has timed out. A proposed deletion may still
     /// be applied, so it must not be reported as failed.
     public mutating func shouldKeepRetrying(
-        _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore
+        _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout AgentContext
     ) -> Bool {
         guard mayHaveHappened, let pending = pendingCommands[number],
             case .deleteRoom(let deletion) = pending.command,
@@ -136,7 +138,7 @@ public struct ChatAgent: Equatable, Sendable {
 
     /// Fails a command whose outcome the node no longer waits for.
     public mutating func onAbandoned(
-        _ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore
+        _ number: UInt64, mayHaveHappened: Bool, _ node: inout AgentContext
     ) {
         guard let pending = pendingCommands.removeValue(forKey: number) else {
             return federation.onAbandoned(number, mayHaveHappened, &node)
@@ -163,7 +165,7 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     /// Performs a read, now that everything committed before it has been applied.
-    public mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore) {
+    public mutating func onReadReady(_ number: UInt64, _ node: inout AgentContext) {
         guard let read = reads.removeValue(forKey: number) else {
             return federation.onReadReady(number, &node)
         }
@@ -171,14 +173,15 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     /// No leader confirmed the read in time.
-    public mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {
+    public mutating func onReadFailed(_ number: UInt64, _ node: inout AgentContext) {
         guard let read = reads.removeValue(forKey: number) else {
             return federation.onReadFailed(number, &node)
         }
         onRead(read, isCaughtUp: false, &node)
     }
 
-    private mutating func onRead(_ read: RoomRequest, isCaughtUp: Bool, _ node: inout NodeCore) {
+    private mutating func onRead(_ read: RoomRequest, isCaughtUp: Bool, _ node: inout AgentContext)
+    {
         guard let query = read.request.roomQuery else {
             return onRoomRead(read, isCaughtUp: isCaughtUp, &node)
         }
@@ -187,13 +190,13 @@ public struct ChatAgent: Equatable, Sendable {
             connection: read.connection, query: query, isOutdated: !isCaughtUp)
         if isCaughtUp, query.isGlobal { return list(for: .discovery(request), &node) }
         if isCaughtUp || query.isGlobal { return enqueue(request, &node) }
-        node.clients.adjustPendingLists(-1, of: read.connection)
+        node.adjustPendingLists(-1, of: read.connection)
         fail(read, .unavailable, &node)
     }
 
     // MARK: Maintenance
 
-    public mutating func afterStep(_ node: inout NodeCore) {
+    public mutating func afterStep(_ node: inout AgentContext) {
         federate(&node)
         sendLists(&node)
         if !heldSignals.isEmpty { deliverHeldSignals(&node) }
@@ -202,9 +205,9 @@ public struct ChatAgent: Equatable, Sendable {
 
     /// Periodically removes idle members. The leader also proposes its history limits if the log
     /// has different ones.
-    public mutating func runPeriodicWork(_ node: inout NodeCore) {
+    public mutating func runPeriodicWork(_ node: inout AgentContext) {
         removeIdleMembers(&node)
-        guard node.raft.role == .leader, node.session != nil,
+        guard node.isLeader, node.session != nil,
             let configured = node.configuration.limits.history,
             configured != node.state.historyLimits
         else { return }
@@ -243,9 +246,10 @@ extension NodeEffect {
 
 extension ChatReply {
     /// Sends the notification to several clients. Its author pays for `chargedBytes` to each.
-    func deliver(to receivers: [ConnectionID], chargedBytes: Int? = nil, _ node: inout NodeCore) {
+    func deliver(to receivers: [ConnectionID], chargedBytes: Int? = nil, _ node: inout AgentContext)
+    {
         if let chargedBytes, node.chargesCallers {
-            node.workSinceTick.deliveries += Work.delivering(chargedBytes, to: receivers.count)
+            node.recordDeliveries(work: Work.delivering(chargedBytes, to: receivers.count))
         }
         if !receivers.isEmpty { node.emit(.deliver(receivers, .chat(self))) }
     }

@@ -158,9 +158,12 @@ struct NodeRequestTests {
         for (id, expected) in [("k", nil), ("new", RequestError.stateFull)] {
             let draft = MessageDraft(content: "hello", clientMessageID: id)
             let post = ServiceMessage.room("\(room)", RoomCommand(.publish(draft), by: "ann"))
-            let before = net.received(1, next).count
-            _ = net.send(1, next, .service(post, request: nil))
-            #expect(net.received(1, next)[before...].map(\.reportedError) == [expected])
+            guard case .reply(let reply)? = net.send(1, next, .service(post, request: nil)).last
+            else {
+                Issue.record("no reply")
+                return
+            }
+            #expect(reply.reportedError == expected)
         }
     }
 
