@@ -352,8 +352,10 @@ public struct History: Equatable, Sendable {
 extension ChatMessage {
     /// Without the revision that it may have in another history.
     fileprivate var unchanged: ChatMessage {
-        var message = plain
-        message.data = data
+        guard revision > 0 || editedAt != nil || isDeleted || changedBy != nil else { return self }
+        var message = self
+        (message.revision, message.editedAt) = (0, nil)
+        (message.isDeleted, message.changedBy) = (false, nil)
         return message
     }
 
