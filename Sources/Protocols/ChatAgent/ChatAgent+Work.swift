@@ -11,7 +11,7 @@ extension ChatAgent {
     func reserveWork(
         for message: ServiceMessage, _ info: inout RequestInfo, _ node: inout AgentContext
     ) {
-        guard node.chargesCallers, message.service == Chat.number, !message.isQuery else { return }
+        guard node.chargesCallers else { return }
         reserveWork(
             bytes: message.body.count, in: fanOut.rooms.isEmpty ? nil : UniqueID(message.key),
             &info, &node)
@@ -27,17 +27,5 @@ extension ChatAgent {
             ? Self.assumedReceivers : 0
         info.deliveryWork += Work.delivering(bytes, to: max(receivers, assumed))
         if node.state.services.followsRooms { info.work += Self.maxSourceWork }
-    }
-}
-
-extension AgentContext {
-    /// Sends a new or changed message to clients.
-    mutating func deliver(
-        _ event: ChatReply, with message: ChatMessage, to receivers: [ConnectionID]
-    ) {
-        if chargesCallers {
-            recordDeliveries(work: Work.delivering(message.payloadBytes, to: receivers.count))
-        }
-        deliver(event, to: receivers)
     }
 }

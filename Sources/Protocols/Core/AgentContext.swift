@@ -59,14 +59,17 @@ public struct AgentContext {
     package mutating func submit(_ operation: Operation, _ info: RequestInfo = RequestInfo())
         -> UInt64
     { core.submit(operation, info) }
-    package mutating func submit(chat command: ChatCommand, _ info: RequestInfo) -> UInt64 {
-        core.submit(chat: command, info)
-    }
+    /// The node answers the client itself, so the agent needs no record of the command.
+    package mutating func submit(
+        _ operation: Operation, _ info: RequestInfo, for request: ChatRequest,
+        of client: ConnectionID
+    ) { core.submit(operation, for: client, info, replyForm: .chat(request)) }
     /// The agent continues once the state is up to date, and the blocks of `query` are loaded.
     package mutating func submitRead(
         loading query: ServiceMessage? = nil, by caller: TextKey? = nil
     ) -> UInt64 { core.submitRead(.notifyAgent(loading: query), by: caller) }
     package func isPending(_ command: UInt64) -> Bool { core.requests.commands.contains(command) }
+    package func isAnswering(_ client: ConnectionID) -> Bool { core.requests.isWaiting(client) }
 
     // MARK: Cold data
 

@@ -155,6 +155,16 @@ struct NodeRequestTests {
         #expect(
             net.send(1, next, .chat(sendMessage(room, "ann", "more")))
                 == [.chat(.messageFailed(room: room, clientMessageID: nil, .stateFull))])
+        for (id, expected) in [("k", nil), ("new", RequestError.stateFull)] {
+            let draft = MessageDraft(content: "hello", clientMessageID: id)
+            let post = ServiceMessage.room("\(room)", RoomCommand(.publish(draft), by: "ann"))
+            guard case .reply(let reply)? = net.send(1, next, .service(post, request: nil)).last
+            else {
+                Issue.record("no reply")
+                return
+            }
+            #expect(reply.reportedError == expected)
+        }
     }
 
     // MARK: Reads

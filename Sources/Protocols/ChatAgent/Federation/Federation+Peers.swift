@@ -27,7 +27,7 @@ extension Federation {
         _ operation: FederationOperation, since: UInt64? = nil, for caller: ConnectionID? = nil,
         _ node: inout AgentContext
     ) {
-        pendingCommands[node.submit(.chat(.federation(operation)))] = PendingCommand(
+        operations[node.submit(.chat(.federation(operation)))] = PendingOperation(
             operation: operation, caller: caller, since: since)
     }
 
@@ -252,9 +252,9 @@ extension Federation {
     }
 
     /// The items that a cluster has not confirmed, by number.
-    private func outbox(of peer: ClusterName, _ node: AgentContext) -> OrderedMap<
-        UInt64, OutboxItem
-    > {
+    private func outbox(of peer: ClusterName, _ node: AgentContext)
+        -> OrderedMap<UInt64, OutboxItem>
+    {
         node.state.clusters.table.read(peer) { $0.outbox.items } ?? OrderedMap()
     }
 
@@ -364,12 +364,10 @@ extension Federation {
 
     /// True while the command with the answer to this join is pending.
     private func isAnswering(_ cluster: ClusterName, _ number: UInt64) -> Bool {
-        pendingCommands.contains {
-            guard case .joinAnswered(cluster, number, _, _, _)? = $0.value.operation else {
-                return false
-            }
-            return true
+        for (_, pending) in operations {
+            if case .joinAnswered(cluster, number, _, _, _) = pending.operation { return true }
         }
+        return false
     }
 
     // MARK: Votes
@@ -442,7 +440,6 @@ extension Federation {
         guard proposeAt <= node.now else { return wake(proposeAt) }
         let again = node.now + node.configuration.limits.requestTimeout
         votes.update(transaction) { $0.proposeAt = again }
-        let decision = ChatCommand.decideDeletion(room: room, transaction: transaction, verdict)
-        pendingCommands[node.submit(.chat(decision))] = PendingCommand()
+        _ = node.submit(.chat(.decideDeletion(room: room, transaction: transaction, verdict)))
     }
 }
