@@ -152,19 +152,15 @@ extension JSONWriter {
     }
 }
 
+extension HTTPFields {
+    static let json: HTTPFields = ["Content-Type": "application/json", "Cache-Control": "no-store"]
+}
+
 extension HTTPResponse {
     /// A 200 response whose body is one JSON object.
     public static func json(_ body: (inout JSONWriter) -> Void) -> HTTPResponse {
-        var writer = JSONWriter()
-        writer.beginObject()
-        body(&writer)
-        writer.endObject()
-        return HTTPResponse(.ok, fields: jsonFields, body: writer.bytes)
+        HTTPResponse(.ok, fields: .json, body: JSONWriter.object(body))
     }
-
-    private static let jsonFields: HTTPFields = [
-        "Content-Type": "application/json", "Cache-Control": "no-store",
-    ]
 
     /// The same response with the version as its entity tag. Version 0 means that there is no value, and gets no tag.
     consuming func tagged(_ version: UInt64) -> HTTPResponse {

@@ -25,6 +25,13 @@ public struct HTTPResponseSpec: Sendable {
         HTTPResponseSpec(200, meaning, .object(members), headers: headers)
     }
 
+    /// A JSON object with status 200.
+    public static func ok<Value>(
+        _ meaning: String, _ shape: Shape<Value>, headers: Schema.Properties = [:]
+    ) -> HTTPResponseSpec {
+        HTTPResponseSpec(200, meaning, shape.schema, headers: headers)
+    }
+
     /// Adds a media type that the body may have.
     public func with(_ type: String, _ schema: Schema = .string) -> HTTPResponseSpec {
         var spec = self

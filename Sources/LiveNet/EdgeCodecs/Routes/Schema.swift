@@ -65,6 +65,11 @@ public struct Schema: Sendable {
         setting(\.description, description)
     }
 
+    /// Completes this schema with what the type of its value implies.
+    func describing(_ value: Schema) -> Schema {
+        type == nil && keywords.isEmpty ? value(description) : value.isNullable ? nullable : self
+    }
+
     /// The value may be null.
     public var nullable: Schema { setting(\.isNullable, true) }
     /// The member may be absent.
@@ -117,6 +122,11 @@ public struct Schema: Sendable {
         value.appendJSON(to: &json)
         return String(decoding: json, as: UTF8.self)
     }
+}
+
+/// A description alone, for a member of a `Shape`.
+extension Schema: ExpressibleByStringInterpolation {
+    public init(stringLiteral description: String) { self.init(description: description) }
 }
 
 /// An example or a default that is already JSON.
