@@ -96,12 +96,7 @@ public struct Rooms: Equatable, Sendable {
 
     /// The memberships of one connection, ordered by room and user.
     public func memberships(of connection: MemberConnection) -> [Membership] {
-        memberships(of: connection.session, via: connection.connection, limit: .max)
-    }
-
-    /// The memberships of one session, ordered by connection, room and user.
-    public func memberships(of session: SessionID) -> [Membership] {
-        memberships(of: session, limit: .max)
+        memberships(of: connection.session, via: connection.connection)
     }
 
     package func hasMemberships(of session: SessionID) -> Bool {
@@ -110,9 +105,9 @@ public struct Rooms: Equatable, Sendable {
 
     /// The first memberships of a session, or of one of its connections. The users of a connection in
     /// one room stay together, even beyond the limit.
-    func memberships(of session: SessionID, via connection: ConnectionID? = nil, limit: Int)
-        -> [Membership]
-    {
+    public func memberships(
+        of session: SessionID, via connection: ConnectionID? = nil, limit: Int = .max
+    ) -> [Membership] {
         let lowest = MemberConnection(
             session: session, connection: connection ?? ConnectionID(slot: 0, generation: 0))
         var found: [Membership] = []
@@ -128,9 +123,29 @@ public struct Rooms: Equatable, Sendable {
         return found
     }
 
-    /// True when any user is in the room through this connection.
-    package func hasMembership(_ connection: MemberConnection, in room: UniqueID) -> Bool {
-        usersByKey.contains(MembershipKey(connection, room))
+    /// True when any user is in the room through this connection of a node's session.
+    package func hasMembership(
+        _ connection: ConnectionID, of session: SessionID?, in room: UniqueID
+    ) -> Bool {
+        guard let session else { return false }
+        let member = MemberConnection(session: session, connection: connection)
+        return usersByKey.contains(MembershipKey(member, room))
+    }
+
+    /// True if the room has `limit` members, and the user is none of them. Zero means no limit.
+    package func isFull(_ room: UniqueID, for user: String, limit: Int) -> Bool {
+        guard limit > 0, let room = table[room] else { return false }
+        // A stranger is refused for another reason, and a moderator is always let in.
+        guard !room.isPrivate || room.lists(user) else { return false }
+        return room.memberCount >= limit && !room.members.contains(TextKey(user))
+    }
+
+    /// The sequence number of the user's message with the draft's `clientMessageID`, if any.
+    package func original(of draft: MessageDraft, by user: String, in room: UniqueID) -> UInt64? {
+        guard let id = draft.clientMessageID else { return nil }
+        return table.read(room) {
+            $0.keys.find(user: TextKey(user), clientMessageID: TextKey(id)).message?.sequence
+        } ?? nil
     }
 
     /// The keys of one room, ordered by session and connection.
@@ -226,18 +241,23 @@ public struct Rooms: Equatable, Sendable {
         guard isMember(submission.user, of: room, via: connection) else {
             throw table.contains(room) ? .notMember : .roomNotFound
         }
-        return try append(submission, limits: limits, &entry)
+        do {
+            let message = try append(submission, limits: limits, &entry)
+            return .sent(room: room, id: message.id, sequence: message.sequence, at: message.at)
+        } catch {
+            throw table[room]?.host == nil ? Refusal(error) : .hostUnavailable
+        }
     }
 
-    /// Appends a message to the history of an existing room.
+    /// Appends a message to the history of an existing room. A retry returns the original.
     mutating func append(
         _ submission: MessageSubmission, limits: StateLimits, _ entry: inout AppliedEntry
-    ) throws(Refusal) -> ChatAnswer {
+    ) throws(RoomFailure) -> ChatMessage {
         let room = submission.room
         var sweepAt: ClusterTime?
-        let sending = change(room) { stored -> Result<Room.Sent, Refusal> in
+        let sending = change(room) { stored -> Result<Room.Sent, RoomFailure> in
             // Messages to a mirror go to the room's host.
-            guard stored.host == nil else { return .failure(.hostUnavailable) }
+            guard stored.host == nil else { return .failure(.invalidState) }
             entry.work += stored.fanOutWork
             let sending = stored.send(
                 submission, at: entry.stamp, version: entry.version, limits: limits)
@@ -255,13 +275,13 @@ public struct Rooms: Equatable, Sendable {
         if sent.isNew {
             entry.emit(.message(room: room, message))
             report(.message, in: room, user: message.user, sequence: message.sequence, &entry)
-            if submission.marksRead {
+            if submission.draft.marksRead {
                 markRead(message.sequence, in: room, by: message.user, &entry)
             }
         } else {
             entry.marks.insert(.retryByMessageID)
         }
-        return .sent(room: room, id: message.id, sequence: message.sequence, at: message.at)
+        return message
     }
 
     /// Removes a few expired message keys from one room.

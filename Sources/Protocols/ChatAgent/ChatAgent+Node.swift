@@ -27,10 +27,11 @@ extension ChatAgent: ServiceAgent {
             let limit = query?.name == nil ? Int(clamping: query?.limit ?? .max) : 1
             facts.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
         case .createRoom: facts.growth = .full
-        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            guard let message = request.send else { break }
-            facts.growth = isDuplicate(message, node) ? .none : .full
-            facts.since = message.feature.version
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+            guard let message = request.message else { break }
+            facts.growth = growth(of: message.draft, by: message.user, in: message.room, node)
+            facts.size += message.draft.payloadBytes
+            facts.since = message.draft.feature.version
         case .listenWithPositions: facts.since = ClusterFeature.readEvents.version
         case .listenWithInbox: facts.since = ClusterFeature.liveInboxes.version
         case .joinRoom, .joinWithUpdates: facts.growth = .small
@@ -49,16 +50,15 @@ extension ChatAgent: ServiceAgent {
         return facts
     }
 
-    /// True if the state is nearly full and already has this message, so the retry needs no space.
-    private func isDuplicate(_ message: MemberMessage, _ node: NodeCore) -> Bool {
-        guard
-            node.state.byteCount >= StateLedger.start(limit: node.stateLimit),
-            let clientMessageID = message.clientMessageID
-        else { return false }
-        let keys = node.state.room(message.room)?.keys
-        return keys?.find(user: TextKey(message.user), clientMessageID: TextKey(clientMessageID))
-            .message
-            != nil
+    /// A retry needs no space. Looking for its original pays only if the state is nearly full.
+    @inline(__always)  // A call would copy the node.
+    private func growth(
+        of draft: MessageDraft, by user: String, in room: @autoclosure () -> UniqueID?,
+        _ node: NodeCore
+    ) -> RequestInfo.Growth {
+        guard node.state.byteCount >= StateLedger.start(limit: node.stateLimit), let room = room()
+        else { return .full }
+        return node.state.rooms.original(of: draft, by: user, in: room) == nil ? .full : .none
     }
 
     public func resolve(
@@ -68,10 +68,22 @@ extension ChatAgent: ServiceAgent {
         guard info.messages.contains(where: { $0.service == Chat.number }),
             info.validationError == nil, case .service(let message, let numbering) = request
         else { return }
-        info.messages = info.messages.map { node.resolve(chat: $0, from: connection) }
-        for command in info.messages { reserveWork(for: command, &info, &node) }
-        let batch = message.batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
-        request = .service(batch ?? info.messages[0], request: numbering)
+        let batch = message.batch
+        for (index, original) in info.messages.enumerated() {
+            let key = original.key
+            if let command = original.roomCommand?.resolved(for: key, from: connection, &node) {
+                info.messages[index] = .room(key, command)
+                reserveWork(for: info.messages[index], &info, &node)
+                if batch == nil, let draft = command.draft, let user = command.requester.user {
+                    info.growth = growth(of: draft, by: user, in: UniqueID(key), node)
+                }
+            } else if var query = original.chatQuery {
+                RoomAuthorizer(of: connection, node).resolve(&query, for: key, in: node.state.rooms)
+                info.messages[index] = .room(key, query: query)
+            }
+        }
+        let resolved = batch.map { ServiceMessage(Batch(info.messages, key: $0.key)) }
+        request = .service(resolved ?? info.messages[0], request: numbering)
     }
 
     public func refusal(
@@ -101,7 +113,7 @@ extension ChatAgent: ServiceAgent {
             node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
         else { return false }
         node.clients.adjustPendingLists(1, of: connection)
-        listKnownRooms(query, for: connection, &node)
+        enqueue(RoomLists.Request(connection: connection, query: query, isOutdated: true), &node)
         return true
     }
 
@@ -156,6 +168,6 @@ extension ChatAgent: ServiceAgent {
             digest.combine(pending.start.since ?? .max)
             pending.connection.digest(into: &digest)
         }
-        for (number, _) in federation.pendingCommands { digest.combine(number) }
+        for (number, _) in federation.operations { digest.combine(number) }
     }
 }

@@ -8,7 +8,7 @@ extension ChatAgent {
         switch request {
         case .listRooms, .discoverRooms, .findRooms:
             node.clients.adjustPendingLists(1, of: connection)
-            read(request.roomQuery ?? RoomQuery(), for: connection, &node)
+            readList(request, for: connection, &node)
         case .createRoom(let name, let creator, let description):
             let creation = RoomCreation(
                 id: UniqueID(drawing: &node.prng), name: name, creator: creator,
@@ -24,10 +24,9 @@ extension ChatAgent {
                 .leave(room: room, user: user, connection: connection, at: at), for: connection,
                 &node)
         case .deleteRoom(let room, let user): delete(room, as: user, for: connection, &node)
-        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            if let message = request.send { send(message, for: connection, &node) }
-        case .createPrivateRoom, .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
-            submitRoomCommand(of: request, for: connection, &node)
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead, .createPrivateRoom,
+            .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
+            submitAsClient(request, for: connection, &node)
         case .watchRoom, .getHistory: catchUp(before: request, for: connection, &node)
         case .unwatchRoom(let room): unwatch(room, for: connection, &node)
         case .signal(let signal), .postSignal(let signal):
@@ -36,33 +35,46 @@ extension ChatAgent {
             fanOut.followers.setListening(
                 true, as: TextKey(user), connection, withPositions: request != .listen(user: user))
             inboxes.setListening(false, as: TextKey(user), connection)
-            node.reply(connection, .listening(user: user))
+            node.emit(.chat(connection, .listening(user: user)))
         case .listenWithInbox(let user, let withPositions):
             fanOut.followers.setListening(
                 true, as: TextKey(user), connection, withPositions: withPositions)
-            node.reply(connection, .listening(user: user))
+            node.emit(.chat(connection, .listening(user: user)))
             listenForInbox(of: user, connection, &node)
         case .unlisten(let user):
             inboxes.setListening(false, as: TextKey(user), connection)
             fanOut.followers.setListening(false, as: TextKey(user), connection)
-            node.reply(connection, .stoppedListening(user: user))
+            node.emit(.chat(connection, .stoppedListening(user: user)))
         case .call: preconditionFailure("a call from another cluster is not a client request")
         }
     }
 
-    private mutating func send(
-        _ message: MemberMessage, for connection: ConnectionID, _ node: inout NodeCore
+    /// Submits a message or a `RoomCommand`, which the node then treats like one from HTTP.
+    private mutating func submitAsClient(
+        _ request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
     ) {
-        let (room, user, name) = (message.room, message.user, message.clientMessageID)
-        if message.data == nil, !message.marksRead, let host = federation.host(of: room, node) {
-            return federation.forward(
-                room, user, message.content, name, to: host, for: connection, &node)
+        var info = RequestInfo(caller: node.caller(of: connection))
+        let operation: Operation
+        if let message = request.message {
+            if message.draft.isPlain, let host = federation.host(of: message.room, node) {
+                return federation.forward(message, to: host, for: connection, &node)
+            }
+            let submission = MessageSubmission(
+                room: message.room, user: message.user, connection: connection,
+                id: UniqueID(drawing: &node.prng), draft: message.draft, at: node.wallTime)
+            // Only messages share an entry: the other answers describe the state right after them.
+            (operation, info.claims) = (.chat(.send(submission)), EntryClaims())
+            reserveWork(bytes: message.draft.payloadBytes, in: message.room, &info, &node)
+        } else if let (key, command) = request.roomCommand {
+            let message = ServiceMessage.room(
+                key, command.resolved(for: key, from: connection, &node))
+            operation = .service(message)
+            info.changedBlocks = node.changedBlocks(of: .chat(request))
+            reserveWork(for: message, &info, &node)
+        } else {
+            preconditionFailure("\(request) is not a client's command")
         }
-        var submission = MessageSubmission(
-            room: room, user: user, connection: connection, id: UniqueID(drawing: &node.prng),
-            content: message.content, clientMessageID: name, at: node.wallTime)
-        (submission.data, submission.marksRead) = (message.data, message.marksRead)
-        submit(.send(submission), for: connection, &node)
+        node.submit(operation, for: connection, info, replyForm: .chat(request))
     }
 
     private mutating func join(
@@ -71,14 +83,16 @@ extension ChatAgent {
     ) {
         fanOut.expectMembership(of: connection)
         let at = node.wallTime
-        var pending = PendingCommand(
+        var pending = PendingChange(
             connection: connection,
             command: .join(room: room, user: user, connection: connection, at: at), start: start,
             wantsUpdates: wantsUpdates)
         pending.isModerator =
             node.state.effectiveVersion.supports(.roomCommands)
             && node.state.rooms.table.read(room, { $0.isPrivate }) != false
-            && node.requester(.read, of: room, as: user, connection).role == .moderator
+            && RoomAuthorizer(of: connection, node)
+                .decide(.read, of: room, as: user, in: node.state.rooms).requester.role
+                == .moderator
         submit(
             pending.isModerator
                 ? .joinAsModerator(room: room, user: user, connection: connection, at: at)
@@ -104,9 +118,13 @@ extension ChatAgent {
             if isNew, node.state.byteCount >= node.stateLimit {
                 return .limit(node.storageLimit)
             }
-            return node.isFull(room, for: user) ? .limit(.roomMembers) : nil
-        case .sendMessageWithData(let room, _, _, _, _), .sendAndMarkRead(let room, _, _, _, _):
-            if node.state.rooms.table.read(room, { $0.host != nil }) == true {
+            let limit = node.configuration.limits.memberLimit
+            return node.state.rooms.isFull(room, for: user, limit: limit)
+                ? .limit(.roomMembers) : nil
+        case .send, .sendMessageWithData, .sendAndMarkRead:
+            if let room = request.message?.room,
+                node.state.rooms.table.read(room, { $0.host != nil }) == true
+            {
                 return .error(.invalidState)
             }
             fallthrough
@@ -119,10 +137,11 @@ extension ChatAgent {
             guard let (key, command) = request.roomCommand else { return nil }
             return refusal(of: command, for: key, among: 1, from: connection, node)
         case .signal(let signal), .postSignal(let signal):
-            return node.hasValidActingUser(signal.user, connection) ? nil : .error(.invalidRequest)
+            return RoomAuthorizer(of: connection, node).hasValidActingUser(signal.user)
+                ? nil : .error(.invalidRequest)
         case .listen(let user), .listenWithPositions(let user), .listenWithInbox(let user, _):
             let users = fanOut.followers.listenedUsers(of: connection)
-            return users.count < ChatAgent.maxListenedUsers || users.contains(TextKey(user))
+            return users.count < ChatRequest.maxListenedUsers || users.contains(TextKey(user))
                 ? nil : .limit(.listenedUsers)
         case .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .unlisten: return nil
         }
@@ -133,7 +152,8 @@ extension ChatAgent {
         of command: RoomCommand, for key: String, among count: Int, from connection: ConnectionID,
         _ node: NodeCore
     ) -> Rejection? {
-        guard !command.needsUser || node.hasValidActingUser(command.requester.user, connection)
+        let user = command.requester.user
+        guard !command.needsUser || RoomAuthorizer(of: connection, node).hasValidActingUser(user)
         else { return .error(.invalidRequest) }
         switch command.action {
         case .create:
@@ -149,24 +169,6 @@ extension ChatAgent {
     }
 }
 
-extension NodeCore {
-    /// True if the request or its token names a user that can appear in chat. A token's `sub` may
-    /// be any string.
-    @inline(__always)  // A call would copy the node.
-    fileprivate func hasValidActingUser(_ named: String?, _ connection: ConnectionID) -> Bool {
-        authorizer(of: connection).actingUser(named).map(TextRules.isName) ?? false
-    }
-
-    /// True if the room has reached its member limit and the user is not a member.
-    func isFull(_ room: UniqueID, for user: String) -> Bool {
-        let limit = configuration.limits.memberLimit
-        guard limit > 0, let room = state.room(room) else { return false }
-        // A stranger is refused for another reason, and a moderator is always let in.
-        guard !room.isPrivate || room.lists(user) else { return false }
-        return room.memberCount >= limit && !room.members.contains(TextKey(user))
-    }
-}
-
 extension ChatRequest {
     /// The error for a request that is invalid regardless of the state.
     var validationError: RequestError? {
@@ -179,12 +181,12 @@ extension ChatRequest {
             guard TextRules.isName(user) else { return .invalidRequest }
         case .leaveRoom(_, let user), .unlisten(let user):
             guard TextRules.hasValidNameLength(user) else { return .invalidRequest }
-        case .sendMessage, .sendMessageWithData, .sendAndMarkRead:
+        case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
             // A member's name was validated when it joined.
-            guard let send, TextRules.hasValidNameLength(send.user), case let action = send.action,
-                action.fieldFault(for: "") == nil
+            guard let message, TextRules.hasValidNameLength(message.user),
+                message.draft.fieldFault == nil
             else { return .invalidRequest }
-            guard action.contentFault == nil else { return .invalidContent }
+            guard message.draft.contentFault == nil else { return .invalidContent }
         case .watchRoom(_, let user, _):
             guard user.map(TextRules.hasValidNameLength) ?? true else { return .invalidRequest }
         case .getHistory(_, let user, let range):

@@ -1,52 +1,11 @@
-/// Requests that need no membership: edits, deletions, read positions, history pages and watches.
+/// Requests that need no membership: history pages and watches.
 extension ChatAgent {
-    /// Such a request, while it waits for its outcome or for a linearizable read.
+    /// A request that waits for a linearizable read.
     struct RoomRequest: Equatable, Sendable {
         let connection: ConnectionID
         let request: ChatRequest
         /// For a watch: how many `unwatchRoom`s followed it. They are answered after it.
         var unwatchCount = 0
-    }
-
-    /// The maximum number of rooms that one connection may be in when it asks to watch another.
-    static let maxWatchedRooms = 1_000
-
-    // MARK: Commands
-
-    mutating func submitRoomCommand(
-        of request: ChatRequest, for connection: ConnectionID, _ node: inout NodeCore
-    ) {
-        guard let (key, command) = request.roomCommand else {
-            preconditionFailure("\(request) is not a room command")
-        }
-        let message = ServiceMessage.room(key, node.resolve(command, for: key, from: connection))
-        var info = RequestInfo(caller: node.caller(of: connection))
-        reserveWork(for: message, &info, &node)
-        info.changedBlocks = node.changedBlocks(of: .chat(request))
-        roomCommands[node.submit(.service(message), info)] =
-            RoomRequest(connection: connection, request: request)
-    }
-
-    func onRoomOutcome(_ outcome: Outcome, of pending: RoomRequest, _ node: inout NodeCore) {
-        guard node.clients.touch(pending.connection, node.now) else { return }
-        let reply: ChatReply
-        switch (pending.request, outcome.ofChat) {
-        case (_, .failure(let refusal)): return fail(pending, RequestError(refusal), &node)
-        case (_, .success(.room(.failed(.nameTaken(let room))))):
-            reply = .createFailed(.nameTaken, room: room)
-        case (_, .success(.room(.failed(let failure)))):
-            return fail(pending, RequestError(failure), &node)
-        case (_, .success(.room(.room(let room)))):
-            reply = .roomCreated(RoomSummary(room), createdAt: room.creation.at, members: [])
-        case (.editMessage(let room, _, _, _), .success(.room(.changed(let receipt)))),
-            (.deleteMessage(let room, _, _), .success(.room(.changed(let receipt)))):
-            reply = .changeDone(room: room, receipt)
-        case (.markRead(let room, _, _), .success(.room(.readPosition(let position)))):
-            reply = .readPosition(room: room, position)
-        case (_, .success(let answer)):
-            preconditionFailure("\(answer) is not an answer to \(pending.request)")
-        }
-        node.reply(pending.connection, reply)
     }
 
     func fail(_ pending: RoomRequest, _ error: RequestError, _ node: inout NodeCore) {
@@ -66,21 +25,27 @@ extension ChatAgent {
             query = ServiceMessage(Chat.self, "\(room)", query: ChatQuery(.history(range), by: nil))
         }
         let number = node.submitRead(.notifyAgent(loading: query), by: node.caller(of: connection))
-        roomReads[number] = RoomRequest(connection: connection, request: request)
+        reads[number] = RoomRequest(connection: connection, request: request)
     }
 
     /// Continues after `catchUp`, which failed unless `isCaughtUp`.
     mutating func onRoomRead(_ pending: RoomRequest, isCaughtUp: Bool, _ node: inout NodeCore) {
         let connection = pending.connection
         guard node.clients.touch(connection, node.now) else { return }
-        let error: RequestError?
+        var error: RequestError?
         switch pending.request {
         case _ where !isCaughtUp: error = .unavailable
         case _ where node.hasLostAccess(connection): error = .unauthenticated
-        case .getHistory(let room, let user, let range):
-            error = sendPage(range, of: room, as: user, to: connection, &node)
-        case .watchRoom(let room, let user, let start):
-            error = watch(room, as: user, from: start, for: connection, &node)
+        case .getHistory(let room, let user, _), .watchRoom(let room, let user, _):
+            let requester = RoomAuthorizer(of: connection, node)
+                .decide(.read, of: room, as: user, in: node.state.rooms).requester
+            if let failure = node.state.rooms.failure(for: requester, in: room) {
+                error = RequestError(failure)
+            } else if case .getHistory(_, _, let range) = pending.request {
+                error = sendPage(range, of: room, to: connection, &node)
+            } else if case .watchRoom(_, _, let start) = pending.request {
+                error = watch(room, as: requester, from: start, for: connection, &node)
+            }
         default: return send(pending, after: node.state.applied.index, &node)
         }
         if let error { fail(pending, error, &node) }
@@ -89,13 +54,9 @@ extension ChatAgent {
     }
 
     private func sendPage(
-        _ range: HistoryRange, of room: UniqueID, as user: String?, to connection: ConnectionID,
+        _ range: HistoryRange, of room: UniqueID, to connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError? {
-        let requester = node.requester(.read, of: room, as: user, connection)
-        if let failure = node.state.rooms.failure(for: requester, in: room) {
-            return RequestError(failure)
-        }
         guard let page = node.state.rooms.table.read(room, { $0.history.page(range) }) else {
             return .roomNotFound
         }
@@ -109,15 +70,11 @@ extension ChatAgent {
     // MARK: Watches
 
     private mutating func watch(
-        _ room: UniqueID, as user: String?, from start: DeliveryStart, for connection: ConnectionID,
-        _ node: inout NodeCore
+        _ room: UniqueID, as requester: RoomRequester, from start: DeliveryStart,
+        for connection: ConnectionID, _ node: inout NodeCore
     ) -> RequestError? {
-        let requester = node.requester(.read, of: room, as: user, connection)
-        if let failure = node.state.rooms.failure(for: requester, in: room) {
-            return RequestError(failure)
-        }
         let rooms = fanOut.members.read(connection) { $0.rooms } ?? []
-        guard rooms.count < ChatAgent.maxWatchedRooms || rooms.contains(room) else {
+        guard rooms.count < ChatRequest.maxWatchedRooms || rooms.contains(room) else {
             return node.reject(.limit(.watchedRooms), connection)
         }
         fanOut.followers.setWatcher(requester, connection, of: room)
@@ -128,11 +85,11 @@ extension ChatAgent {
 
     mutating func unwatch(_ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore) {
         var lastWatch: UInt64?
-        for (number, pending) in roomReads where pending.connection == connection {
+        for (number, pending) in reads where pending.connection == connection {
             if case .watchRoom(room, _, _) = pending.request { lastWatch = number }
         }
         guard let lastWatch else { return confirmUnwatch(room, for: connection, &node) }
-        let isQueued = roomReads.update(lastWatch) { pending -> Bool in
+        let isQueued = reads.update(lastWatch) { pending -> Bool in
             guard pending.unwatchCount < ChatAgent.maxPendingLists else { return false }
             pending.unwatchCount += 1
             return true
@@ -147,20 +104,15 @@ extension ChatAgent {
         _ room: UniqueID, for connection: ConnectionID, _ node: inout NodeCore
     ) {
         if fanOut.isWatching(connection, room) { fanOut.endWatch(of: connection, in: room) }
-        node.reply(connection, .unwatched(room: room))
+        node.emit(.chat(connection, .unwatched(room: room)))
     }
 
     // MARK: Changes of the room itself
 
     func deliver(_ notice: RoomNotice, in room: UniqueID, _ node: inout NodeCore) {
-        let (reply, receivers) = (
-            ChatReply.roomNotice(room: room, notice), fanOut.followers.connections(in: room)
-        )
-        if node.chargesCallers {
-            let bytes = ServerMessage.chat(reply).estimatedSize
-            node.workSinceTick.deliveries += Work.delivering(bytes, to: receivers.count)
-        }
-        node.deliver(reply, to: receivers)
+        let reply = ChatReply.roomNotice(room: room, notice)
+        let bytes = ServerMessage.chat(reply).estimatedSize
+        reply.deliver(to: fanOut.followers.connections(in: room), chargedBytes: bytes, &node)
     }
 
     /// Delivers the net changes within an installed snapshot.
@@ -178,8 +130,8 @@ extension ChatAgent {
                 notices.append(.users(user: nil, role: nil, by: nil))
             }
             for notice in notices {
-                node.deliver(
-                    .roomNotice(room: id, notice), to: fanOut.followers.connections(in: id))
+                let reply = ChatReply.roomNotice(room: id, notice)
+                reply.deliver(to: fanOut.followers.connections(in: id), &node)
             }
         }
     }
@@ -196,7 +148,7 @@ extension ChatAgent {
         for member in connections where member.session == node.session {
             // A connection that stays in the room is notified along with the other members.
             if endDelivery(to: event.user, via: member.connection, in: room, &node) {
-                node.reply(member.connection, ChatReply(event, in: room))
+                node.emit(.chat(member.connection, ChatReply(event, in: room)))
             }
         }
     }
@@ -218,11 +170,10 @@ extension ChatAgent {
                     guard endDelivery(to: ended.user, via: connection, in: id, &node) else {
                         continue
                     }
-                    node.reply(
-                        connection,
-                        .memberLeft(
-                            room: id, user: ended.user, memberCount: room.memberCount,
-                            reason: .removed, at: node.wallTime))
+                    let reply = ChatReply.memberLeft(
+                        room: id, user: ended.user, memberCount: room.memberCount, reason: .removed,
+                        at: node.wallTime)
+                    node.emit(.chat(connection, reply))
                 }
             }
         }
@@ -238,7 +189,7 @@ extension ChatAgent {
                 watcher.role != .moderator, watcher.user.map(isRemoved) ?? true
             else { continue }
             fanOut.endWatch(of: connection, in: room)
-            node.reply(connection, .watchEnded(room: room))
+            node.emit(.chat(connection, .watchEnded(room: room)))
         }
     }
 
@@ -247,7 +198,9 @@ extension ChatAgent {
         to user: String, via connection: ConnectionID, in room: UniqueID, _ node: inout NodeCore
     ) -> Bool {
         fanOut.followers.setUpdates(false, for: user, connection, in: room)
-        guard fanOut.hasJoined(connection, room), !node.hasMembership(connection, in: room) else {
+        guard fanOut.hasJoined(connection, room),
+            !node.state.rooms.hasMembership(connection, of: node.session, in: room)
+        else {
             return false
         }
         fanOut.endMembership(of: connection, in: room)
@@ -255,21 +208,33 @@ extension ChatAgent {
     }
 }
 
-extension NodeCore {
-    /// On whose behalf an admitted request uses a room.
+extension RoomAuthorizer {
+    /// For a request that has been admitted. If that took catching up, the node has done so.
     @inline(__always)  // A call would copy the node.
-    func requester(
-        _ use: RoomAuthorizer.Use, of room: UniqueID, as user: String?, _ connection: ConnectionID
-    ) -> RoomRequester {
-        authorizer(of: connection).decide(use, of: room, as: user, in: state.rooms).requester
+    init(of connection: ConnectionID, _ node: NodeCore) {
+        let access = node.clients.access(of: connection)
+        self.init(access, mode: node.configuration.access, isCaughtUp: true)
     }
+}
 
-    /// True when any user is in the room through this connection of this node.
-    @inline(__always)
-    func hasMembership(_ connection: ConnectionID, in room: UniqueID) -> Bool {
-        guard let session else { return false }
-        return state.rooms.hasMembership(
-            MemberConnection(session: session, connection: connection), in: room)
+extension RoomCommand {
+    /// A client's command with everything that depends on this node or on the caller's token.
+    /// Whatever the client has put in those fields is replaced.
+    func resolved(for key: String, from connection: ConnectionID, _ node: inout NodeCore) -> Self {
+        let authorizer = RoomAuthorizer(of: connection, node)
+        var resolved = self
+        resolved.requester = authorizer.decide(self, for: key, in: node.state.rooms).requester
+        resolved.origin = Origin()
+        (resolved.origin.at, resolved.origin.node) = (node.wallTime, node.configuration.id)
+        switch action {
+        case .create, .publish: resolved.origin.id = UniqueID(drawing: &node.prng)
+        case .deleteRoom:
+            resolved.origin.id = UniqueID(drawing: &node.prng)
+            resolved.origin.peers = node.configuration.federation.peers
+        case .edit, .deleteMessage, .markRead, .addUser, .removeUser, .setRole, .setClosed, .update:
+            break
+        }
+        return resolved
     }
 }
 

@@ -10,7 +10,7 @@ extension ChatAgent {
     /// Reserves what a command will cause, as far as this node can tell.
     func reserveWork(for message: ServiceMessage, _ info: inout RequestInfo, _ node: inout NodeCore)
     {
-        guard node.chargesCallers, message.service == Chat.number, !message.isQuery else { return }
+        guard node.chargesCallers else { return }
         reserveWork(
             bytes: message.body.count, in: fanOut.rooms.isEmpty ? nil : UniqueID(message.key),
             &info, &node)
@@ -26,17 +26,5 @@ extension ChatAgent {
             ? Self.assumedReceivers : 0
         info.deliveryWork += Work.delivering(bytes, to: max(receivers, assumed))
         if node.state.services.followsRooms { info.work += Self.maxSourceWork }
-    }
-}
-
-extension NodeCore {
-    /// Sends a new or changed message to clients.
-    mutating func deliver(
-        _ event: ChatReply, with message: ChatMessage, to receivers: [ConnectionID]
-    ) {
-        if chargesCallers {
-            workSinceTick.deliveries += Work.delivering(message.payloadBytes, to: receivers.count)
-        }
-        deliver(event, to: receivers)
     }
 }
