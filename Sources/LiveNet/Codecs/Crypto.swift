@@ -137,7 +137,6 @@ public func hexString(_ bytes: [UInt8]) -> String {
     }
 }
 
-/// The lowercase hexadecimal digit for a value below 16.
 /// Nil unless the text consists of pairs of hexadecimal digits.
 package func decodeHex(_ digits: [UInt8]) -> [UInt8]? {
     let values = digits.compactMap(\.hexadecimalValue)

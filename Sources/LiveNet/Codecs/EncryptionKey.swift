@@ -34,22 +34,12 @@ public struct EncryptionKey: Equatable, Sendable, CustomStringConvertible {
         var digits = Array(text.utf8)[...]
         while let last = digits.last, last <= 0x20 { digits.removeLast() }
         while let first = digits.first, first <= 0x20 { digits.removeFirst() }
-        var bytes: [UInt8] = []
-        for (position, digit) in digits.enumerated() {
-            let value: UInt8
-            switch digit {
-            case 48...57: value = digit - 48
-            case 65...70: value = digit - 55
-            case 97...102: value = digit - 87
-            default: throw .notHexadecimal(position: position + 1)
-            }
-            if position & 1 == 0 {
-                bytes.append(value << 4)
-            } else {
-                bytes[bytes.count - 1] |= value
-            }
+        if let index = digits.firstIndex(where: { $0.hexadecimalValue == nil }) {
+            throw .notHexadecimal(position: index - digits.startIndex + 1)
         }
-        guard digits.count == 64 else { throw .length(digits.count) }
+        guard digits.count == 64, let bytes = decodeHex(Array(digits)) else {
+            throw .length(digits.count)
+        }
         self.bytes = bytes
     }
 

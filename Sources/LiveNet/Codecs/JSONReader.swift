@@ -96,13 +96,13 @@ public final class JSONReader {
     // MARK: One value
 
     /// The type of the root value; `missing` if there is no document.
-    public var root: JSONKind { cjson_at(parser, nil, 0).jsonKind }
+    public var root: JSONKind { Value(raw: cjson_at(parser, nil, 0)).kind }
 
     /// The root if it is a string, as an array element may be inside `forEach`; otherwise `nil`.
-    public var rootString: String? { cjson_at(parser, nil, 0).string }
+    public var rootString: String? { Value(raw: cjson_at(parser, nil, 0)).string }
 
     public func kind(_ key: StaticString, _ inner: StaticString? = nil) -> JSONKind {
-        value(key, inner).jsonKind
+        value(key, inner).kind
     }
 
     /// The string at a path, unescaped; `nil` when it is not a string.
@@ -118,13 +118,12 @@ public final class JSONReader {
     /// The value at a path as JSON without white space; `nil` if it is missing. Numbers and strings
     /// keep their original spelling.
     public func text(_ key: StaticString, _ inner: StaticString? = nil) -> [UInt8]? {
-        raw([key] + (inner.map { [$0] } ?? []))
+        raw(["\(key)"] + (inner.map { ["\($0)"] } ?? []))
     }
 
-    /// The root value, in the same form as `text`.
-    public var rootText: [UInt8]? { raw([]) }
+    public func text(_ key: StaticString, member: String) -> [UInt8]? { raw(["\(key)", member]) }
 
-    private func raw(_ path: [StaticString]) -> [UInt8]? {
+    private func raw(_ path: [String]) -> [UInt8]? {
         guard root != .missing else { return nil }
         for level in visits.indices {
             let outer = level == 0 ? 0 : visits[level - 1].offset
@@ -136,8 +135,7 @@ public final class JSONReader {
             value = scanner.enter(key)
             if value == nil { return nil }
         }
-        guard let value = value ?? (try? scanner.nextValue()) else { return nil }
-        return scanner.compact(value)
+        return value.map { scanner.compact($0) }
     }
 
     /// How many members the object at a path has; 0 if it is not an object.
@@ -146,29 +144,19 @@ public final class JSONReader {
         return withPath(key, nil) { cjson_size(parser, $0, $1) }
     }
 
-    /// The names in the object at a path, in order; empty if it is not an object.
-    public func names(_ key: StaticString? = nil) -> [String] {
-        guard root != .missing else { return [] }
-        var scanner = JSONScanner(source)
-        if let key, scanner.enter(key) == nil { return [] }
-        return ((try? scanner.members()) ?? nil)?.map(\.name) ?? []
-    }
-
     /// The integer at a path; `nil` for any other value, or if it does not fit in 64 bits.
     public func int64(_ key: StaticString, _ inner: StaticString? = nil) -> Int64? {
-        let value = value(key, inner)
-        return value.fits ? value.integer : nil
+        value(key, inner).int64
     }
 
     /// The integer or fraction at a path; `nil` for any other value.
     public func double(_ key: StaticString, _ inner: StaticString? = nil) -> Double? {
-        let value = value(key, inner)
+        let value = value(key, inner).raw
         return value.kind == CJSON_INTEGER || value.kind == CJSON_FRACTION ? value.number : nil
     }
 
     public func bool(_ key: StaticString, _ inner: StaticString? = nil) -> Bool? {
-        let value = value(key, inner)
-        return value.kind == CJSON_BOOL ? value.flag : nil
+        value(key, inner).bool
     }
 
     // MARK: Arrays
@@ -187,7 +175,7 @@ public final class JSONReader {
                 return body()
             }
             return withUnsafeMutablePointer(to: &visitor) { visitor in
-                withPath(key, inner) {
+                withPath(key, inner.map(Self.raw)) {
                     cjson_visit(
                         parser, $0, $1,
                         { $0!.assumingMemoryBound(to: Visitor.self).pointee.body() }, visitor)
@@ -215,7 +203,7 @@ public final class JSONReader {
         mutating func seek(in source: [UInt8], from outer: Int) {
             guard offsetIndex < index else { return }
             var scanner = JSONScanner(source, at: offsetIndex < 0 ? outer : offset)
-            if offsetIndex < 0 { for key in path { _ = scanner.enter(key) } }
+            if offsetIndex < 0 { for key in path { _ = scanner.enter("\(key)") } }
             while offsetIndex < index {
                 if offsetIndex >= 0 { _ = try? scanner.nextValue() }
                 _ = try? scanner.nextElement(isFirst: offsetIndex < 0)
@@ -227,12 +215,7 @@ public final class JSONReader {
 
     /// How many elements the array at a path has; `nil` when it is not an array.
     public func count(_ key: StaticString, _ inner: StaticString? = nil) -> Int? {
-        var count = 0
-        let isArray = forEach(key, inner) {
-            count += 1
-            return true
-        }
-        return isArray ? count : nil
+        map(key, inner) { () }?.count
     }
 
     /// The strings of the array at a path; `nil` if it is not an array of at most `limit` strings.
@@ -245,10 +228,10 @@ public final class JSONReader {
 
     /// Transforms each element of the array at a path, with lookups as in `forEach`. Returns `nil`
     /// if there is no array, or if `body` returns nil for any element.
-    public func map<Value>(
-        _ key: StaticString, _ inner: StaticString? = nil, _ body: () -> Value?
-    ) -> [Value]? {
-        var values: [Value] = []
+    public func map<Element>(
+        _ key: StaticString, _ inner: StaticString? = nil, _ body: () -> Element?
+    ) -> [Element]? {
+        var values: [Element] = []
         var isValid = true
         let isArray = forEach(key, inner) {
             if let value = body() { values.append(value) } else { isValid = false }
@@ -259,16 +242,23 @@ public final class JSONReader {
 
     // MARK: Paths
 
-    private func value(_ key: StaticString, _ inner: StaticString?) -> cjson_value {
-        withPath(key, inner) { cjson_at(parser, $0, $1) }
+    public func value(_ key: StaticString, _ inner: StaticString?) -> Value {
+        Value(raw: withPath(key, inner.map(Self.raw)) { cjson_at(parser, $0, $1) })
+    }
+
+    /// Looks up a member whose name is not a literal.
+    public func value(_ key: StaticString, member: String) -> Value {
+        member.withCString {
+            let inner = cjson_key(bytes: $0, length: member.utf8.count)
+            return Value(raw: withPath(key, inner) { cjson_at(parser, $0, $1) })
+        }
     }
 
     @inline(__always)
-    private func withPath<Value>(
-        _ key: StaticString, _ inner: StaticString?,
-        _ body: (UnsafePointer<cjson_key>, Int) -> Value
-    ) -> Value {
-        var path = (Self.raw(key), inner.map(Self.raw) ?? cjson_key())
+    private func withPath<Result>(
+        _ key: StaticString, _ inner: cjson_key?, _ body: (UnsafePointer<cjson_key>, Int) -> Result
+    ) -> Result {
+        var path = (Self.raw(key), inner ?? cjson_key())
         return withUnsafePointer(to: &path) {
             $0.withMemoryRebound(to: cjson_key.self, capacity: 2) {
                 body($0, inner == nil ? 1 : 2)
@@ -285,13 +275,19 @@ public final class JSONReader {
     }
 }
 
-extension cjson_value {
-    fileprivate var jsonKind: JSONKind { JSONKind(rawValue: kind.rawValue)! }
+extension JSONReader {
+    /// The result of a lookup. It points into the parser, so it is valid only until the next `parse`.
+    public struct Value {
+        fileprivate let raw: cjson_value
 
-    /// The string, in the parser's own memory; `nil` if it is not a string.
-    fileprivate var utf8: UnsafeBufferPointer<UInt8>? {
-        kind == CJSON_STRING ? UnsafeBufferPointer(start: bytes, count: length) : nil
+        public var kind: JSONKind { JSONKind(rawValue: raw.kind.rawValue)! }
+        public var string: String? { utf8.map { String(decoding: $0, as: UTF8.self) } }
+        public var int64: Int64? { raw.fits ? raw.integer : nil }
+        public var bool: Bool? { raw.kind == CJSON_BOOL ? raw.flag : nil }
+
+        fileprivate var utf8: UnsafeBufferPointer<UInt8>? {
+            raw.kind == CJSON_STRING
+                ? UnsafeBufferPointer(start: raw.bytes, count: raw.length) : nil
+        }
     }
-
-    fileprivate var string: String? { utf8.map { String(decoding: $0, as: UTF8.self) } }
 }

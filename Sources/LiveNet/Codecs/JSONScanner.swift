@@ -94,8 +94,7 @@ package struct JSONScanner {
 
     /// Moves to the value of the first member with this name in the next object. Returns its range,
     /// or nil if there is none.
-    mutating func enter(_ key: StaticString) -> Range<Int>? {
-        let name = "\(key)"
+    mutating func enter(_ name: String) -> Range<Int>? {
         let members = (try? members()) ?? nil
         guard let value = members?.first(where: { $0.name == name })?.value else { return nil }
         offset = value.lowerBound

@@ -7,21 +7,18 @@
 /// {"type": "lock_error", "data": {"key": "report", "error": "...", "error_code": "..."}}
 /// ```
 extension ServiceEdge {
-    public static func request(
-        _ type: String, _ fields: ChatJSON.Fields
-    ) throws(ChatJSON.Refusal) -> ClientRequest? {
-        guard type == name else { return nil }
-        var fields = fields
-        let request = message(in: fields.reader)
-        if request == nil || request?.isAnswer == true { fields.invalidNames.append("message") }
-        let numbering = fields.numbering()
-        guard let request, fields.errorMessage == nil else {
-            let errorMessage = fields.errorMessage ?? ""
-            throw ChatJSON.Refusal {
-                encode(failure: errorMessage, .invalidRequest, request?.key, into: &$0)
-            }
+    public static var messageTypes: [MessageType] { [binaryMessageType] }
+
+    static var binaryMessageType: MessageType {
+        let field = Field(required: "message", .string, "")
+        return MessageType(name, [field] + MessageRequest.numberingFields) {
+            encode(failure: $2, $1, message(in: $0.reader)?.key, into: &$3)
+        } handler: { request in
+            let message = message(in: request.reader)
+            if message?.isAnswer != false { request.reject(field, mustBe: "an encoded request") }
+            let numbering = request.numbering
+            return message.map { .service($0, request: numbering) }
         }
-        return .service(request, request: numbering)
     }
 
     public static func encode(answer: ServiceMessage, into out: inout [UInt8]) {

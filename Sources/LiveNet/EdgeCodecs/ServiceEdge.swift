@@ -24,10 +24,7 @@ public protocol ServiceEdge: Sendable {
 
     // MARK: WebSocket (default implementations are in ServiceEdge+Binary.swift)
 
-    /// Decodes a request; nil if the type belongs to another service.
-    static func request(
-        _ type: String, _ fields: ChatJSON.Fields
-    ) throws(ChatJSON.Refusal) -> ClientRequest?
+    static var messageTypes: [MessageType] { get }
     /// Appends the answer as a message without its two closing braces, as do the next two
     /// functions.
     static func encode(answer: ServiceMessage, into out: inout [UInt8])

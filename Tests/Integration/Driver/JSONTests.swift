@@ -117,7 +117,7 @@ struct JSONTests {
         let reader = JSONReader()
         let text = #"""
             {"n": [1.10, 1e400 ,-123456789012345678901234567890], "a\u0062": {"c": "\u00e9 \" ]"},
-             "l": [[1], [{"d": -9e999 }]]}
+             "l": [{"d": [1]}, {"d": -9e999 }]}
             """#
         try reader.parse(Array(text.utf8))
         func string(_ bytes: [UInt8]?) -> String? {
@@ -126,19 +126,8 @@ struct JSONTests {
         #expect(string(reader.text("n")) == "[1.10,1e400,-123456789012345678901234567890]")
         #expect(string(reader.text("ab", "c")) == #""\u00e9 \" ]""#)
         #expect(string(reader.text("ab", "d")) == nil)
-        var elements: [String?] = []
-        reader.forEach("n") {
-            elements.append(string(reader.rootText))
-            return reader.int64("x") == nil
-        }
-        #expect(elements == ["1.10", "1e400", "-123456789012345678901234567890"])
-        var inner: [String?] = []
-        reader.forEach("l") {
-            inner.append(string(reader.rootText))
-            return true
-        }
-        #expect(inner == ["[1]", #"[{"d":-9e999}]"#])
-        #expect(reader.names() == ["n", "ab", "l"] && reader.memberCount("ab") == 1)
+        #expect(reader.map("l") { string(reader.text("d")) } == ["[1]", "-9e999"])
+        #expect(reader.memberCount("ab") == 1)
         #expect(error("[1e400, 01]") == .badNumber || error("[1e400, 01]") == .malformed)
     }
 

@@ -1,6 +1,7 @@
-import EdgeCodecs
 import Protocols
 import Testing
+
+@testable import EdgeCodecs
 
 @Suite("Chat: the JSON of requests without a membership")
 struct RoomJSONTests {
@@ -108,6 +109,20 @@ struct RoomJSONTests {
         #expect(texts() == legacy)
         summary.details?.isPrivate = true
         #expect(zip(texts(), legacy).allSatisfy { $0 != $1 })
+    }
+
+    @Test("every declared field of a message is read, and a refusal says what it must be")
+    func declaredFields() {
+        for type in serviceEdges.flatMap({ $0.messageTypes }) {
+            for name in type.fields.map(\.name) where name != "data" {
+                let text = #"{"type":"\#(type.name)","data":{"\#(name)":1.5}}"#
+                let refusal = #expect(throws: ChatJSON.Refusal.self, "\(text)") {
+                    try ChatJSON.request(parsing: Array(text.utf8), with: reader).get()
+                }
+                let reply = String(decoding: refusal?.answer ?? [], as: UTF8.self)
+                #expect(reply.contains("\(name) is 1.5, but must be"), "\(text)")
+            }
+        }
     }
 
     @Test("null removes the data of an edit, however the other fields are spelled")

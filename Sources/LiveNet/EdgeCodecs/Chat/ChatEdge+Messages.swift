@@ -5,9 +5,7 @@ extension ChatEdge {
     ) -> HTTPResponse {
         guard let result = answer.roomAnswer else { return HTTPProblem(.outcomeUnknown).response }
         let room = UniqueID(answer.key) ?? UniqueID(high: 0, low: 0)
-        let action = context.request.roomCommand?.action
-        var response = HTTPResponse.json { _ in }
-        var out = Array("{".utf8)
+        let command = context.request.roomCommand
         switch result {
         case .failed(let failure):
             let error = RequestError(failure)
@@ -16,48 +14,33 @@ extension ChatEdge {
                 if case .nameTaken(let other?) = failure { $0.field("room_id", other) }
             }
         case .room(let info):
-            ChatFields.room(RoomSummary(info), &out)
-            guard !answer.isQuery else { break }
+            var response = RoomShapes.room.response((info, nil))
+            guard !answer.isQuery else { return response }
             response.status = HTTPStatus(201)
             response.fields.append("Location", "/rooms/\(info.creation.id)")
+            return response
         case .rooms(let rooms, let next):
-            out.text(#""rooms":"#)
-            ChatFields.rooms(rooms.map { RoomSummary($0) }, &out)
-            out.text(#","next":"#, next)
-        case .published(let id, let sequence, let at):
-            var clientMessageID: String?
-            if case .publish(let draft)? = action { clientMessageID = draft.clientMessageID }
-            ChatFields.sent(room, id, sequence, at, clientMessageID, &out)
-            response.status = HTTPStatus(201)
-        case .changed(let receipt): ChatFields.receipt(receipt, in: room, &out)
-        case .readPosition(let position): ChatFields.position(position, in: room, &out)
-        case .history(let page): ChatFields.page(page, of: room, &out)
-        case .names(let names, let total, let next):
-            out.text(#""room_id":"#, room)
-            if case .members? = context.request.chatQuery?.subject {
-                out.text(#","members":"#, names)
-                out.text(#","member_count":"#, total)
-            } else {
-                out.text(#","users":"#, names)
-            }
-            out.text(#","next":"#, next)
-        case .roles(let names, let roles, let next):
-            out.text(#""room_id":"#, room)
-            out.text(#","users":"#, names)
-            ChatFields.roles(zip(names, roles).filter { $1 != .editor }.map(InitialRole.init), &out)
-            out.text(#","next":"#, next)
-        case .message(let message): ChatFields.message(message, in: room, &out)
+            return RoomShapes.rooms.response((rooms.map { ($0, nil) }, next))
         case .inbox(let entries, let next):
-            ChatFields.inbox(entries, &out)
-            out.text(#","next":"#, next)
+            return RoomShapes.rooms.response((entries.map { ($0.room, $0) }, next))
+        case .published(let id, let sequence, let at):
+            let name = command?.draft?.clientMessageID
+            return RoomShapes.sent.response((room, id, sequence, at, name), status: HTTPStatus(201))
+        case .changed(let receipt): return RoomShapes.change.response((room, receipt))
+        case .readPosition(let position): return RoomShapes.position.response((room, position))
+        case .history(let page): return RoomShapes.page.response((room, page))
+        case .message(let message): return RoomShapes.message.response((room, message))
+        case .names(let names, let total, let next):
+            guard case .members? = context.request.chatQuery?.subject else {
+                return RoomShapes.users.response((room, names, [], next))
+            }
+            return RoomShapes.members.response((room, names, total, next))
+        case .roles(let names, let roles, let next):
+            return RoomShapes.users.response((room, names, roles, next))
         case .done where answer.isQuery:
-            out.text(#""status":"signal sent""#)
-            response.status = .accepted
-        case .done: status(of: action, in: room, &out)
+            return RoomShapes.signalSent.response((), status: .accepted)
+        case .done: return status(of: command?.action, in: room)
         }
-        out.text("}")
-        response.body = out
-        return response
     }
 
     private static func explanation(of error: RequestError, for request: ServiceMessage) -> String {
@@ -68,20 +51,15 @@ extension ChatEdge {
         }
     }
 
-    private static func status(
-        of action: RoomCommand.Action?, in room: UniqueID, _ out: inout [UInt8]
-    ) {
-        out.text(#""room_id":"#, room)
+    private static func status(of action: RoomCommand.Action?, in room: UniqueID) -> HTTPResponse {
         switch action {
-        case .addUser(let user)?: out.text(#","status":"user added","user":"#, user)
-        case .removeUser(let user)?: out.text(#","status":"user removed","user":"#, user)
-        case .setRole(let user, let role)?:
-            out.text(#","status":"user added","user":"#, user)
-            out.text(#","role":"#, role.name)
-        case .update?: out.text(#","status":"room updated""#)
-        case .setClosed(true)?: out.text(#","status":"room closed""#)
-        case .setClosed(false)?: out.text(#","status":"room reopened""#)
-        default: out.text(#","status":"room deleted""#)
+        case .addUser(let user)?: RoomShapes.userAdded.response((room, user, nil))
+        case .setRole(let user, let role)?: RoomShapes.userAdded.response((room, user, role))
+        case .removeUser(let user)?: RoomShapes.userRemoved.response((room, user))
+        case .update?: RoomShapes.updated.response(room)
+        case .setClosed(true)?: RoomShapes.closed.response(room)
+        case .setClosed(false)?: RoomShapes.reopened.response(room)
+        default: RoomShapes.deleted.response(room)
         }
     }
 
@@ -92,14 +70,11 @@ extension ChatEdge {
             ?? message.chatQuery.map { httpRequest(for: $0, message.key) }
     }
 
-    private static func body(
-        _ first: StaticString, _ value: String?, _ rest: (inout [UInt8]) -> Void
-    ) -> [UInt8] {
-        var out: [UInt8] = []
-        out.text(first, value)
-        rest(&out)
-        out.text("}")
-        return out
+    private static func body(by user: String?, _ add: (inout RequestWriter) -> Void) -> [UInt8] {
+        var writer = RequestWriter(json: Array("{".utf8))
+        writer.add(RoomFields.actingUser, user)
+        add(&writer)
+        return writer.json + "}".utf8
     }
 
     private static func number(_ sequence: UInt64) -> String {
@@ -107,42 +82,33 @@ extension ChatEdge {
     }
 
     private static func epoch(_ sequence: UInt64?) -> String? {
-        ChatFields.epoch(of: sequence).map { "\($0)" }
+        RequestWriter.epoch(of: sequence).map { "\($0)" }
     }
 
     private static func httpRequest(for command: RoomCommand, _ key: String) -> HTTPRequest {
         let user = command.requester.user
         switch command.action {
         case .create(let description, let users):
-            let body = body(#"{"room_name":"#, key) {
-                $0.text(#","creator_id":"#, user)
-                $0.text(#","description":"#, description)
-                $0.text(#","private":true,"users":"#, ifAny: users)
-                ChatFields.roles(command.roles, &$0)
-                ChatFields.data(command.data, &$0)
+            let body = body(by: nil) {
+                $0.addRoom(key, user, description, users, command.roles)
+                $0.add(data: command.data)
             }
             return HTTPRequest(.post, "rooms", body: body)
         case .deleteRoom: return HTTPRequest(.delete, "rooms", key, query: ["username": user])
         case .publish(let draft):
-            let body = body(#"{"username":"#, user) {
-                $0.text(#","content":"#, draft.content)
-                ChatFields.data(draft.data, &$0)
-                $0.text(#","client_message_id":"#, ifAny: draft.clientMessageID)
-                if draft.marksRead { $0.text(#","mark_read":true"#) }
-            }
+            let body = body(by: user) { $0.add(draft) }
             return HTTPRequest(.post, "rooms", key, "messages", body: body)
         case .edit(let sequence, let edit):
             return HTTPRequest(
                 .patch, "rooms", key, "messages", number(sequence),
-                query: ["epoch": epoch(sequence)],
-                body: body(#"{"username":"#, user) { ChatFields.edit(edit, &$0) })
+                query: ["epoch": epoch(sequence)], body: body(by: user) { $0.add(edit) })
         case .deleteMessage(let sequence):
             return HTTPRequest(
                 .delete, "rooms", key, "messages", number(sequence),
                 query: ["username": user, "epoch": epoch(sequence)])
         case .markRead(let sequence):
-            let body = body(#"{"username":"#, user) {
-                $0.text(#","sequence_number":"#, History.numberInEpoch(of: sequence))
+            let body = body(by: user) {
+                $0.add(RoomFields.sequence, History.numberInEpoch(of: sequence))
             }
             return HTTPRequest(
                 .put, "rooms", key, "read", query: ["epoch": epoch(sequence)], body: body)
@@ -154,9 +120,9 @@ extension ChatEdge {
             return HTTPRequest(
                 .put, "rooms", key, "users", name, query: ["username": user, "role": role.name])
         case .update(let update):
-            let body = body(#"{"username":"#, user) {
-                $0.text(#","description":"#, ifAny: update.description)
-                ChatFields.edit(MessageEdit(data: update.data), &$0)
+            let body = body(by: user) {
+                $0.add(RoomFields.newDescription, update.description)
+                $0.add(MessageEdit(data: update.data))
             }
             return HTTPRequest(.patch, "rooms", key, body: body)
         case .setClosed(let isClosed):
@@ -210,9 +176,9 @@ extension ChatEdge {
         case .members(let paging): return names("members", paging)
         case .users(let paging): return names("users", paging)
         case .signal(let signal):
-            let body = body(#"{"username":"#, signal.user) {
-                $0.text(#","name":"#, signal.name)
-                ChatFields.data(signal.data, &$0)
+            let body = body(by: signal.user) {
+                $0.add(RoomFields.signalName, signal.name)
+                $0.add(data: signal.data)
             }
             switch signal.target {
             case .room(let room):

@@ -38,33 +38,24 @@ public enum ChatEdge: ServiceEdge {
         409, "the room is closed, or another cluster hosts it")
     private static let notPrivate = HTTPResponseSpec(409, "the room is not private")
 
-    private static func done(_ meaning: String, _ status: String, _ more: Schema.Properties = [:])
-        -> HTTPResponseSpec
-    {
-        .ok(meaning, ["room_id": RoomSchemas.id, "status": .status(status)] + more)
-    }
-
     private static let roomRoutes = [
         HTTPRoute(
             "room.create", .post, "/rooms", "Create a room",
             body: .object(
-                [
-                    Fields.roomName, Fields.creator, Fields.description, Fields.isPrivate,
-                    Fields.users, Fields.roles, Fields.data,
-                ],
+                Fields.creation + [Fields.data],
                 example: #"{"room_name": "tea", "creator_id": "ann"}"#),
             responses: [
                 HTTPResponseSpec(
-                    201, "the new room", RoomSchemas.room,
+                    201, "the new room", RoomShapes.room.schema,
                     headers: ["Location": .string("The path of the room.")]),
                 HTTPResponseSpec(409, "the name is taken; room_id names the room"),
-                HTTPResponseSpec(429, "ROOM_LIMIT is reached"),
+                HTTPResponseSpec(429, Limit.rooms.info.cause),
             ]
         ) { request throws(HTTPProblem) in try request.roomCreation() },
         HTTPRoute(
             "room.list", .get, "/rooms", "List the rooms that the acting user may read",
             query: [Fields.wantedName, Fields.roomCursor, Fields.listLimit] + reading,
-            responses: [.ok("one page", RoomSchemas.rooms)]
+            responses: [.ok("one page", RoomShapes.rooms)]
         ) { request throws(HTTPProblem) in
             let paging = Paging(after: request[Fields.roomCursor], limit: request[Fields.listLimit])
             let subject = ChatQuery.Subject.rooms(name: request[Fields.wantedName], paging)
@@ -72,7 +63,7 @@ public enum ChatEdge: ServiceEdge {
         },
         HTTPRoute(
             "room.get", .get, "/rooms/{room}", "Describe a room", path: inRoom, query: reading,
-            responses: [HTTPResponseSpec(200, "the room", RoomSchemas.room), noRoom, foreign]
+            responses: [.ok("the room", RoomShapes.room), noRoom, foreign]
         ) { request throws(HTTPProblem) in try request.roomQuery(.room) },
         HTTPRoute(
             "room.update", .patch, "/rooms/{room}",
@@ -80,13 +71,13 @@ public enum ChatEdge: ServiceEdge {
             body: .object(
                 [Fields.actingUser, Fields.newDescription, Fields.newData] + Fields.unchangeable,
                 example: #"{"data": {"title": "A blue kettle"}}"#),
-            responses: [done("it is updated", "room updated"), noRoom, foreign]
+            responses: [.ok("it is updated", RoomShapes.updated), noRoom, foreign]
         ) { request throws(HTTPProblem) in try request.roomUpdate() },
         HTTPRoute(
             "room.delete", .delete, "/rooms/{room}", "Delete a room with its history",
             path: inRoom, query: [Fields.actingUser],
             responses: [
-                done("it is gone", "room deleted"), noRoom,
+                .ok("it is gone", RoomShapes.deleted), noRoom,
                 HTTPResponseSpec(409, "it is closed or being deleted, or another cluster hosts it"),
             ]
         ) { request throws(HTTPProblem) in try request.roomCommand(.deleteRoom) },
@@ -94,38 +85,30 @@ public enum ChatEdge: ServiceEdge {
             "room.close", .post, "/rooms/{room}/close",
             "Make a room read-only; a moderator can still delete it and its messages",
             path: inRoom, query: [Fields.actingUser],
-            responses: [done("it is closed", "room closed"), noRoom, foreign]
+            responses: [.ok("it is closed", RoomShapes.closed), noRoom, foreign]
         ) { request throws(HTTPProblem) in try request.roomCommand(.setClosed(true)) },
         HTTPRoute(
             "room.reopen", .post, "/rooms/{room}/reopen", "Reopen a closed room",
             path: inRoom, query: [Fields.actingUser],
-            responses: [done("it is open", "room reopened"), noRoom, foreign]
+            responses: [.ok("it is open", RoomShapes.reopened), noRoom, foreign]
         ) { request throws(HTTPProblem) in try request.roomCommand(.setClosed(false)) },
     ]
 
-    private static let page = HTTPResponseSpec.ok("one page", RoomSchemas.page)
+    private static let page = HTTPResponseSpec.ok("one page", RoomShapes.page)
 
     private static let messageRoutes = [
         HTTPRoute(
             "room.publish", .post, "/rooms/{room}/messages", "Send a message without joining",
             path: inRoom,
             body: .object(
-                [
-                    Fields.sender, Fields.content, Fields.data, Fields.clientMessageID,
-                    Fields.marksRead,
-                ],
-                example: #"{"username": "ann", "content": "hello"}"#),
+                [Fields.sender] + Fields.draft, example: #"{"username": "ann", "content": "hello"}"#
+            ),
             responses: [
-                HTTPResponseSpec(201, "it is in the history", .object(RoomSchemas.sent)), noRoom,
+                HTTPResponseSpec(201, "it is in the history", RoomShapes.sent.schema), noRoom,
                 closed,
                 HTTPResponseSpec(422, "the client_message_id belongs to another message"),
             ], isShareable: true
-        ) { request throws(HTTPProblem) in
-            try request.roomCommand(
-                .publish(
-                    content: request[Fields.content], data: request[Fields.data],
-                    clientMessageID: request[Fields.clientMessageID]))
-        },
+        ) { request throws(HTTPProblem) in try request.roomCommand(.publish(request.draft)) },
         HTTPRoute(
             "room.history", .get, "/rooms/{room}/messages", "A page of messages, oldest first",
             path: inRoom,
@@ -136,9 +119,8 @@ public enum ChatEdge: ServiceEdge {
             "room.message", .get, "/rooms/{room}/messages/{sequence_number}",
             "One message as it is now, also if it is deleted", path: inMessage,
             query: reading + [Fields.epoch],
-            responses: [
-                HTTPResponseSpec(200, "the message", RoomSchemas.message), noMessage, foreign,
-            ], isShareable: true
+            responses: [.ok("the message", RoomShapes.message), noMessage, foreign],
+            isShareable: true
         ) { request throws(HTTPProblem) in try request.roomQuery(.message(request.sequence)) },
         HTTPRoute(
             "room.changes", .get, "/rooms/{room}/changes",
@@ -159,14 +141,14 @@ public enum ChatEdge: ServiceEdge {
             body: .object(
                 [Fields.actingUser, Fields.newContent, Fields.newData],
                 example: #"{"username": "ann", "content": "hello"}"#),
-            responses: [.ok("it is edited", RoomSchemas.change), noMessage, closed],
+            responses: [.ok("it is edited", RoomShapes.change), noMessage, closed],
             isShareable: true
         ) { request throws(HTTPProblem) in try request.messageEdit() },
         HTTPRoute(
             "room.deleteMessage", .delete, "/rooms/{room}/messages/{sequence_number}",
             "Erase the content and data of a message", path: inMessage,
             query: [Fields.actingUser, Fields.epoch],
-            responses: [.ok("it is deleted", RoomSchemas.change), noMessage, closed],
+            responses: [.ok("it is deleted", RoomShapes.change), noMessage, closed],
             isShareable: true
         ) { request throws(HTTPProblem) in
             try request.roomCommand(.deleteMessage(sequence: request.sequence))
@@ -177,7 +159,7 @@ public enum ChatEdge: ServiceEdge {
             body: .object(
                 [Fields.sender, Fields.sequence],
                 example: #"{"username": "ann", "sequence_number": 1}"#),
-            responses: [.ok("the position", RoomSchemas.position), noRoom, foreign],
+            responses: [.ok("the position", RoomShapes.position), noRoom, foreign],
             isShareable: true
         ) { request throws(HTTPProblem) in
             try request.roomCommand(.markRead(sequence: request.sequence))
@@ -185,52 +167,27 @@ public enum ChatEdge: ServiceEdge {
     ]
 
     private static let signal = HTTPBody.object(
-        [Fields.sender, Fields.signalName, Fields.data],
-        example: #"{"username": "ann", "name": "typing"}"#)
+        Fields.signal, example: #"{"username": "ann", "name": "typing"}"#)
     private static let signalSent = HTTPResponseSpec(
-        202, "it is delivered at most once", .object(["status": .status("signal sent")]))
+        202, "it is delivered at most once", RoomShapes.signalSent.schema)
 
     private static let userRoutes = [
         HTTPRoute(
             "room.members", .get, "/rooms/{room}/members", "List the users who have joined a room",
             path: inRoom, query: paging,
-            responses: [
-                .ok(
-                    "one page",
-                    [
-                        "room_id": RoomSchemas.id, "members": .strings("Their names."),
-                        "member_count": .integer("Their number, on all pages."), "next": .next,
-                    ]),
-                noRoom, foreign,
-            ]
+            responses: [.ok("one page", RoomShapes.members), noRoom, foreign]
         ) { request throws(HTTPProblem) in try request.roomQuery(.members(request.paging)) },
         HTTPRoute(
             "room.users", .get, "/rooms/{room}/users", "List the users of a private room",
             path: inRoom, query: paging,
-            responses: [
-                .ok(
-                    "one page",
-                    [
-                        "room_id": RoomSchemas.id, "users": .strings("Their names."), "next": .next,
-                        "roles": .map(of: RoomSchemas.role)(
-                            "The role of each of them who is not an editor."
-                        ).optional,
-                    ]), noRoom, notPrivate,
-            ]
+            responses: [.ok("one page", RoomShapes.users), noRoom, notPrivate]
         ) { request throws(HTTPProblem) in try request.roomQuery(.users(request.paging)) },
         HTTPRoute(
             "room.addUser", .put, "/rooms/{room}/users/{user}",
             "Add a user to a private room, or change their role",
             path: [Fields.room, Fields.newUser], query: [Fields.role, Fields.actingUser],
-            responses: [
-                done(
-                    "the user is on the list", "user added",
-                    [
-                        "user": RoomSchemas.user,
-                        "role": RoomSchemas.role("The role that you sent.").optional,
-                    ]),
-                noRoom, notPrivate,
-            ], isShareable: true
+            responses: [.ok("the user is on the list", RoomShapes.userAdded), noRoom, notPrivate],
+            isShareable: true
         ) { request throws(HTTPProblem) in
             let user = request[Fields.newUser]
             return try request.roomCommand(
@@ -241,8 +198,7 @@ public enum ChatEdge: ServiceEdge {
             "Remove a user from a private room, and end the delivery to that user",
             path: inRoom, query: [Fields.actingUser],
             responses: [
-                done("the user is not on the list", "user removed", ["user": RoomSchemas.user]),
-                noRoom, notPrivate,
+                .ok("the user is not on the list", RoomShapes.userRemoved), noRoom, notPrivate,
             ],
             isShareable: true
         ) { request throws(HTTPProblem) in try request.roomCommand(.removeUser(request.item)) },
@@ -265,7 +221,7 @@ public enum ChatEdge: ServiceEdge {
                 Fields.prefix, Fields.isListedOnly, Fields.inboxPosition, Fields.shortLimit,
                 Fields.consistency("An inbox is never stale."), Fields.noIndex,
             ],
-            responses: [.ok("one page; rooms without messages are last", RoomSchemas.rooms)]
+            responses: [.ok("one page; rooms without messages are last", RoomShapes.rooms)]
         ) { request in
             let paging = Paging(
                 after: request[Fields.inboxPosition], limit: request[Fields.shortLimit])

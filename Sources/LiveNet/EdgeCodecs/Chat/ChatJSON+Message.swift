@@ -33,7 +33,7 @@ extension ChatJSON {
         case .newMessage(let room, let message): newMessage(room, message, &out)
         case .messageSent(let room, let id, let sequence, let at, let name):
             out.text(#"{"type":"message_sent","data":{"#)
-            ChatFields.sent(room, id, sequence, at, name, &out)
+            RoomShapes.sent.appendMembers(of: (room, id, sequence, at, name), to: &out)
         case .messageFailed(let room, let name, let error, let away):
             let text = cause ?? error.explanationOfPost ?? explanation(of: error, away: away)
             messageFailed(room, name, error, text, &out)
@@ -55,10 +55,11 @@ extension ChatJSON {
         case .roomCreated(let room, let at, let members):
             out.text(#"{"type":"room_created","data":{"room_id":"#, room.id)
             out.text(#","room_name":"#, room.name)
-            out.text(#","admin_node":"#, room.admin)
+            out.text(#","admin_node":"#, room.admin.description)
             out.text(#","members":"#, members)
             out.text(#","created_at":"#, at)
-            ChatFields.details(room.withoutUnrequestedDetails.details, &out)
+            guard let details = room.withoutUnrequestedDetails.details else { return }
+            RoomShapes.details.appendMembers(of: details, to: &out)
         case .createFailed(let error, let room):
             createFailed(error, cause ?? "\(error.explanation)", &out)
             if let room { out.text(#","room_id":"#, room) }
@@ -96,9 +97,9 @@ extension ChatJSON {
 
     /// Appends a message that a client receives only if it has asked for it.
     private static func encode(requested reply: ChatReply, _ out: inout [UInt8]) {
-        func begin(_ type: StaticString) {
-            out.text(#"{"type":"#, type)
-            out.text(#","data":{"#)
+        func event<Value>(_ type: StaticString, _ shape: Shape<Value>, _ value: Value) {
+            begin(type, &out)
+            shape.appendMembers(of: value, to: &out)
         }
         switch reply {
         case .watching(let reply): joined(reply, as: "watch_room_success", &out)
@@ -107,25 +108,22 @@ extension ChatJSON {
         case .watchEnded(let room):
             out.text(#"{"type":"watch_ended","data":{"room_id":"#, room)
             out.text(#","reason":"#, LeaveReason.removed.wireText)
-        case .history(let room, let page):
-            begin("history")
-            ChatFields.page(page, of: room, &out)
+        case .history(let room, let page): event("history", RoomShapes.page, (room, page))
         case .changeDone(let room, let receipt):
-            begin(receipt.editedAt == nil ? "delete_message_success" : "edit_message_success")
-            ChatFields.receipt(receipt, in: room, &out)
+            event(
+                receipt.editedAt == nil ? "delete_message_success" : "edit_message_success",
+                RoomShapes.change, (room, receipt))
         case .messageChanged(let room, let message):
-            begin(message.isDeleted ? "message_deleted" : "message_edited")
-            ChatFields.message(message, in: room, &out)
+            let type: StaticString = message.isDeleted ? "message_deleted" : "message_edited"
+            event(type, RoomShapes.message, (room, message))
         case .readPosition(let room, let position):
-            begin("read_position")
-            ChatFields.position(position, in: room, &out)
+            event("read_position", RoomShapes.position, (room, position))
         case .markedRead(let room, let position):
-            begin("marked_read")
-            ChatFields.position(position, in: room, &out)
+            event("marked_read", RoomShapes.position, (room, position))
         case .roomNotice(let room, .changed(let description, let data, let isClosed, let initiator)):
             out.text(#"{"type":"room_changed","data":{"room_id":"#, room)
             out.text(#","description":"#, description.unlessEmpty)
-            ChatFields.data(data, &out)
+            out.text(#","data":"#, ifAny: data.map { RawJSON($0) })
             out.text(#","closed":"#, isClosed)
             out.text(#","changed_by":"#, ifAny: initiator)
         case .roomNotice(let room, .users(let user, let role, let initiator)):
@@ -134,19 +132,22 @@ extension ChatJSON {
             if user != nil { out.text(#","role":"#, role?.name) }
             out.text(#","changed_by":"#, ifAny: initiator)
         case .inboxChanged(let notice):
-            begin("inbox_changed")
-            ChatFields.inbox(notice.rooms, &out)
+            out.text(#"{"type":"inbox_changed","data":{"rooms":"#)
+            out.list(notice.rooms) { RoomShapes.room.append(($1.room, $1), to: &$0) }
             out.text(#","removed":"#, notice.removed.map(\.description))
             out.text(#","reload":"#, notice.needsReload)
             out.text(#","username":"#, notice.user)
-        case .signal(let signal):
-            begin("signal")
-            ChatFields.signal(signal, &out)
+        case .signal(let signal): append(signal, &out)
         case .listening(let user): out.text(#"{"type":"listen_success","data":{"username":"#, user)
         case .stoppedListening(let user):
             out.text(#"{"type":"unlisten_success","data":{"username":"#, user)
         default: preconditionFailure("every client may receive \(reply)")
         }
+    }
+
+    static func begin(_ type: StaticString, _ out: inout [UInt8]) {
+        out.text(#"{"type":"#, type)
+        out.text(#","data":{"#)
     }
 
     /// Explains why a join or a message has failed.
@@ -164,7 +165,7 @@ extension ChatJSON {
         let needed = out.count + 256 + message.user.utf8.count + message.content.utf8.count
         if out.capacity < needed { out.reserveCapacity(needed + out.count) }
         out.text(#"{"type":"new_message","data":{"#)
-        ChatFields.message(message, in: room, &out)
+        RoomShapes.message.appendMembers(of: (room, message), to: &out)
     }
 
     private static func memberEvent(
@@ -175,12 +176,28 @@ extension ChatJSON {
         out.text(#","timestamp":"#, at)
     }
 
+    /// A signal has the same form in both directions.
+    static func append(_ signal: Signal, _ out: inout [UInt8]) {
+        begin("signal", &out)
+        append(signal.target, &out)
+        out.text(#","username":"#, ifAny: signal.user)
+        out.text(#","name":"#, signal.name)
+        out.text(#","data":"#, ifAny: signal.data.map { RawJSON($0) })
+    }
+
+    private static func append(_ target: Signal.Target, _ out: inout [UInt8]) {
+        switch target {
+        case .room(let room): out.text(#""room_id":"#, room)
+        case .user(let user): out.text(#""to_user":"#, user)
+        }
+    }
+
     // MARK: Rooms
 
     private static func list(
         _ rooms: [RoomSummary], of total: Int? = nil, next: String? = nil, _ out: inout [UInt8]
     ) {
-        ChatFields.rooms(rooms.map(\.withoutUnrequestedDetails), &out)
+        out.list(rooms) { RoomShapes.discovered.append($1, to: &$0) }
         out.text(#","total_count":"#, total ?? rooms.count)
         if let next { out.text(#","has_more":true,"next":"#, next) }
     }
@@ -206,14 +223,15 @@ extension ChatJSON {
         out.text(#","description":"#, reply.room.description.unlessEmpty)
         out.text(#","members":"#, reply.members)
         out.text(#","member_count":"#, max(0, reply.room.memberCount))
-        out.text(#","admin_node":"#, reply.room.admin)
-        ChatFields.number(#","history_from":"#, reply.historyFrom, &out)
+        out.text(#","admin_node":"#, reply.room.admin.description)
+        out.text(#","history_from":"#, History.numberInEpoch(of: reply.historyFrom))
+        let epoch = History.epoch(of: reply.historyFrom)
+        if epoch > 0 { out.text(#","epoch":"#, epoch) }
         out.text(#","history_complete":"#, reply.historyComplete)
         if let details = reply.room.details, details.isPrivate || reply.revision != nil {
             out.text(#","private":"#, details.isPrivate)
             out.text(#","last_sequence_number":"#, History.numberInEpoch(of: details.lastSequence))
-            ChatFields.restrictions(details, &out)
-            ChatFields.data(details.data, &out)
+            RoomShapes.settings.appendMembers(of: details, to: &out)
         }
         out.text(#","revision":"#, ifAny: reply.revision)
     }
@@ -224,6 +242,38 @@ extension ChatJSON {
     }
 
     // MARK: Failures. The room is an id, the client's string, or null if the request had none.
+
+    private static func failed(
+        _ request: FailedRequest, _ error: RequestError, _ cause: String?, _ out: inout [UInt8]
+    ) {
+        var (action, cause) = (RoomCommand.Action?.none, cause)
+        switch request {
+        case .watch(let room): out.text(#"{"type":"watch_room_error","data":{"room_id":"#, room)
+        case .history(let room): out.text(#"{"type":"history_error","data":{"room_id":"#, room)
+        case .edit(let room, let sequence):
+            action = .edit(sequence: sequence, MessageEdit())
+            out.text(#"{"type":"edit_message_error","data":{"room_id":"#, room)
+            append(requested: sequence, &out)
+        case .delete(let room, let sequence):
+            action = .deleteMessage(sequence: sequence)
+            out.text(#"{"type":"delete_message_error","data":{"room_id":"#, room)
+            append(requested: sequence, &out)
+        case .markRead(let room): out.text(#"{"type":"mark_read_error","data":{"room_id":"#, room)
+        case .signal(let target):
+            out.text(#"{"type":"signal_error","data":{"#)
+            append(target, &out)
+            cause = cause ?? error.explanationOfPost
+        case .listen(let user): out.text(#"{"type":"listen_error","data":{"username":"#, user)
+        }
+        out.text(#","error":"#, cause ?? error.explanation(of: action))
+        out.text(#","error_code":"#, error.code)
+    }
+
+    /// Appends a sequence number as a client sends it.
+    private static func append(requested sequence: UInt64, _ out: inout [UInt8]) {
+        out.text(#","sequence_number":"#, History.numberInEpoch(of: sequence))
+        out.text(#","epoch":"#, ifAny: RequestWriter.epoch(of: sequence))
+    }
 
     static func messageFailed(
         _ room: some JSONValue, _ name: String?, _ error: RequestError, _ text: String,
@@ -268,8 +318,4 @@ extension ChatJSON {
         out.text(#"{"type":"error","data":{"success":false,"message":"#, text)
         out.text(#","error_code":"#, error.code)
     }
-}
-
-extension RoomAdmin: JSONValue {
-    public func appendJSON(to json: inout [UInt8]) { description.appendJSON(to: &json) }
 }

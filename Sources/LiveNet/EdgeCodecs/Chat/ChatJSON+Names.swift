@@ -31,32 +31,6 @@ extension ChatJSON {
         }
     }
 
-    /// The fields that `data` may have, and the prefix of the reply's `type`.
-    private typealias Schema = (names: [StaticString], replyPrefix: String)
-
-    private static let schemas: [String: Schema] = {
-        var prefixes = [
-            "send_message": "message_", "get_history": "history", "mark_read": "read_position",
-            "create_room": "room_created", "list_rooms": "rooms_list",
-            "discover_rooms": "global_rooms_list", "open_session": "session_opened",
-            "register_get": "register_", "register_set": "register_", "register_cas": "register_",
-        ]
-        let regular = [
-            "join_room", "watch_room", "unwatch_room", "edit_message", "delete_message", "signal",
-            "listen", "unlisten", "leave_room", "delete_room",
-        ]
-        let binary = serviceEdges.map { $0.name }
-        for type in regular + binary { prefixes[type] = type + "_" }
-        let empty = JSONReader()
-        return prefixes.reduce(into: [:]) { schemas, entry in
-            let names = FieldLog(of: entry.key, empty).names
-            precondition(Set(names.map { "\($0)" }).count == names.count, "a field is read twice")
-            schemas[entry.key] = (
-                binary.contains(entry.key) ? ["message"] + names : names, entry.value
-            )
-        }
-    }()
-
     /// The unknown names in a request.
     struct Names {
         var ignored: Ignored?
@@ -73,35 +47,20 @@ extension ChatJSON {
     }
 
     /// Checks the names of the request in the reader, and replaces variants with the documented names.
-    static func readNames(_ text: [UInt8], of type: inout String, _ reader: JSONReader) -> Names {
-        // Fast path: nearly all requests use only documented names.
-        if let names = schemas[type]?.names {
-            let data = reader.kind("data")
-            var unknown = reader.memberCount("data")
-            for name in names where unknown > 0 && reader.kind("data", name) != .missing {
-                unknown -= 1
-            }
-            let isPlain = data == .missing || data == .object && unknown == 0
-            if isPlain, reader.memberCount() == (data == .missing ? 1 : 2) { return Names() }
-        }
-        defer { type = reader.string("type")?.asName ?? type }
-        return normalize(text, reader)
-    }
-
-    private static func normalize(_ text: [UInt8], _ reader: JSONReader) -> Names {
+    static func normalize(_ text: [UInt8], _ reader: JSONReader) -> Names {
         var (type, data): (RequestParameter?, RequestParameter?)
         var (others, names) = ([RequestParameter](), Names())
         for part in RequestParameter.all(in: text) ?? [] where !part.isNull {
             switch FieldNames.spelling(of: part.name, among: ["type", "data"]) {
             case "type" where type == nil: type = part
             case "data" where data == nil: data = part
-            case "type" where part.value != type?.value && schemas[part.text.asName] != nil,
+            case "type" where part.value != type?.value && MessageType.all[part.text.asName] != nil,
                 "data" where part.value != data?.value && part.mayHoldFields:
                 names.refuse(part.name, "is there twice with different values; send it once")
             default: others.append(part)
             }
         }
-        guard let type, let schema = schemas[type.text.asName] else { return Names() }
+        guard let type, let schema = MessageType.all[type.text.asName] else { return Names() }
         let inner = data.flatMap { RequestParameter.all(in: $0.value) }
         if let data, inner == nil, data.mayHoldFields {
             names.refuse(data.name, "is \(excerpt(data.value)), but must be an object")
@@ -110,7 +69,7 @@ extension ChatJSON {
             return Names(refused: ["more than \(ParseCounts.maxNames) fields"])
         }
         var resolver = NameResolver(
-            type: type.text, known: schema.names.map { "\($0)" }, names: names)
+            type: type.text, known: schema.fields.map(\.name), names: names)
         resolver.read(data == nil ? others : inner ?? [], envelope: data == nil ? [] : others)
         let normalized = JSONWriter.object { writer in
             writer.field("type", type.text)
@@ -177,7 +136,8 @@ private struct NameResolver {
             case .known(let name):
                 switch name {
                 // An envelope's `version` is its own.
-                case "to_user", "since", "before", "after", "limit", "client_message_id",
+                case "to_user", "since", "before", "after", "limit",
+                    RoomFields.clientMessageID.name,
                     "username" where !lacksUser && value(of: name) == nil,
                     "expected_version" where part.name.lowercased() != "version":
                     honor(part, as: name)

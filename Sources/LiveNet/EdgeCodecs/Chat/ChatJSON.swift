@@ -34,11 +34,3 @@ public enum ChatJSON {
     /// The maximum number of characters of an invalid value that an error echoes to the sender.
     static let maximumEcho = 64
 }
-
-extension RequestError {
-    /// The error with this code. An unknown code maps to `outcomeUnknown`.
-    static func named(_ code: String) -> RequestError {
-        guard code != "ADMIN_NODE_UNAVAILABLE" else { return .unavailable }
-        return allCases.first { "\($0.code)" == code } ?? .outcomeUnknown
-    }
-}

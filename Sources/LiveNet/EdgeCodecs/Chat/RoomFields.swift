@@ -22,6 +22,7 @@ enum RoomFields {
 
     // MARK: Rooms
 
+    static let creation: [AnyField] = [roomName, creator, description, isPrivate, users, roles]
     static let roomName = Field(
         required: "room_name", name, "The name of the room, which is unique.")
     static let creator = Field(
@@ -58,7 +59,7 @@ enum RoomFields {
     static let roles = Field(
         "roles",
         FieldType<[InitialRole]>(
-            .map(of: roleType.schema).with("maxProperties", RoomCommand.maximumInitialUsers),
+            RoleMap.schema.with("maxProperties", RoomCommand.maximumInitialUsers),
             "an object that maps up to \(RoomCommand.maximumInitialUsers) names to \(roleType.expectation)"
         ) { raw throws(HTTPProblem) in
             try raw.members(limit: RoomCommand.maximumInitialUsers).map {
@@ -77,19 +78,13 @@ enum RoomFields {
 
     // MARK: Messages
 
-    static let content = Field(
-        required: "content", contentType, "The text, which must not be all white space.")
     static let newContent = Field("content", contentType, "The new text.")
     static let data = Field(
         "data", dataType, "Any JSON value of up to 24 levels, for the application.")
     static let newData = Field(
         "data", dataType.map { data, _ in MessageEdit.DataEdit.set(data) }.null(means: .set(nil)),
         "The new data. Null removes the data.")
-    static let clientMessageID = Field(
-        "client_message_id", .reference,
-        "A repetition with the same ID within ten minutes adds no message.")
-    static let marksRead = Field(
-        "mark_read", .boolean, default: false, "Moves the sender's read position to this message.")
+    static let signal: [AnyField] = [sender, signalName, data]
     static let signalName = Field(
         required: "name", .string.bytes(1...Signal.maximumNameBytes).name,
         "The kind of event, such as `typing`.")
@@ -101,7 +96,7 @@ enum RoomFields {
         "epoch", .unsigned,
         "The `epoch` that came with the numbers. Without it, they belong to the current one.")
 
-    private static let contentType = FieldType<String>(
+    static let contentType = FieldType<String>(
         .string.bounded("Length", 1...TextRules.maximumContent).with("x-unit", "characters"),
         "a string of 1 to \(TextRules.maximumContent) visible characters, spaces, tabs and line ends"
     ) { raw throws(HTTPProblem) in
@@ -121,6 +116,16 @@ enum RoomFields {
         guard let fault else { return }
         throw HTTPProblem(.invalidContent).explained(by: raw.invalid(fault: fault).detail)
     }
+
+    // MARK: Only over WebSocket
+
+    static let roomID = Field("room_id", .string, room.schema.description)
+    static let receiver = Field("to_user", name, "The user who gets a signal, instead of a room.")
+    static let since = Field("since", .unsigned, "Delivers the messages after this one.")
+    static let updates = Field("updates", .boolean, default: false, "Also delivers changes.")
+    static let inbox = Field("inbox", .boolean, default: false, "Also delivers `inbox_changed`.")
+    static let readPositions = Field(
+        "read_positions", .boolean, default: false, "Also delivers `marked_read`.")
 
     // MARK: Reads
 

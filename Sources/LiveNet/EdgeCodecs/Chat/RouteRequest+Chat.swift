@@ -1,10 +1,8 @@
 // Turns the requests of `ChatEdge`'s routes into commands and queries.
-extension RouteRequest {
+extension RouteRequest: FieldSource {
     /// A command for the room in the path.
     func roomCommand(_ action: RoomCommand.Action) throws(HTTPProblem) -> ServiceMessage {
-        var command = RoomCommand(action, by: try actingUser())
-        command.draft?.marksRead = self[RoomFields.marksRead]
-        return .room(self[RoomFields.room].description, command)
+        .room(self[RoomFields.room].description, RoomCommand(action, by: try actingUser()))
     }
 
     /// A query about the room in the path.
@@ -42,8 +40,6 @@ extension RouteRequest {
     }
 
     func messageEdit() throws(HTTPProblem) -> ServiceMessage {
-        let edit = MessageEdit(
-            content: self[RoomFields.newContent], data: self[RoomFields.newData] ?? .keep)
         guard edit != MessageEdit() else {
             throw .invalid("body", "An edit needs \"content\", \"data\" or both.")
         }
@@ -59,19 +55,6 @@ extension RouteRequest {
 
     var paging: Paging {
         Paging(after: self[CommonFields.after], limit: self[RoomFields.listLimit])
-    }
-
-    var historyRange: HistoryRange {
-        HistoryRange(
-            before: self[RoomFields.before].map(inEpoch),
-            after: self[RoomFields.after].map(inEpoch),
-            limit: self[RoomFields.historyLimit])
-    }
-
-    var sequence: UInt64 { inEpoch(self[RoomFields.sequence]) }
-
-    func inEpoch(_ number: UInt64) -> UInt64 {
-        ChatFields.sequence(number, epoch: self[RoomFields.epoch])
     }
 
     func actingUser() throws(HTTPProblem) -> String? {

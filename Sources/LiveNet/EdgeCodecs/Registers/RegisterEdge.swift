@@ -96,45 +96,30 @@ public enum RegisterEdge: ServiceEdge {
 
 /// Registers over WebSocket: `register_get`, `register_set` and `register_cas`.
 extension RegisterEdge {
-    public static func request(
-        _ type: String, _ fields: ChatJSON.Fields
-    ) throws(ChatJSON.Refusal) -> ClientRequest? {
-        switch type {
-        case "register_get":
-            var fields = fields
-            let key = fields.required("key")
-            try check(fields, "")
-            return .readRegister(key: key)
-        case "register_set": return try write(fields, isConditional: false)
-        case "register_cas": return try write(fields, isConditional: true)
-        default: return nil
-        }
-    }
+    private static let keyField = Field(required: "key", .string, "")
+    private static let expectedVersion = Field(required: "expected_version", .unsigned, "")
 
-    private static func write(
-        _ fields: ChatJSON.Fields, isConditional: Bool
-    ) throws(ChatJSON.Refusal) -> ClientRequest {
-        var fields = fields
-        let key = fields.required("key")
-        let value = Array(fields.required("value", mayBeEmpty: true).utf8)
-        let expected = isConditional ? fields.optionalNumber("expected_version") : nil
-        if isConditional, expected == nil, fields.invalidNames.last != "expected_version" {
-            fields.invalidNames.append("expected_version")
-        }
-        let numbering = fields.numbering()
-        try check(fields, key)
-        let operation: RegisterOperation =
-            expected.map { .compareAndSet(expectedVersion: $0, value: value) } ?? .set(value: value)
-        return .writeRegister(key: key, operation, request: numbering)
-    }
+    public static let messageTypes = [
+        MessageType("open_session", [], reply: "session_opened") { _ in .openSession },
+        MessageType(
+            "register_get", [keyField], reply: "register_",
+            error: { encode(failure: $2, $1, nil, into: &$3) },
+            handler: { .readRegister(key: $0.nonEmpty(keyField)) }),
+        writeType("register_set", [keyField, value]) { _, value in .set(value: value) },
+        writeType("register_cas", [keyField, value, expectedVersion]) {
+            .compareAndSet(expectedVersion: $0[expectedVersion], value: $1)
+        },
+    ]
 
-    private static func check(
-        _ fields: ChatJSON.Fields, _ key: String
-    ) throws(ChatJSON.Refusal) {
-        guard let errorMessage = fields.errorMessage else { return }
-        throw ChatJSON.Refusal {
-            let key = String(key.prefix(ChatJSON.maximumEcho)).unlessEmpty
-            encode(failure: errorMessage, .invalidRequest, key, into: &$0)
+    private static func writeType(
+        _ name: String, _ fields: [AnyField],
+        _ operation: @escaping @Sendable (MessageRequest, [UInt8]) -> RegisterOperation
+    ) -> MessageType {
+        MessageType(name, fields + MessageRequest.numberingFields, reply: "register_") {
+            encode(failure: $2, $1, $0.echo(keyField)?.unlessEmpty, into: &$3)
+        } handler: {
+            let (key, value) = ($0.nonEmpty(keyField), Array($0[value].utf8))
+            return .writeRegister(key: key, operation($0, value), request: $0.numbering)
         }
     }
 
@@ -201,7 +186,7 @@ extension RegisterEdge {
             guard let key else { return .failed(ChatJSON.error(reader)) }
             return .serviceFailed(service: service, key: key, ChatJSON.error(reader))
         }
-        guard let key, let version = ChatJSON.number(reader, "version") else {
+        guard let key, let version: UInt64 = ReplyObject(reader: reader)["version"] else {
             throw .malformed(type)
         }
         func answer(_ answer: RegisterAnswer, toQuery: Bool = false) -> ServerMessage {

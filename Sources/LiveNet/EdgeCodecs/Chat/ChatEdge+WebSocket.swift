@@ -1,0 +1,199 @@
+private typealias Fields = RoomFields
+
+// The chat requests over WebSocket. An error lists fields in the order in which they are read.
+extension ChatEdge {
+    public static let messageTypes = roomTypes + historyTypes + userTypes + [binaryMessageType]
+
+    private static let member: [AnyField] = [Fields.roomID, Fields.sender]
+    private static let start: [AnyField] = [
+        Fields.since, Fields.epoch, Fields.historyLimit, Fields.revision,
+    ]
+    private static let oneMessage: [AnyField] = [Fields.actingUser, Fields.epoch, Fields.sequence]
+    private static let search: [AnyField] = [
+        Fields.wantedName, Fields.roomCursor, Fields.listLimit, Fields.actingUser,
+    ]
+
+    private static let roomTypes = [
+        MessageType(
+            "create_room", Fields.creation, reply: "room_created",
+            error: { ChatJSON.createFailed($1, $2, &$3) }, handler: { .chat($0.roomCreation()) }),
+        MessageType("list_rooms", search, reply: "rooms_list") { .chat($0.rooms(isGlobal: false)) },
+        MessageType("discover_rooms", search, reply: "global_rooms_list") {
+            .chat($0.rooms(isGlobal: true))
+        },
+        MessageType("join_room", member + start + [Fields.updates]) {
+            ChatJSON.joinFailed($0.sentRoom, $1, $2, &$3)
+        } handler: {
+            let (room, user, start) = ($0.room, $0.user, $0.deliveryStart)
+            if $0[Fields.updates] { return .chat(.joinWithUpdates(room: room, user: user, start)) }
+            return .chat(.joinRoom(room: room, user: user, since: start.since, limit: start.limit))
+        },
+        MessageType("leave_room", member) { request, error, text, out in
+            guard error == .roomNotFound else { return ChatJSON.failed(error, text, &out) }
+            // Leaving a room that does not exist succeeds.
+            ChatJSON.left(request.sentRoom, request.user, &out)
+        } handler: {
+            .chat(.leaveRoom(room: $0.room, user: $0.user))
+        },
+        MessageType(
+            "delete_room", member,
+            error: { ChatJSON.deletionFailed($0.sentRoom, nil, $1, $2, &$3) },
+            handler: { .chat(.deleteRoom(room: $0.room, user: $0.user)) }),
+        chat("watch_room", [Fields.actingUser] + start + [Fields.roomID]) {
+            let (user, start) = ($0[Fields.actingUser], $0.deliveryStart)
+            return .watchRoom(room: $0.room, user: user, start)
+        },
+        chat("unwatch_room", [Fields.roomID], error: "watch_room") { .unwatchRoom(room: $0.room) },
+    ]
+
+    private static let historyTypes = [
+        MessageType("send_message", member + Fields.draft, reply: "message_") {
+            ChatJSON.messageFailed($0.sentRoom, $0[Fields.clientMessageID], $1, $2, &$3)
+        } handler: {
+            let (room, user) = ($0.room, $0.user)
+            return .chat(ChatRequest(sending: $0.draft, to: room, as: user))
+        },
+        chat(
+            "get_history",
+            [
+                Fields.actingUser, Fields.epoch, Fields.before, Fields.after, Fields.historyLimit,
+                Fields.roomID,
+            ], reply: "history", error: "history"
+        ) {
+            // An invalid epoch is refused even if the range does not need one.
+            let (user, _, range) = ($0[Fields.actingUser], $0[Fields.epoch], $0.historyRange)
+            if !range.isValid {
+                $0.reject(Fields.historyLimit, mustBe: "from 1 to \(HistoryRange.maximumLimit)")
+            }
+            return .getHistory(room: $0.room, user: user, range)
+        },
+        chat("edit_message", oneMessage + [Fields.newContent, Fields.newData, Fields.roomID]) {
+            let (user, sequence, edit) = ($0[Fields.actingUser], $0.sequence, $0.edit)
+            if edit == MessageEdit() {
+                $0.reject("content or data", because: "An edit needs content, data or both.")
+            }
+            return .editMessage(room: $0.room, user: user, sequence: sequence, edit)
+        },
+        chat("delete_message", oneMessage + [Fields.roomID]) {
+            let (user, sequence) = ($0[Fields.actingUser], $0.sequence)
+            return .deleteMessage(room: $0.room, user: user, sequence: sequence)
+        },
+        chat("mark_read", oneMessage + [Fields.roomID], reply: "read_position") {
+            let (user, sequence) = ($0[Fields.actingUser], $0.sequence)
+            return .markRead(room: $0.room, user: user, sequence: sequence)
+        },
+    ]
+
+    private static let userTypes = [
+        chat("signal", Fields.signal + [Fields.receiver, Fields.roomID]) {
+            let (user, name) = ($0[Fields.actingUser], $0.nonEmpty(Fields.signalName))
+            let receiver = $0[Fields.receiver].map(Signal.Target.user)
+            if receiver != nil, $0[Fields.roomID] != nil {
+                $0.reject("room_id or to_user", because: "Send room_id or to_user, not both.")
+            }
+            let target = receiver ?? .room($0.room)
+            return .signal(Signal(to: target, from: user, name: name, data: $0[Fields.data]))
+        },
+        chat("listen", [Fields.sender, Fields.readPositions, Fields.inbox]) {
+            let (user, positions) = ($0.user, $0[Fields.readPositions])
+            if $0[Fields.inbox] { return .listenWithInbox(user: user, withPositions: positions) }
+            return positions ? .listenWithPositions(user: user) : .listen(user: user)
+        },
+        chat("unlisten", [Fields.sender], error: "listen") { .unlisten(user: $0.user) },
+    ]
+
+    /// A request with the regular error reply, which repeats the fields that identify it.
+    private static func chat(
+        _ name: String, _ fields: [AnyField], reply: String? = nil, error prefix: String? = nil,
+        _ handler: @escaping @Sendable (MessageRequest) -> ChatRequest
+    ) -> MessageType {
+        MessageType(name, fields, reply: reply) { request, error, text, out in
+            let target = request.echo(Fields.receiver) == nil ? Fields.roomID : Fields.receiver
+            let subject = fields.last === Fields.roomID ? target : Fields.sender
+            out.text(#"{"type":"#, (prefix ?? name) + "_error")
+            out.text(#","data":{"error":"#, text)
+            out.text(#","error_code":"#, error.code)
+            out.text(",", subject.name)
+            out.text(":", request.echo(subject, limit: TextRules.maximumName))
+            out.text(#","sequence_number":"#, ifAny: request.ifSent(Fields.sequence))
+        } handler: {
+            .chat(handler($0))
+        }
+    }
+}
+
+extension MessageRequest {
+    fileprivate var user: String { nonEmpty(Fields.sender) }
+    fileprivate var sentRoom: String? { echo(Fields.roomID)?.unlessEmpty }
+
+    fileprivate var room: UniqueID {
+        if let id = UniqueID(nonEmpty(Fields.roomID)) { return id }
+        error = .roomNotFound
+        return UniqueID(high: 0, low: 0)
+    }
+
+    fileprivate var deliveryStart: DeliveryStart {
+        let (since, epoch) = (self[Fields.since], self[Fields.epoch] ?? History.currentEpoch)
+        return DeliveryStart(
+            since: since.map { History.sequence(of: $0, in: epoch) },
+            limit: ifSent(Fields.historyLimit).map { UInt64($0) },
+            revision: ifSent(Fields.revision).map { inEpoch($0) })
+    }
+
+    fileprivate func rooms(isGlobal: Bool) -> ChatRequest {
+        let query = RoomQuery(
+            isGlobal: isGlobal, name: self[Fields.wantedName], after: self[Fields.roomCursor],
+            limit: ifSent(Fields.listLimit).map { UInt64($0) }, user: self[Fields.actingUser])
+        let rules = ["after": "the next of an earlier page", "limit": "at least 1"]
+        for field in type.fields where query.invalidFields.contains(field.name) {
+            reject(field, mustBe: rules[field.name] ?? "1 to \(TextRules.maximumName) bytes")
+        }
+        guard query == RoomQuery(isGlobal: isGlobal) else { return .findRooms(query) }
+        return isGlobal ? .discoverRooms : .listRooms
+    }
+
+    fileprivate func roomCreation() -> ChatRequest {
+        let (name, creator) = (nonEmpty(Fields.roomName), nonEmpty(Fields.creator))
+        let (text, users, isPrivate) = (self[Fields.description], users(), self[Fields.isPrivate])
+        guard isPrivate else {
+            if !users.isEmpty { rejectInPublicRoom(Fields.users) }
+            if !roles().isEmpty { rejectInPublicRoom(Fields.roles) }
+            return .createRoom(name: name, creator: creator, description: text)
+        }
+        let roles = roles()
+        return roles.isEmpty
+            ? .createPrivateRoom(name: name, creator: creator, description: text, users: users)
+            : .createRoomWithRoles(
+                name: name, creator: creator, description: text, users: users, roles: roles)
+    }
+
+    private func rejectInPublicRoom(_ field: AnyField) {
+        reject("\(field.name) without private", because: #"\#(field.name) needs "private": true."#)
+    }
+
+    private func users() -> [String] {
+        guard has(Fields.users) else { return [] }
+        let users = reader.strings("data", "users", limit: RoomCommand.maximumInitialUsers)
+        if users == nil { reject(Fields.users, mustBe: "a list of at most 1,000 names") }
+        return users ?? []
+    }
+
+    private func roles() -> [InitialRole] {
+        let field = Fields.roles
+        // PHP and Lua write an empty map as a list.
+        guard has(field), let text = json(of: field), text != Array("[]".utf8) else { return [] }
+        guard let members = RequestParameter.all(in: text),
+            members.count <= RoomCommand.maximumInitialUsers
+        else {
+            reject(field, mustBe: #"an object such as {"ben": "reader"}, of at most 1,000 names"#)
+            return []
+        }
+        if let member = members.first(where: { UserRole(name: $0.text) == nil }) {
+            let user = ChatJSON.excerpt(Array(member.name.utf8))
+            let fault = "roles has \(ChatJSON.excerpt(member.value)) for \(user)"
+            reject(field.name, because: "\(fault), but a role is \(Fields.roleType.expectation).")
+            return []
+        }
+        return members.map { InitialRole(user: $0.name, role: UserRole(name: $0.text) ?? .reader) }
+    }
+}
