@@ -95,40 +95,6 @@ func edge(of service: UInt8) -> any ServiceEdge.Type {
     return edge
 }
 
-extension HTTPProblem {
-    public var response: HTTPResponse { response { _ in } }
-
-    /// The challenge for a token error (RFC 6750, 3). Other 403s, such as for a cross-origin page,
-    /// have none.
-    private var challenge: String? {
-        let scheme = #"Bearer realm="parley""#
-        if status.code == 401 { return lacksToken ? scheme : scheme + #", error="invalid_token""# }
-        guard status.code == 403, title == "\(RequestError.forbidden.code)" else { return nil }
-        return scheme + #", error="insufficient_scope""#
-    }
-
-    /// The response, with the additional fields that `more` writes.
-    func response(_ more: (inout JSONWriter) -> Void) -> HTTPResponse {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.field("type", "about:blank")
-        writer.field("title", title)
-        writer.field("status", Int64(status.code))
-        writer.field("detail", detail)
-        if let code { writer.field("error_code", code.code) }
-        if let limit { writer.field("limit", limit.rawValue) }
-        more(&writer)
-        writer.endObject()
-        var response = HTTPResponse(
-            status, fields: ["Content-Type": "application/problem+json"], body: writer.bytes)
-        if let challenge { response.fields.append("WWW-Authenticate", challenge) }
-        if status == .serviceUnavailable || status.code == 429 {
-            response.fields.append("Retry-After", "1")
-        }
-        return response
-    }
-}
-
 extension HTTPRequest {
     /// The 415 response to a body with a content coding, such as gzip; nil if it has none.
     public var codingProblem: HTTPResponse? {
@@ -141,14 +107,6 @@ extension HTTPRequest {
         ).response
         response.fields.append("Accept-Encoding", "identity")
         return response
-    }
-}
-
-extension JSONWriter {
-    /// Writes a key and a number of seconds, null if there is none.
-    mutating func field(_ name: StaticString, seconds: Interval?) {
-        key(name)
-        if let seconds { raw(Array(secondsText(seconds).utf8)) } else { null() }
     }
 }
 

@@ -111,18 +111,7 @@ extension LiveNode {
             console.fields.append("Vary", "Accept")
             return console
         }
-        return .json { writer in
-            writer.field("message", "Hello from Node \(settings.node)")
-            writer.field("port", Int64(settings.http?.port ?? 0))
-            writer.field("websocket", Int64(settings.webSocket?.port ?? 0))
-            // Do not reveal the peers' addresses to unauthenticated clients.
-            guard settings.access != .closed else { return }
-            writer.field(
-                "peers",
-                strings: settings.members.filter { $0.id != settings.node }.map {
-                    "http://\($0.endpoint)"
-                })
-        }
+        return NodeRoutes.hello.response(settings)
     }
 
     /// 200 as long as the process could serve requests, given a leader.
@@ -130,11 +119,11 @@ extension LiveNode {
         if node.notReady == .diskStalled, !isWaitingForSpace {
             return problem(.serviceUnavailable, "Not healthy", text(of: .diskStalled))
         }
-        return .healthy(settings.node)
+        return NodeRoutes.alive.response(settings.node)
     }
 
     private func ready() -> HTTPResponse {
-        node.notReady.map(notReady) ?? .json { $0.field("status", "ready") }
+        node.notReady.map(notReady) ?? NodeRoutes.isReady.response(())
     }
 
     private func notReady(_ reason: NotReady) -> HTTPResponse {
@@ -192,7 +181,7 @@ extension LiveNode {
         }
     }
 
-    private func text(of obstacle: MemberObstacle) -> String {
+    func text(of obstacle: MemberObstacle) -> String {
         switch obstacle {
         case .learner(let node): "\(node) has not caught up with the log yet"
         case .majority(let leaver, let missing):
@@ -205,61 +194,8 @@ extension LiveNode {
     private var replaceCommand: String { "parley cluster replace node\(settings.node.number)" }
 
     private func cluster(_ request: HTTPRequest) -> HTTPResponse {
-        .json { writer in
-            writer.field("node", "\(settings.node)")
-            writer.field("role", node.raft.role.name)
-            writer.field("term", Int64(node.raft.term.rawValue))
-            if let leader = node.raft.leader {
-                writer.field("leader", "\(leader)")
-            } else {
-                writer.key("leader")
-                writer.null()
-            }
-            if let coordinator = node.state.images.coordinator {
-                writer.field("coordinator", "\(coordinator.node)")
-            }
-            writer.field("members", strings: node.members.map(\.description))
-            writer.field(
-                "urls",
-                strings: AllowedOrigins.addresses(settings.publicURLs, requestHost: request.host))
-            writer.field("learners", strings: node.learners.map(\.description))
-            // Omit nodes that are no longer connected, such as one that was started once without
-            // its disk.
-            let connectedNewcomers = node.newcomers.filter(node.connectedMembers.contains)
-            writer.field("newcomers", strings: connectedNewcomers.map(\.description))
-            writer.field("leavers", strings: node.leavers.map(\.description))
-            writer.field("change_waits", node.memberObstacle.map(text(of:)))
-            writer.field("missing_images", objects: node.missingImages) {
-                $0.field("node", "\($1.id)")
-                $0.field("count", Int64($1.count))
-            }
-            writer.field("connected", strings: node.connectedMembers.map(\.description))
-            if case let duplicates = links.duplicates.recent(at: loop.now), !duplicates.isEmpty {
-                writer.field("duplicates", objects: duplicates) {
-                    $0.field("node", "\($1.node)")
-                    $0.field("linked", $1.linked)
-                    $0.field("refused", $1.refused)
-                }
-            }
-            writer.field("commit_index", Int64(node.raft.commitIndex.rawValue))
-            writer.field("applied_index", Int64(node.state.applied.index.rawValue))
-            writer.field("durable_index", Int64(node.raft.durableIndex.rawValue))
-            writer.field("snapshot_index", Int64(node.raft.snapshot?.point.index.rawValue ?? 0))
-            writer.field("blocks_sent", Int64(blocksSent))
-            writer.field("cluster_version", Int64(node.state.clusterVersion))
-            writer.field("newest_version", Int64(node.configuration.versions.upperBound))
-            writer.field("time", loop.wallTime.milliseconds)
-            timeZones.write(to: &writer)
-            if let cluster = node.cluster {
-                writer.field("cluster_id", hex(cluster.rawValue))
-            } else {
-                writer.key("cluster_id")
-                writer.null()
-            }
-            writer.field("state_digest", hex(node.state.rollingDigest))
-            writer.field("ready", node.isReady)
-            writer.field("access", "\(settings.access)")
-        }
+        let urls = AllowedOrigins.addresses(settings.publicURLs, requestHost: request.host)
+        return NodeRoutes.view.response((self, urls))
     }
 
     /// Bootstraps a new cluster at an operator's request.
@@ -272,7 +208,7 @@ extension LiveNode {
             return problem(.conflict, "There are images", leftoverImagesMessage)
         }
         step(.found)
-        return .json { $0.field("status", "created") }
+        return NodeRoutes.created.response(())
     }
 
     /// Transfers leadership, to the member given as `?to=node2` if there is one.
@@ -293,37 +229,15 @@ extension LiveNode {
                 node.raft.leader.map { "\($0) leads: ask it." } ?? "No leader is known here.")
         }
         step(.transfer(target))
-        var response = HTTPResponse.json {
-            $0.field("status", "handing over")
-            $0.field("to", target.map { "\($0)" } ?? "the member whose log reaches furthest")
-        }
-        response.status = .accepted
-        return response
+        return NodeRoutes.handover.response(target, status: .accepted)
     }
-
-    // MARK: Formatting
 
     private func problem(_ status: HTTPStatus, _ title: String, _ detail: String) -> HTTPResponse {
         HTTPProblem(status, title, detail).response
-    }
-
-    private func hex(_ value: UInt64) -> String {
-        let digits = String(value, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
     }
 }
 
 extension Role {
     /// The name in status reports.
     var name: String { self == .preCandidate ? "pre-candidate" : "\(self)" }
-}
-
-extension JSONWriter {
-    /// Writes a key and an array of strings.
-    fileprivate mutating func field(_ key: StaticString, strings: [String]) {
-        self.key(key)
-        beginArray()
-        for string in strings { value(string) }
-        endArray()
-    }
 }

@@ -55,6 +55,6 @@ extension LiveNode {
                 if file >= 0 { Glibc.close(file) }
             }
         }
-        return .json { $0.field("status", "confirmed") }
+        return NodeRoutes.confirmed.response(())
     }
 }

@@ -10,21 +10,13 @@ enum NodeRoutes {
 
     static let greeting = read(
         "node.greeting", "/", "A greeting; for browsers, the console",
-        .ok(
-            "the greeting",
-            [
-                "message": .string("A greeting with the node's name."),
-                "port": .integer("Its HTTP port."),
-                "websocket": .integer("Its WebSocket port, or 0."),
-                "peers": .strings("The other nodes, unless the cluster requires tokens.").optional,
-            ]
-        ).with("text/html"))
+        .ok("the greeting", hello).with("text/html"))
     static let health = read(
         "node.health", "/health", "Whether the node is alive",
-        .ok("it is alive", ["status": .status("ok"), "node": name]))
+        .ok("it is alive", alive))
     static let ready = read(
         "node.ready", "/ready", "Whether the node is ready to serve",
-        .ok("it is ready", ["status": .status("ready")]))
+        .ok("it is ready", isReady))
     static let cluster = read(
         "cluster.get", "/cluster", "The node's view of the cluster", .ok("the view", view))
     static let metrics = read(
@@ -51,13 +43,13 @@ enum NodeRoutes {
     static let confirmBackup = HTTPRoute(
         "backup.confirm", .post, "/backup/confirm",
         "Record in this node's metrics that a complete backup was stored", body: .ignored,
-        responses: [.ok("it is recorded", ["status": .status("confirmed")])])
+        responses: [.ok("it is recorded", confirmed)])
 
     static let create = HTTPRoute(
         "cluster.create", .post, "/cluster/create", "Bootstrap a new cluster with only this node",
         body: .ignored,
         responses: [
-            .ok("it is created", ["status": .status("created")]),
+            .ok("it is created", created),
             HTTPResponseSpec(409, "there is a cluster"),
         ])
     static let transfer = HTTPRoute(
@@ -65,9 +57,7 @@ enum NodeRoutes {
         "For older scripts: POST /members/{node}/lead does this at any node", query: [successor],
         body: .optional([]),
         responses: [
-            HTTPResponseSpec(
-                202, "another member will lead",
-                .object(["status": .status("handing over"), "to": .string("The next leader.")])),
+            HTTPResponseSpec(202, "another member will lead", handover.schema),
             HTTPResponseSpec(409, "this node does not lead"),
         ])
     static let successor = Field(
@@ -75,49 +65,125 @@ enum NodeRoutes {
         "The next leader. Without it, that is the member whose log reaches furthest."
     )
 
-    private static let view: Schema.Properties = [
-        "node": name, "role": .string("Its role in Raft, such as `leader` or `follower`."),
-        "term": .integer("Its current term."),
-        "leader": .string("The leader, if it knows one.").nullable,
-        "coordinator": .string("The node that coordinates uploads.").optional,
-        "members": .strings("The members that vote."),
-        "urls": .strings("The addresses at which browsers reach the nodes."),
-        "learners": .strings("The members that catch up before they vote."),
-        "newcomers": .strings("The connected nodes that ask to join."),
-        "leavers": .strings("The members that are being removed."),
-        "change_waits": .string("What a change of membership waits for.").nullable,
-        "missing_images": .array(
-            .object([
-                "node": .string("The name of a node."),
-                "count": .integer("The number of images that it lacks."),
-            ]),
-            "The nodes that lack copies of images."),
-        "connected": .strings("The nodes to which this one has a link."),
-        "duplicates": .array(
-            .object([
-                "node": .string("The name of a node."),
-                "linked": .string("The host to which this node has a link."),
-                "refused": .string("Another host that connects under that name."),
-            ]),
-            "The peers that run twice, such as a virtual machine and its clone."
-        ).optional,
-        "commit_index": .integer("The last log entry that it knows to be committed."),
-        "applied_index": .integer("The last entry that it has applied."),
-        "durable_index": .integer("The last entry on its disk."),
-        "snapshot_index": .integer("The last entry in its snapshot, or 0."),
-        "blocks_sent": .integer("The blocks of history and jobs that it has sent to other nodes."),
-        "cluster_version": .integer("The version whose features the cluster uses."),
-        "newest_version": .integer("The newest cluster version that this program supports."),
-        "time": .integer("Its clock, in milliseconds since 1970."),
-        "has_tzdata": .boolean("It has a time zone database."),
-        "time_zones": .array(
-            .object([
-                "name": .string("The name of a zone."),
-                "rules": .string("A fingerprint of this node's rules for it.").nullable,
-            ]),
-            "The time zones that schedules use."),
-        "cluster_id": .string("The ID of the cluster, once it is founded.").nullable,
-        "state_digest": .string("Equal on all nodes that have the same `applied_index`."),
-        "ready": .boolean("It is ready to serve."), "access": .string("Its setting `ACCESS`."),
-    ]
+    // MARK: Responses
+
+    static let isReady = Shape.status("ready")
+    static let confirmed = Shape.status("confirmed")
+    static let created = Shape.status("created")
+    static let alive = Shape<NodeID> {
+        $0.status("ok")
+        $0.member("node", name) { $0 }
+    }
+    static let handover = Shape<NodeID?> {
+        $0.status("handing over")
+        $0.member("to", "The next leader.") {
+            $0?.description ?? "the member whose log reaches furthest"
+        }
+    }
+    static let hello = Shape<NodeSettings> {
+        $0.member("message", "A greeting with the node's name.") { "Hello from Node \($0.node)" }
+        $0.member("port", "Its HTTP port.") { Int($0.http?.port ?? 0) }
+        $0.member("websocket", "Its WebSocket port, or 0.") { Int($0.webSocket?.port ?? 0) }
+        // Do not reveal the peers' addresses to unauthenticated clients.
+        $0.optional("peers", "The other nodes, unless the cluster requires tokens.") { settings in
+            let peers = settings.members.filter { $0.id != settings.node }
+            return settings.access == .closed ? nil : peers.map { "http://\($0.endpoint)" }
+        }
+    }
+
+    static let view = Shape<(live: LiveNode, urls: [String])> {
+        $0.member("node", name) { $0.live.settings.node }
+        $0.member("role", "Its role in Raft, such as `leader` or `follower`.") {
+            $0.live.node.raft.role.name
+        }
+        $0.member("term", "Its current term.") { $0.live.node.raft.term.rawValue }
+        $0.member("leader", "The leader, if it knows one.") { $0.live.node.raft.leader }
+        $0.optional("coordinator", "The node that coordinates uploads.") {
+            $0.live.node.state.images.coordinator?.node
+        }
+        $0.member("members", "The members that vote.") { $0.live.node.members }
+        $0.member("urls", "The addresses at which browsers reach the nodes.") { $0.urls }
+        $0.include(membership) { $0.live }
+        $0.include(progress) { $0.live }
+    }
+    private static let membership = Shape<LiveNode> {
+        $0.member("learners", "The members that catch up before they vote.") { $0.node.learners }
+        // Omit nodes that are no longer connected, such as one that was started once without its disk.
+        $0.member("newcomers", "The connected nodes that ask to join.") {
+            $0.node.newcomers.filter($0.node.connectedMembers.contains)
+        }
+        $0.member("leavers", "The members that are being removed.") { $0.node.leavers }
+        $0.member("change_waits", "What a change of membership waits for.") {
+            $0.node.memberObstacle.map($0.text(of:))
+        }
+        $0.list("missing_images", of: missingImages, "The nodes that lack copies of images.") {
+            $0.node.missingImages
+        }
+        $0.member("connected", "The nodes to which this one has a link.") {
+            $0.node.connectedMembers
+        }
+        $0.when({ !$0.links.duplicates.recent(at: $0.loop.now).isEmpty }) {
+            $0.list(
+                "duplicates", of: duplicate,
+                "The peers that run twice, such as a virtual machine and its clone."
+            ) { $0.links.duplicates.recent(at: $0.loop.now) }
+        }
+    }
+    private static let progress = Shape<LiveNode> {
+        $0.member("commit_index", "The last log entry that it knows to be committed.") {
+            $0.node.raft.commitIndex.rawValue
+        }
+        $0.member("applied_index", "The last entry that it has applied.") {
+            $0.node.state.applied.index.rawValue
+        }
+        $0.member("durable_index", "The last entry on its disk.") {
+            $0.node.raft.durableIndex.rawValue
+        }
+        $0.member("snapshot_index", "The last entry in its snapshot, or 0.") {
+            $0.node.raft.snapshot?.point.index.rawValue ?? 0
+        }
+        $0.member("blocks_sent", "The blocks of history and jobs that it has sent to other nodes.")
+        { $0.blocksSent }
+        $0.member("cluster_version", "The version whose features the cluster uses.") {
+            Int($0.node.state.clusterVersion)
+        }
+        $0.member("newest_version", "The newest cluster version that this program supports.") {
+            Int($0.node.configuration.versions.upperBound)
+        }
+        $0.member("time", "Its clock, in milliseconds since 1970.") {
+            Int($0.loop.wallTime.milliseconds)
+        }
+        $0.member("has_tzdata", "It has a time zone database.") { _ in
+            SystemTimeZones.file(named: TimeZoneRules.probeName) != nil
+        }
+        $0.list("time_zones", of: zone, "The time zones that schedules use.") {
+            $0.timeZones.fingerprints
+        }
+        $0.member("cluster_id", "The ID of the cluster, once it is founded.") {
+            $0.node.cluster.map { hex($0.rawValue) }
+        }
+        $0.member("state_digest", "Equal on all nodes that have the same `applied_index`.") {
+            hex($0.node.state.rollingDigest)
+        }
+        $0.member("ready", "It is ready to serve.") { $0.node.isReady }
+        $0.member("access", "Its setting `ACCESS`.") { "\($0.settings.access)" }
+    }
+    private static let missingImages = Shape<(id: NodeID, count: Int)> {
+        $0.member("node", "The name of a node.") { $0.id }
+        $0.member("count", "The number of images that it lacks.") { $0.count }
+    }
+    private static let duplicate = Shape<DuplicatePeers.Sighting> {
+        $0.member("node", "The name of a node.") { $0.node }
+        $0.member("linked", "The host to which this node has a link.") { $0.linked }
+        $0.member("refused", "Another host that connects under that name.") { $0.refused }
+    }
+    private static let zone = Shape<(name: String, rules: String?)> {
+        $0.member("name", "The name of a zone.") { $0.name }
+        $0.member("rules", "A fingerprint of this node's rules for it.") { $0.rules }
+    }
+
+    private static func hex(_ value: UInt64) -> String {
+        let digits = String(value, radix: 16)
+        return String(repeating: "0", count: 16 - digits.count) + digits
+    }
 }

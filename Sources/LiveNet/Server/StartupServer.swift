@@ -60,7 +60,7 @@ private final class Probe: StreamHandler {
             isHead = request.method == .head
             let path = (try? HTTPTarget(request.target))?.segments.filter { !$0.isEmpty }
             if HTTPMethod.get.serves(request.method), path == ["health"] {
-                response = .healthy(node)
+                response = NodeRoutes.alive.response(node)
             }
         }
         response.fields.append("Date", ImageEdge.date(in: .zero))
@@ -71,14 +71,4 @@ private final class Probe: StreamHandler {
     func streamReachedEnd(_ stream: Stream) { stream.close() }
     func stream(_ stream: Stream, backlog bytes: Int) {}
     func stream(_ stream: Stream, closed end: StreamEnd) {}
-}
-
-extension HTTPResponse {
-    /// The response to `/health`.
-    static func healthy(_ node: NodeID) -> HTTPResponse {
-        .json { writer in
-            writer.field("status", "ok")
-            writer.field("node", "\(node)")
-        }
-    }
 }

@@ -56,11 +56,7 @@ struct TimeZoneMonitor {
     }
 
     /// The fields of `/cluster` by which `parley doctor` compares the nodes.
-    func write(to writer: inout JSONWriter) {
-        writer.field("has_tzdata", SystemTimeZones.file(named: TimeZoneRules.probeName) != nil)
-        writer.field("time_zones", objects: zones.sorted { $0.key < $1.key }) {
-            $0.field("name", $1.key)
-            $0.field("rules", $1.value.fingerprint.map { String($0, radix: 16) })
-        }
+    var fingerprints: [(name: String, rules: String?)] {
+        zones.sorted { $0.key < $1.key }.map { ($0, $1.fingerprint.map { String($0, radix: 16) }) }
     }
 }

@@ -13,7 +13,7 @@ public enum RevocationEdge: ServiceEdge {
     public static let routes = [
         HTTPRoute(
             "access.list", .get, "/access/revoked", "List the revoked callers",
-            responses: [.ok("all of them", ["revoked": .array(revocation, "The revocations.")])]
+            responses: [.ok("all of them", list)]
         ) { _ in ServiceMessage(Revocations.self, "", query: Nothing()) },
         HTTPRoute(
             "access.revoke", .post, "/access/revoked/{name}",
@@ -55,11 +55,15 @@ public enum RevocationEdge: ServiceEdge {
         }.example("now"),
         "`now`, or seconds since 1970. Tokens whose `iat` is later stay valid.")
 
-    private static let done = HTTPResponseSpec.ok("it is recorded", ["status": .status("done")])
-    private static let revocation = Schema.object([
-        "name": .string("An issuer, or an issuer and a user."),
-        "issued_before": .time("Tokens that were issued later are valid.").optional,
-    ])
+    private static let done = HTTPResponseSpec.ok("it is recorded", recorded)
+    private static let recorded = Shape.status("done")
+    private static let revocation = Shape<(String, WallTime?)> {
+        $0.member("name", "An issuer, or an issuer and a user.") { $0.0 }
+        $0.optional("issued_before", "Tokens that were issued later are valid.") { $0.1 }
+    }
+    private static let list = Shape<(names: [String], times: [WallTime?])> {
+        $0.list("revoked", of: revocation, "The revocations.") { zip($0.names, $0.times) }
+    }
 
     /// Throws if no caller can have this name, regardless of the configured issuers.
     private static func checkName(_ name: String) throws(HTTPProblem) {
@@ -131,14 +135,8 @@ public enum RevocationEdge: ServiceEdge {
         _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         switch answer.answer(of: Revocations.self) {
-        case .names(let names, let times)?:
-            .json {
-                $0.field("revoked", objects: Array(zip(names, times))) { writer, revoked in
-                    writer.field("name", revoked.0)
-                    if let time = revoked.1 { writer.field("issued_before", time) }
-                }
-            }
-        case .done?: .json { $0.field("status", "done") }
+        case .names(let names, let times)?: list.response((names, times))
+        case .done?: recorded.response(())
         case .absent?:
             HTTPProblem(.notFound, "Not revoked", "The tokens of \(answer.key) are not revoked.")
                 .response

@@ -21,20 +21,21 @@ public enum BatchEdge: ServiceEdge {
             "Do several operations or none",
             body: .object([operations], example: OperationList.example),
             responses: [
-                .ok(
-                    "all is done",
-                    [
-                        "status": .status("all done"),
-                        "answers": .array(.any, "The body of each operation's response."),
-                    ]),
+                .ok("all is done", done),
                 HTTPResponseSpec(409, "nothing was done: an operation failed"),
             ], isShareable: true, handler: commands)
     ]
     private static let operations = OperationList.field(limit: Batch.maximumCount)
-
-    /// The maximum number of operations in a batch that acquire locks or receive messages
-    /// (`Batch.isValid`).
-    private static let maxGrants = 8
+    private static let done = Shape<[RawJSON?]> {
+        $0.status("all done")
+        $0.member("answers", "The body of each operation's response.") { $0 }
+    }
+    static let failure = Shape<(index: Int, response: HTTPResponse)> {
+        $0.member("operation", "The index, from 0, of the operation that failed a batch.") {
+            $0.index
+        }
+        $0.member("answer", "The error of that operation.") { $0.response.json }
+    }
 
     private static func commands(_ batchRequest: RouteRequest) throws(HTTPProblem) -> ServiceMessage
     {
@@ -50,10 +51,10 @@ public enum BatchEdge: ServiceEdge {
             try batchRequest.checkNoUserIsIgnored(unless: command.requester.user)
         }
         let grantCount = commands.count { Services.traits(of: $0).grantsResource }
-        guard grantCount <= maxGrants else {
+        guard grantCount <= Batch.maxGrants else {
             throw HTTPProblem(
                 .badRequest, "Too many operations",
-                "At most \(maxGrants) operations of a batch can take a lock or messages, and here "
+                "At most \(Batch.maxGrants) operations of a batch can take a lock or messages, and here "
                     + "\(grantCount) do.")
         }
         return ServiceMessage(Batch(commands))
@@ -104,10 +105,7 @@ public enum BatchEdge: ServiceEdge {
             writer.field("operations", objects: operations) { writer, operation in
                 writer.field("method", operation.method.name)
                 writer.field("path", operation.target)
-                if !operation.body.isEmpty {
-                    writer.key("body")
-                    writer.raw(operation.body)
-                }
+                if !operation.body.isEmpty { writer.field("body", RawJSON(operation.body)) }
                 writer.key("headers")
                 writer.beginObject()
                 for (name, value) in operation.fields.pairs {
@@ -133,25 +131,11 @@ public enum BatchEdge: ServiceEdge {
             HTTPProblem(
                 .conflict, "Nothing was done",
                 "Operation \(index) could not be done, so none was. \"answer\" says why."
-            ).response {
-                $0.field("operation", index)
-                $0.key("answer")
-                $0.raw(response.body)
-            }
+            ).response(with: failure, (index, response))
         }
         switch answer.batchAnswer {
         case .done(let answers)?:
-            return .json {
-                $0.field("status", "all done")
-                $0.key("answers")
-                $0.beginArray()
-                for (index, answer) in answers.enumerated() {
-                    let body = single(answer, index).body
-                    // Deleting an image returns 204, without a body.
-                    if body.isEmpty { $0.null() } else { $0.raw(body) }
-                }
-                $0.endArray()
-            }
+            return done.response(answers.indices.map { single(answers[$0], $0).json })
         case .stopped(let index, let answer)?: return stopped(index, single(answer, index))
         case .refused(let index, let refusal)?:
             return stopped(index, HTTPProblem(RequestError(refusal)).response)
@@ -170,4 +154,9 @@ public enum BatchEdge: ServiceEdge {
         case nil: return HTTPProblem(.outcomeUnknown).response
         }
     }
+}
+
+extension HTTPResponse {
+    /// The body as part of another response; nil if there is none, as for a deleted image.
+    var json: RawJSON? { body.isEmpty ? nil : RawJSON(body) }
 }

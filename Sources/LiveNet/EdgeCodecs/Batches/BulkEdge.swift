@@ -12,14 +12,14 @@ public enum BulkEdge: ServiceEdge {
     public static var service: UInt8 { Bulk.service }
     public static var name: String { "bulk" }
 
+    typealias Operations = [Result<ServiceRequest, HTTPProblem>]
+
     public static let routes: [HTTPRoute] = [
         HTTPRoute(
             "bulk", .post, "/bulk", "Do several independent operations",
             headers: [noKey], body: .object([operations], example: OperationList.example),
             responses: [
-                .ok(
-                    "each operation is answered",
-                    ["responses": .array(result, "The responses, in order.")]),
+                .ok("each operation is answered", responses),
                 HTTPResponseSpec(501, "not all members support bulks yet; nothing was done"),
             ]
         ) { bulk throws(HTTPProblem) in try request(bulk).message }
@@ -29,11 +29,18 @@ public enum BulkEdge: ServiceEdge {
     private static let noKey = Field(
         CommonFields.idempotencyKey.name,
         .refused("Give each operation its own \"idempotency_key\"."), "")
-    private static let result = Schema.object([
-        "status": .integer("The status that a separate request would get."),
-        "headers": .map(of: .string)("`retry-after`, if the response has it.").optional,
-        "body": .any("The body of the response, or null."),
-    ])
+    private static let result = Shape<HTTPResponse> {
+        $0.member("status", "The status that a separate request would get.") { Int($0.status.code) }
+        $0.optional("headers", .map(of: .string)("`retry-after`, if the response has it.")) {
+            $0.fields["retry-after"].map { RawJSON(Array(#"{"retry-after":"\#($0)"}"#.utf8)) }
+        }
+        $0.member("body", "The body of the response, or null.") { $0.json }
+    }
+    private static let responses = Shape<(Bulk, Operations, ResponseContext)> {
+        $0.custom("responses", .array(result.schema, "The responses, in order.")) {
+            append($0.0, of: $0.1, in: $0.2, to: &$1)
+        }
+    }
 
     /// Throws only if the bulk as a whole is invalid.
     static func request(_ bulk: RouteRequest) throws(HTTPProblem) -> ServiceRequest {
@@ -96,14 +103,12 @@ public enum BulkEdge: ServiceEdge {
     }
 
     static func response(
-        _ answer: ServiceMessage, to operations: [Result<ServiceRequest, HTTPProblem>],
+        _ answer: ServiceMessage, to operations: Operations,
         in context: ResponseContext
     ) -> HTTPResponse {
         switch answer.bulkAnswer {
         case .results(let results)? where results.items.count == operations.count:
-            var response = HTTPResponse.json { _ in }
-            response.body = body(of: results, to: operations, in: context)
-            return response
+            return responses.response((results, operations, context))
         case .unsupported?:
             return HTTPProblem(
                 HTTPStatus(501), "Not supported yet",
@@ -113,16 +118,15 @@ public enum BulkEdge: ServiceEdge {
         }
     }
 
-    private static func body(
-        of results: Bulk, to operations: [Result<ServiceRequest, HTTPProblem>],
-        in context: ResponseContext
-    ) -> [UInt8] {
+    private static func append(
+        _ results: Bulk, of operations: Operations,
+        in context: ResponseContext, to body: inout [UInt8]
+    ) {
         var context = context
         var indexes = context.indexes[...]
         let causes = context.causes
-        var body: [UInt8] = []
         body.reserveCapacity(results.items.reduce(16) { $0 + 128 + ($1.message?.body.count ?? 0) })
-        body.text(#"{"responses":["#)
+        body.text("[")
         for (position, operation) in operations.enumerated() {
             let response: HTTPResponse
             switch (operation, results.items[position]) {
@@ -141,21 +145,9 @@ public enum BulkEdge: ServiceEdge {
                 response = request.response(answer, in: context)
             }
             if position > 0 { body.text(",") }
-            append(response, to: &body)
+            result.append(response, to: &body)
         }
-        body.text("]}")
-        return body
-    }
-
-    private static func append(_ response: HTTPResponse, to body: inout [UInt8]) {
-        body.text(#"{"status":"#, Int(response.status.code))
-        if let seconds = response.fields["retry-after"] {
-            body.text(#","headers":{"retry-after":"#, seconds)
-            body.text("}")
-        }
-        body.text(#","body":"#)
-        if response.body.isEmpty { body.text("null") } else { body += response.body }
-        body.text("}")
+        body.text("]")
     }
 
     private static let separateRequestProblem = HTTPProblem.invalid(

@@ -12,14 +12,7 @@ public enum CacheEdge: ServiceEdge {
         HTTPRoute(
             "cache.get", .get, "/cache/{key}", "Read a value", headers: CommonFields.readConditions,
             responses: [
-                .ok(
-                    "the value",
-                    versioned + [
-                        "data": .any("The value."),
-                        "cache_state": .string("Always `S`, for clients of older systems."),
-                        "source": .string(
-                            "`cache (LRU)` if the node answered without asking another one."),
-                    ], headers: CommonFields.entityTag + CommonFields.age),
+                .ok("the value", value, headers: CommonFields.entityTag + CommonFields.age),
                 CommonFields.notModified, HTTPResponseSpec(404, "there is no value"),
                 CommonFields.conditionFailed,
             ], isShareable: true
@@ -29,12 +22,8 @@ public enum CacheEdge: ServiceEdge {
             headers: CommonFields.writeConditions,
             body: .object([data], example: #"{"data": "any JSON value"}"#),
             responses: [
-                .ok(
-                    "it is written",
-                    versioned + [
-                        "status": .status("data updated"), "new_data": .any("The value."),
-                        "cache_state": .string("Always `M`, for clients of older systems."),
-                    ], headers: CommonFields.entityTag), CommonFields.conditionFailed,
+                .ok("it is written", written, headers: CommonFields.entityTag),
+                CommonFields.conditionFailed,
             ], isShareable: true
         ) {
             .cache($0.key, .put($0[data], ifVersion: $0[CommonFields.ifMatch], life: $0[lifetime]))
@@ -43,7 +32,7 @@ public enum CacheEdge: ServiceEdge {
             "cache.delete", .delete, "/cache/{key}", "Delete a value",
             headers: CommonFields.writeConditions,
             responses: [
-                .ok("there is no value now", ["status": .status("data deleted"), "key": key]),
+                .ok("there is no value now", deleted),
                 HTTPResponseSpec(404, "there was none"), CommonFields.conditionFailed,
             ], isShareable: true
         ) { .cache($0.key, .remove(ifVersion: $0[CommonFields.ifMatch])) },
@@ -51,27 +40,20 @@ public enum CacheEdge: ServiceEdge {
             "cache.invalidate", .post, "/cache/invalidate/{key}",
             "For clients of older systems: no copy is ever out of date here, so nothing is dropped",
             body: .ignored,
-            responses: [
-                .ok("the copy is current", ["status": .status("cache invalidated"), "key": key])
-            ]
+            responses: [.ok("the copy is current", invalidated)]
         ) { ServiceMessage(Cache.self, $0.key, query: CacheQuery.invalidation) },
         HTTPRoute(
             "cache.increment", .post, "/cache/{key}/increment",
             "Add to an integer; a missing value counts as 0", query: [amount, firstLifetime],
             responses: [
-                .ok(
-                    "the new value",
-                    versioned + ["data": .integer("The sum."), "ttl": expiry.optional],
-                    headers: CommonFields.entityTag),
+                .ok("the new value", sum, headers: CommonFields.entityTag),
                 HTTPResponseSpec(409, "the value is not an integer, or the sum would overflow"),
             ], isShareable: true
         ) { .cache($0.key, .increment(by: $0[amount], life: $0[firstLifetime])) },
         HTTPRoute(
             "cache.list", .get, "/cache", "List the keys, without their values",
             query: [CommonFields.after],
-            responses: [
-                .ok("one page", ["values": .array(summary, "The keys, in order."), "next": .next])
-            ]
+            responses: [.ok("one page", page)]
         ) { ServiceMessage(Cache.self, $0[CommonFields.after] ?? "", query: CacheQuery.list) },
     ]
 
@@ -88,9 +70,43 @@ public enum CacheEdge: ServiceEdge {
 
     private static let key = Schema.string("The key of the value.")
     private static let expiry = Schema.number("Seconds until the value expires, if it does.")
-    private static let versioned: Schema.Properties = ["key": key, "version": CommonFields.version]
-    private static let summary = Schema.object(
-        versioned + ["bytes": .integer("The size of the value."), "expires_in": expiry.nullable])
+    private static let value = Shape<(key: String, value: CachedValue, isLocalRead: Bool)> {
+        $0.member("key", key) { $0.key }
+        $0.member("data", "The value.") { RawJSON(stored: $0.value.bytes) }
+        $0.member("source", "`cache (LRU)` if the node answered without asking another one.") {
+            $0.isLocalRead ? "cache (LRU)" : "database (cached for future)"
+        }
+        $0.member("cache_state", "Always `S`, for clients of older systems.") { _ in "S" }
+        $0.member("version", CommonFields.version) { $0.value.version }
+    }
+    private static let written = Shape<(key: String, data: RawJSON?, version: UInt64)> {
+        $0.status("data updated")
+        $0.member("key", key) { $0.key }
+        $0.member("new_data", "The value.") { $0.data }
+        $0.member("cache_state", "Always `M`, for clients of older systems.") { _ in "M" }
+        $0.member("version", CommonFields.version) { $0.version }
+    }
+    private static let sum = Shape<(key: String, sum: Int, version: UInt64, ttl: Interval?)> {
+        $0.member("key", key) { $0.key }
+        $0.member("data", "The sum.") { $0.sum }
+        $0.member("version", CommonFields.version) { $0.version }
+        $0.optional("ttl", expiry) { $0.ttl }
+    }
+    private static let page = Shape<(item: CachedKey, now: ClusterTime)> {
+        $0.member("key", key) { $0.item.key }
+        $0.member("version", CommonFields.version) { $0.item.version }
+        $0.member("bytes", "The size of the value.") { $0.item.byteCount }
+        $0.member("expires_in", expiry) { $0.item.end.map($0.now.until) }
+    }.page("values", "The keys, in order.")
+    private static let deleted = done("data deleted")
+    private static let invalidated = done("cache invalidated")
+
+    private static func done(_ status: String) -> Shape<String> {
+        Shape {
+            $0.status(status)
+            $0.member("key", key) { $0 }
+        }
+    }
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         switch message.command(to: Cache.self) {
@@ -117,59 +133,24 @@ public enum CacheEdge: ServiceEdge {
         let key = answer.key
         switch answer.answer(of: Cache.self) {
         case .value(let value)?:
-            return .json {
-                $0.field("key", key)
-                $0.key("data")
-                $0.stored(value.bytes)
-                $0.field(
-                    "source", context.isLocalRead ? "cache (LRU)" : "database (cached for future)")
-                $0.field("cache_state", "S")
-                $0.field("version", value.version)
-            }.tagged(value.version)
+            return Self.value.response((key, value, context.isLocalRead)).tagged(value.version)
         case .absent?:
             return HTTPProblem(.notFound, "No such key", "\(key) has no value.").response
         case .written(let version)?:
-            return .json {
-                $0.field("status", "data updated")
-                $0.field("key", key)
-                if case .put(let value, _, _)? = context.request.command(to: Cache.self) {
-                    $0.key("new_data")
-                    $0.raw(value)
-                }
-                $0.field("cache_state", "M")
-                $0.field("version", version)
-            }.tagged(version)
-        case .removed?:
-            return .json {
-                $0.field("status", "data deleted")
-                $0.field("key", key)
-            }
+            let command = context.request.command(to: Cache.self)
+            let data: RawJSON? =
+                if case .put(let new, _, _)? = command { RawJSON(new) } else { nil }
+            return written.response((key, data, version)).tagged(version)
+        case .removed?: return deleted.response(key)
         case .changed(let version)?:
             let now = version == 0 ? "has no value" : "has version \(version)"
             return HTTPProblem(HTTPStatus(412), "Another version", "\(key) \(now).").response
                 .tagged(version)
-        case .current?:
-            return .json {
-                $0.field("status", "cache invalidated")
-                $0.field("key", key)
-            }
+        case .current?: return invalidated.response(key)
         case .list(let keys, let next, let time)?:
-            return .json {
-                $0.field("values", objects: keys) {
-                    $0.field("key", $1.key)
-                    $0.field("version", $1.version)
-                    $0.field("bytes", $1.byteCount)
-                    $0.field("expires_in", seconds: $1.end.map { max(.zero, $0 - time) })
-                }
-                $0.field("next", next)
-            }
+            return page.response((keys.map { ($0, time) }, next))
         case .incremented(let sum, let version, let lifetime)?:
-            return .json {
-                $0.field("key", key)
-                $0.field("data", sum)
-                $0.field("version", version)
-                if let lifetime { $0.field("ttl", seconds: lifetime) }
-            }.tagged(version)
+            return Self.sum.response((key, sum, version, lifetime)).tagged(version)
         case .notInteger?:
             return HTTPProblem(.conflict, "Not an integer", "\(key) is not a 64-bit integer.")
                 .response

@@ -12,9 +12,9 @@ extension ChatEdge {
         case .failed(let failure):
             let error = RequestError(failure)
             let cause = context.causes[0]?.text ?? explanation(of: error, for: context.request)
-            return HTTPProblem(inRoom: error).explained(by: cause).response {
-                if case .nameTaken(let other?) = failure { $0.field("room_id", other) }
-            }
+            let other: UniqueID? = if case .nameTaken(let other) = failure { other } else { nil }
+            return HTTPProblem(inRoom: error).explained(by: cause)
+                .response(with: HTTPProblem.existingRoom, other)
         case .room(let info):
             ChatFields.room(RoomSummary(info), &out)
             guard !answer.isQuery else { break }

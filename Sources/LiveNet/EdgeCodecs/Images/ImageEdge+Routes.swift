@@ -39,7 +39,10 @@ extension ImageEdge {
         HTTPRoute(
             "image.list", .get, "/images", "List the complete images, or the unfinished uploads",
             query: [CommonFields.after, isUnfinished, owner, room],
-            responses: [page, HTTPResponseSpec(404, "there is no such room")]
+            responses: [
+                .ok("one page, which may be empty although more follow", page),
+                HTTPResponseSpec(404, "there is no such room"),
+            ]
         ) { request in
             let (isUnfinished, start) = (request[isUnfinished], request[CommonFields.after] ?? "")
             return request[owner].map { .images(of: $0, onlyUnfinished: isUnfinished, from: start) }
@@ -180,26 +183,33 @@ extension ImageEdge {
         stored + ["Upload-Expires": .string("When the upload is deleted unless it continues.")]
     private static let file =
         CommonFields.entityTag + ["Content-Disposition": .string("The name of the file.")]
-    private static let image: Schema.Properties = [
-        "id": .string("The ID of the image."), "name": .string("The name of the file."),
-        "length": length.schema,
-        "owner": .string("The caller who uploaded it.").nullable,
-        "room_id": .string("The room to which it is attached.").nullable,
-    ]
-    private static let page = HTTPResponseSpec.ok(
-        "one page, which may be empty although more follow",
-        [
-            "images": .array(
-                .object(image + ["complete": .boolean("All its bytes are stored.")]), "The images."
-            ).optional,
-            "uploads": .array(
-                .object(
-                    image + [
-                        "offset": .integer("The number of bytes that are stored."),
-                        "nodes": .strings("The nodes that have them."),
-                    ]),
-                "With `unfinished`: the uploads."
-            ).optional,
-            "next": .next,
-        ])
+    private static let identity = Shape<(id: String, name: String, length: UInt64)> {
+        $0.member("id", "The ID of the image.") { $0.id }
+        $0.member("name", "The name of the file.") { $0.name }
+        $0.member("length", length.schema) { $0.length }
+    }
+    private static let ownership = Shape<(owner: String?, room: UniqueID?)> {
+        $0.member("owner", "The caller who uploaded it.") { $0.owner }
+        $0.member("room_id", "The room to which it is attached.") { $0.room }
+    }
+    private static let image = Shape<NamedImage> {
+        $0.include(identity) { ($0.id, $0.name, $0.length) }
+        $0.member("complete", "All its bytes are stored.") { $0.isComplete }
+        $0.include(ownership) { ($0.owner, $0.room) }
+    }
+    private static let upload = Shape<NamedUpload> {
+        $0.include(identity) { ($0.id, $0.view.name, $0.view.length) }
+        $0.member("offset", "The number of bytes that are stored.") { $0.view.offset }
+        $0.member("nodes", "The nodes that have them.") { $0.holders }
+        $0.include(ownership) { ($0.owner, $0.room) }
+    }
+    static let page = Shape<(images: [NamedImage]?, uploads: [NamedUpload]?, next: String?)> {
+        $0.when({ $0.images != nil }) {
+            $0.list("images", of: image, "The images.") { $0.images ?? [] }
+        }
+        $0.when({ $0.uploads != nil }) {
+            $0.list("uploads", of: upload, "With `unfinished`: the uploads.") { $0.uploads ?? [] }
+        }
+        $0.member("next", .next) { $0.next }
+    }
 }

@@ -81,31 +81,8 @@ public enum ImageEdge: ServiceEdge {
         case .removed?: return HTTPResponse(HTTPStatus(204))
         case .absent?:
             return HTTPProblem(.notFound, "No such image", "There is no image \(id).").response
-        case .list(let images, let next)?:
-            return .json {
-                $0.field("images", objects: images) {
-                    $0.field("id", $1.id)
-                    $0.field("name", $1.name)
-                    $0.field("length", $1.length)
-                    $0.field("complete", $1.isComplete)
-                    $0.field("owner", $1.owner)
-                    $0.field("room_id", $1.room?.description)
-                }
-                $0.field("next", next)
-            }
-        case .uploads(let uploads, let next)?:
-            return .json {
-                $0.field("uploads", objects: uploads) {
-                    $0.field("id", $1.id)
-                    $0.field("name", $1.view.name)
-                    $0.field("length", $1.view.length)
-                    $0.field("offset", $1.view.offset)
-                    $0.field("nodes", $1.holders.map(\.description))
-                    $0.field("owner", $1.owner)
-                    $0.field("room_id", $1.room?.description)
-                }
-                $0.field("next", next)
-            }
+        case .list(let images, let next)?: return page.response((images, nil, next))
+        case .uploads(let uploads, let next)?: return page.response((nil, uploads, next))
         case .exists?, .taken?, .added?, .superseded?, .otherEpoch?, .noted?, .appointed?, nil:
             return HTTPProblem(.outcomeUnknown).response
         }

@@ -14,7 +14,7 @@ public enum LockEdge: ServiceEdge {
             "lock.acquire", .post, "/lock/{name}", "Acquire a lock",
             query: [isShared, lease, wait, timeout, owner],
             responses: [
-                .ok("you have the lock", ["status": .status("lock acquired")] + grant),
+                .ok("you have the lock", acquired),
                 HTTPResponseSpec(
                     409, "a deadlock, or the lease ended before the answer: ask again"),
                 HTTPResponseSpec(423, "others have it"),
@@ -29,8 +29,7 @@ public enum LockEdge: ServiceEdge {
         HTTPRoute(
             "lock.renew", .put, "/lock/{name}", "Renew a lock",
             query: [heldToken, lease], headers: [heldTokenHeader],
-            responses: [.ok("the lock is renewed", ["status": .status("lock renewed")] + grant)]
-                + noLongerHeld
+            responses: [.ok("the lock is renewed", renewed)] + noLongerHeld
         ) { .lock($0.key, .renew(fence: $0[heldToken], lease: $0[lease])) },
         HTTPRoute(
             "lock.release", .delete, "/lock/{name}", "Release a lock", query: [token],
@@ -39,11 +38,7 @@ public enum LockEdge: ServiceEdge {
         ) { .lock($0.key, .release(fence: $0[token])) },
         HTTPRoute(
             "lock.get", .get, "/lock/{name}", "Who holds a lock", query: [index, changeWait],
-            responses: [
-                .ok(
-                    "its state",
-                    state + ["index": .integer("Pass it as `index` to wait for a change.")])
-            ],
+            responses: [.ok("its state", indexedState)],
             isShareable: true
         ) { .locks(.state, $0.key) },
         HTTPRoute(
@@ -56,7 +51,7 @@ public enum LockEdge: ServiceEdge {
     // MARK: Fields
 
     private static let isShared = Field(
-        "lock_type", .choice([false, true]) { $0 ? "shared" : "exclusive" }, default: "exclusive",
+        "lock_type", .choice([false, true], name: typeName), default: "exclusive",
         "Several owners can hold a shared lock together.")
     private static let lease = Field(
         "ttl", .seconds(Locks.minLease...Locks.maxLease), default: 60,
@@ -89,44 +84,81 @@ public enum LockEdge: ServiceEdge {
     )
     .alias(of: CommonFields.wait).ignored(without: index)
 
+    // MARK: Responses
+
     private static let lockName = Schema.string("The name of the lock.")
-    private static let leader = Schema.string("The leader of the cluster.").nullable
-    private static let grant: Schema.Properties = [
-        "lock_name": lockName, "lock_type": isShared.schema,
-        "owner": .string("Who holds the lock.").nullable,
-        "token": .string("Renews and releases the lock."),
-        "fence": .integer("Higher than that of every earlier grant."),
-        "expires_in": .number("Seconds until the lease ends."), "leader": leader,
-    ]
-    private static let release: Schema.Properties = [
-        "status": .status("lock released"), "lock_name": lockName,
-        "released_by": .string("Who held the lock.").nullable,
-        "granted_to": .strings("The waiting owners who now have it."),
-    ]
-    static let claims: Schema.Properties = [
-        "owners": .strings("The first holders of the lock."),
-        "owner_count": .integer("The number of the lock's holders."),
-        "waiters": .strings("The first owners who wait for the lock, in order."),
-        "waiter_count": .integer("The number of requests that wait for the lock."),
-        "fence": .integer("The fence of the last of `owners`.").nullable,
-        "expires_in": .number("Seconds until the last of their leases ends.").nullable,
-    ]
-    private static let state =
-        [
-            "lock_name": lockName,
-            "status": .choice(["held", "available"])("Whether anybody holds it."),
-            "type": .string("`exclusive` or `shared`, while it is held.").nullable,
-        ] + claims
-    private static let page: Schema.Properties = [
-        "locks": .array(.object(state), "The locks, by name."),
-        "wait_for_graph": .array(
-            .object([
-                "owner": .string("Who waits."), "lock_name": lockName,
-                "waits_for": .strings("Who holds that lock."),
-            ]),
-            "The named owners who wait for these locks."),
-        "next": .next, "leader": leader,
-    ]
+    private static let leader = Schema.string("The leader of the cluster.")
+    private static let acquired = grant("lock acquired")
+    private static let renewed = grant("lock renewed")
+
+    private static func grant(_ status: String)
+        -> Shape<(name: String, grant: LockGrant, leader: NodeID?)>
+    {
+        Shape {
+            $0.status(status)
+            $0.member("lock_name", lockName) { $0.name }
+            $0.member(isShared) { typeName(isShared: $0.grant.isShared) }
+            $0.member("owner", "Who holds the lock.") { $0.grant.owner.unlessEmpty }
+            $0.member("token", "Renews and releases the lock.") { "\($0.grant.fence)" }
+            $0.member("fence", "Higher than that of every earlier grant.") { $0.grant.fence }
+            $0.member("expires_in", "Seconds until the lease ends.") { $0.grant.lease }
+            $0.member("leader", leader) { $0.leader }
+        }
+    }
+
+    private static let release = Shape<(name: String, owner: String, next: [String])> {
+        $0.status("lock released")
+        $0.member("lock_name", lockName) { $0.name }
+        $0.member("released_by", "Who held the lock.") { $0.owner.unlessEmpty }
+        $0.member("granted_to", "The waiting owners who now have it.") { names($0.next) }
+    }
+    static let deadlock = Shape<[String]> { $0.member("cycle", "The owners in a deadlock.", names) }
+    /// Omits `status` and `type`, because a problem object has members with those names.
+    static let claims = Shape<LockView> {
+        $0.member("owners", "The first holders of the lock.") { names($0.holders.map(\.owner)) }
+        $0.member("owner_count", "The number of the lock's holders.") { $0.holderCount }
+        $0.member("waiters", "The first owners who wait for the lock, in order.") {
+            names($0.waiters)
+        }
+        $0.member("waiter_count", "The number of requests that wait for the lock.") {
+            $0.waiterCount
+        }
+        $0.member("fence", "The fence of the last of `owners`.") { $0.holders.last?.fence }
+        $0.member("expires_in", "Seconds until the last of their leases ends.") {
+            $0.holders.map(\.lease).max()
+        }
+    }
+    private static let state = Shape<NamedLock> {
+        $0.member("lock_name", lockName) { $0.name }
+        $0.member("status", .choice(["held", "available"])("Whether anybody holds it.")) {
+            $0.view.holderCount > 0 ? "held" : "available"
+        }
+        $0.member("type", "`exclusive` or `shared`, while it is held.") {
+            $0.view.holders.first.map { typeName(isShared: $0.isShared) }
+        }
+        $0.include(claims) { $0.view }
+    }
+    private static let indexedState = Shape<(lock: NamedLock, index: UInt64)> {
+        $0.include(state) { $0.lock }
+        $0.member("index", "Pass it as `index` to wait for a change.") { $0.index }
+    }
+    private static let waiter = Shape<(owner: String, lock: String, holders: [String])> {
+        $0.member("owner", "Who waits.") { $0.owner }
+        $0.member("lock_name", lockName) { $0.lock }
+        $0.member("waits_for", "Who holds that lock.") { $0.holders }
+    }
+    private static let page = Shape<(locks: [NamedLock], next: String?, leader: NodeID?)> {
+        $0.list("locks", of: state, "The locks, by name.") { $0.locks }
+        $0.list("wait_for_graph", of: waiter, "The named owners who wait for these locks.") {
+            $0.locks.flatMap { lock -> [(owner: String, lock: String, holders: [String])] in
+                let holders = lock.view.holders.map(\.owner).filter { !$0.isEmpty }
+                let waiters = lock.view.waiters.filter { !$0.isEmpty && !holders.isEmpty }
+                return waiters.map { ($0, lock.name, holders) }
+            }
+        }
+        $0.member("next", .next) { $0.next }
+        $0.member("leader", leader) { $0.leader }
+    }
     private static let noLongerHeld = [
         HTTPResponseSpec(404, "nobody has the lock"),
         HTTPResponseSpec(409, "it is not held with this token any more"),
@@ -165,29 +197,22 @@ public enum LockEdge: ServiceEdge {
     public static func response(_ answer: ServiceMessage, in context: ResponseContext)
         -> HTTPResponse
     {
-        let name = answer.key
-        let leader = context.leader?.description
+        let (name, leader) = (answer.key, context.leader)
         switch answer.answer(of: Locks.self) {
-        case .granted(let grant)?: return held("lock acquired", name, grant, leader)
-        case .renewed(let grant)?: return held("lock renewed", name, grant, leader)
+        case .granted(let grant)?: return acquired.response((name, grant, leader))
+        case .renewed(let grant)?: return renewed.response((name, grant, leader))
         case .held(let view)?:
             let problem = HTTPProblem(
                 HTTPStatus(423), "Locked",
                 "\(name) is held by others. Add ?wait= with a number of seconds to wait for it.")
-            return problem.response { $0.claims(in: view) }
+            return problem.response(with: claims, view)
         case .deadlock(let owners)?:
             let problem = HTTPProblem(
                 .conflict, "Deadlock",
                 "These owners would wait for each other forever: "
                     + owners.joined(separator: ", ") + ".")
-            return problem.response { $0.field("cycle", names(owners)) }
-        case .released(let owner, let next)?:
-            return .json {
-                $0.field("status", "lock released")
-                $0.field("lock_name", name)
-                $0.field("released_by", owner.unlessEmpty)
-                $0.field("granted_to", names(next))
-            }
+            return problem.response(with: deadlock, owners)
+        case .released(let owner, let next)?: return release.response((name, owner, next))
         case .free?:
             return HTTPProblem(.notFound, "Not held", "Nobody holds \(name).").response
         case .stale?:
@@ -198,33 +223,14 @@ public enum LockEdge: ServiceEdge {
             }
             return HTTPProblem(.conflict, "Stale token", detail).response
         case .state(let view)?:
-            return .json {
-                $0.field("lock_name", name)
-                $0.fields(of: view)
-                $0.field("index", context.index)
-            }
+            return indexedState.response((NamedLock(name: name, view: view), context.index))
         case .list(let locks, let next)?: return list(locks, next, leader)
         case nil: return HTTPProblem(.outcomeUnknown).response
         }
     }
 
-    private static func held(
-        _ status: String, _ name: String, _ grant: LockGrant, _ leader: String?
-    ) -> HTTPResponse {
-        .json {
-            $0.field("status", status)
-            $0.field("lock_name", name)
-            $0.field("lock_type", grant.isShared ? "shared" : "exclusive")
-            $0.field("owner", grant.owner.unlessEmpty)
-            $0.field("token", "\(grant.fence)")
-            $0.field("fence", grant.fence)
-            $0.field("expires_in", seconds: grant.lease)
-            $0.field("leader", leader)
-        }
-    }
-
     private static func list(
-        _ found: [NamedLock], _ next: String?, _ leader: String?
+        _ found: [NamedLock], _ next: String?, _ leader: NodeID?
     ) -> HTTPResponse {
         var (locks, next, size) = ([NamedLock](), next, 0)
         for lock in found {
@@ -236,48 +242,11 @@ public enum LockEdge: ServiceEdge {
             }
             locks.append(lock)
         }
-        return .json {
-            $0.field("locks", objects: locks) {
-                $0.field("lock_name", $1.name)
-                $0.fields(of: $1.view)
-            }
-            $0.key("wait_for_graph")
-            $0.beginArray()
-            for lock in locks {
-                let holders = lock.view.holders.map(\.owner).filter { !$0.isEmpty }
-                for waiter in lock.view.waiters where !waiter.isEmpty && !holders.isEmpty {
-                    $0.beginObject()
-                    $0.field("owner", waiter)
-                    $0.field("lock_name", lock.name)
-                    $0.field("waits_for", holders)
-                    $0.endObject()
-                }
-            }
-            $0.endArray()
-            $0.field("next", next)
-            $0.field("leader", leader)
-        }
+        return page.response((locks, next, leader))
     }
 }
 
-extension JSONWriter {
-    fileprivate mutating func fields(of view: LockView) {
-        let isHeld = view.holderCount > 0
-        field("status", isHeld ? "held" : "available")
-        field("type", view.holders.first.map { $0.isShared ? "shared" : "exclusive" })
-        claims(in: view)
-    }
-
-    /// Omits `status` and `type`, because a problem object has fields with those names.
-    fileprivate mutating func claims(in view: LockView) {
-        field("owners", names(view.holders.map(\.owner)))
-        field("owner_count", view.holderCount)
-        field("waiters", names(view.waiters))
-        field("waiter_count", view.waiterCount)
-        field("fence", view.holders.last?.fence)
-        field("expires_in", seconds: view.holders.map(\.lease).max())
-    }
-}
+private func typeName(isShared: Bool) -> String { isShared ? "shared" : "exclusive" }
 
 /// Replaces empty owner names with "anonymous".
 private func names(_ owners: [String]) -> [String] { owners.map { $0.unlessEmpty ?? "anonymous" } }

@@ -14,11 +14,7 @@ public enum MemberEdge: ServiceEdge {
     public static let routes = [
         HTTPRoute(
             "member.list", .get, "/members", "List the known nodes and their desired membership",
-            responses: [
-                .ok(
-                    "all of them",
-                    ["members": .array(row, "The members, and the nodes that ask to join.")])
-            ]
+            responses: [.ok("all of them", list)]
         ) { _ in ServiceMessage(Members.self, "", query: Nothing()) },
         HTTPRoute(
             "member.add", .put, "/members/{node}",
@@ -42,15 +38,19 @@ public enum MemberEdge: ServiceEdge {
     private static let replaced = Field(
         "replaces", nodeName, "The member that leaves once the new one has caught up.")
 
-    private static let row = Schema.object([
-        "name": .string("The name of the node."),
-        "address": .string("Where the other nodes reach it.").nullable,
-        "wanted": .string("`member` or `gone`, if an operator has decided.").nullable,
-    ])
+    private static let row = Shape<MemberRow> {
+        $0.member("name", "The name of the node.") { $0.id }
+        $0.member("address", "Where the other nodes reach it.") { $0.address.unlessEmpty }
+        $0.member("wanted", "`member` or `gone`, if an operator has decided.") {
+            wanted($0.desiredState)
+        }
+    }
+    private static let list = Shape<[MemberRow]> {
+        $0.list("members", of: row, "The members, and the nodes that ask to join.") { $0 }
+    }
+    private static let pending = Shape.status("accepted")
     private static let accepted = [
-        HTTPResponseSpec(
-            202, "it will be done; GET /cluster shows how far it is",
-            .object(["status": .status("accepted")])),
+        HTTPResponseSpec(202, "it will be done; GET /cluster shows how far it is", pending.schema),
         HTTPResponseSpec(
             400, "the request is invalid, or the node to remove or replace is unknown"),
         HTTPResponseSpec(404, "the node to add or to make leader is unknown"),
@@ -61,18 +61,8 @@ public enum MemberEdge: ServiceEdge {
         _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         switch answer.answer(of: Members.self) {
-        case .rows(let rows)?:
-            return .json {
-                $0.field("members", objects: rows) {
-                    $0.field("name", "\($1.id)")
-                    $0.field("address", $1.address.unlessEmpty)
-                    $0.field("wanted", wanted($1.desiredState))
-                }
-            }
-        case .accepted?:
-            var response = HTTPResponse.json { $0.field("status", "accepted") }
-            response.status = .accepted
-            return response
+        case .rows(let rows)?: return list.response(rows)
+        case .accepted?: return pending.response((), status: .accepted)
         case .unknown?:
             return HTTPProblem(
                 .notFound, "No such node",

@@ -35,19 +35,19 @@ extension QueueEdge {
             let body = JSONWriter.object {
                 if let isPaused = change.isPaused { $0.field("paused", isPaused) }
                 if let rate = change.rate { $0.field("rate", rate == 0 ? nil : rate) }
-                if let per = change.per { $0.field("per", seconds: per) }
+                if let per = change.per { $0.field("per", per) }
             }
             return HTTPRequest(.put, "queue", name, "settings", body: body)
         case .schedule(let id, let definition, _, _):
-            let body = JSONWriter.object {
-                $0.fields(of: definition)
-                if let isPaused = definition.isPaused { $0.field("paused", isPaused) }
-            }
+            let body = Shape<ScheduleDefinition> {
+                $0.include(scheduleDefinition) { $0 }
+                $0.optional(isSchedulePaused) { $0.isPaused }
+            }.json(definition)
             return HTTPRequest(.put, "queue", name, "schedules", id, body: body)
         case .unschedule(let id): return HTTPRequest(.delete, "queue", name, "schedules", id)
         case .cancelNamed(let job): return HTTPRequest(.delete, "queue", name, "keys", job)
         case .putSource(let id, let definition, _, _):
-            let body = JSONWriter.object { $0.fields(of: definition) }
+            let body = sourceDefinition.json(definition)
             return HTTPRequest(.put, "queue", name, "sources", id, body: body)
         case .deleteSource(let id, _): return HTTPRequest(.delete, "queue", name, "sources", id)
         case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs: return nil
@@ -86,10 +86,10 @@ extension QueueEdge {
         case .acknowledge(let receipts) where receipts.count == 1:
             return request("ack", receipts[0])
         case .complete(let receipt, let result?):
-            return request("ack", receipt) { $0.field("result", stored: result) }
+            return request("ack", receipt) { $0.field("result", RawJSON(stored: result)) }
         case .completeIfRoom(let receipt, let result):
             return request("ack", receipt) {
-                $0.field("result", stored: result)
+                $0.field("result", RawJSON(stored: result))
                 $0.field("require_result", true)
             }
         case .complete(let receipt, nil):
@@ -113,7 +113,7 @@ extension QueueEdge {
             }
         case .report(let receipt, let time, let progress):
             return request("extend", receipt, ["visibility": secondsText(time)]) {
-                $0.field("progress", stored: progress)
+                $0.field("progress", RawJSON(stored: progress))
             }
         default: return nil
         }

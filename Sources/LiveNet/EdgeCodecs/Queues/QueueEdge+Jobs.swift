@@ -4,14 +4,7 @@ extension QueueEdge {
         HTTPRoute(
             "queue.jobs", .get, "/queue/{name}/messages", "List the jobs in one state",
             query: [state, afterJob, pageSize],
-            responses: [
-                .ok(
-                    "one page",
-                    [
-                        "queue": QueueSchemas.name,
-                        "messages": .array(QueueSchemas.job, "The jobs, by ID."), "next": .next,
-                    ])
-            ]
+            responses: [.ok("one page", jobPage)]
         ) { .queues(.jobs($0[state], after: $0[afterJob] ?? 0, limit: $0[pageSize]), $0.key) },
         HTTPRoute(
             "queue.job", .get, "/queue/{name}/messages/{id}", "Look up a job", path: [jobID],
@@ -27,19 +20,14 @@ extension QueueEdge {
         },
         HTTPRoute(
             "queue.cancel", .delete, "/queue/{name}/messages/{id}", "Cancel a job", path: [jobID],
-            responses: [.ok("the job is gone", canceled + ["id": QueueSchemas.id]), unknownJob],
+            responses: [.ok("the job is gone", canceled), unknownJob],
             isShareable: true
         ) { .queue($0.key, .cancelJob($0[jobID])) },
         HTTPRoute(
             "queue.retry", .post, "/queue/{name}/messages/{id}/retry", "Retry a dead letter",
             path: [jobID],
             responses: [
-                .ok(
-                    "the job has all its attempts again",
-                    [
-                        "status": .status("message sent again"), "id": QueueSchemas.id,
-                        "queue": QueueSchemas.name,
-                    ]),
+                .ok("the job has all its attempts again", retried),
                 unknownJob, HTTPResponseSpec(409, "the job is not a dead letter"),
             ], isShareable: true
         ) { .queue($0.key, .retryJob($0[jobID])) },
@@ -52,7 +40,7 @@ extension QueueEdge {
             "queue.cancelByKey", .delete, "/queue/{name}/keys/{key}",
             "Cancel the unfinished job with a key, and its successor",
             responses: [
-                .ok("the job is gone", canceled + ["key": .string("The key of the job.")]),
+                .ok("the job is gone", canceledByKey),
                 unknownKey,
             ],
             isShareable: true
@@ -71,11 +59,23 @@ extension QueueEdge {
     private static let pageSize = CommonFields.limit(Queues.maxPageCount, default: 50)
     private static let endWait = QueueFields.wait("Seconds to wait for the job to end.")
 
-    private static let job = HTTPResponseSpec(200, "the job", QueueSchemas.job)
-    private static let canceled: Schema.Properties = [
-        "status": .status("message canceled"),
-        "state": QueueSchemas.state("The state that the job had."), "queue": QueueSchemas.name,
-    ]
+    static let jobPage = QueueShapes.page("messages", of: QueueShapes.job, "The jobs, by ID.")
+    static let retried = QueueShapes.changed("message sent again", id: QueueShapes.id)
+    static let canceled = canceled(by: "id", QueueShapes.id)
+    static let canceledByKey = canceled(by: "key", "The key of the job.")
+
+    private static func canceled(by name: StaticString, _ schema: Schema)
+        -> Shape<(queue: String, job: String, state: JobState)>
+    {
+        Shape {
+            $0.status("message canceled")
+            $0.member(name, schema) { $0.job }
+            $0.member("state", QueueShapes.state("The state that the job had.")) { $0.state.name }
+            $0.member("queue", QueueShapes.name) { $0.queue }
+        }
+    }
+
+    private static let job = HTTPResponseSpec.ok("the job", QueueShapes.job)
     private static let unknownJob = HTTPResponseSpec(404, "there is no such job, or it is gone")
     private static let unknownKey = HTTPResponseSpec(404, "no unfinished job has this key")
 }
@@ -97,66 +97,4 @@ extension JobState {
 extension Interval {
     /// Nil for zero, which stands for an option that is not set.
     var unlessZero: Interval? { self == .zero ? nil : self }
-}
-
-extension JSONWriter {
-    mutating func fields(of job: JobView, in queue: String, at now: ClusterTime) {
-        func ago(_ time: ClusterTime?) -> Interval? { time.map { max(.zero, now - $0) } }
-        field("id", "\(job.id)")
-        field("queue", queue)
-        field("state", job.state.name)
-        field("message", stored: job.body)
-        field("deliveries", job.deliveries)
-        field("attempts", job.attempts)
-        field("priority", job.priority)
-        field("group", job.group.unlessEmpty)
-        if !job.name.isEmpty { field("key", job.name) }
-        if let at = job.at { field("at", time: at) }
-        field("schedule", job.origin?.schedule)
-        field("scheduled_at", time: job.origin?.due)
-        field("age", seconds: ago(job.sentAt))
-        field("started_ago", seconds: ago(job.startedAt))
-        field("finished_ago", seconds: ago(job.finishedAt))
-        field("due_in", seconds: job.dueAt.map { max(.zero, $0 - now) })
-        field("error", job.error)
-        field("progress", stored: job.progress)
-        field("result", stored: job.result)
-        if job.isResultDropped { field("result_dropped", true) }
-        field("history", objects: job.history) { writer, failure in
-            writer.field("delivery", failure.attempt)
-            writer.field("ago", seconds: ago(failure.at))
-            switch failure.reason {
-            case .failed: writer.field("outcome", "failed")
-            case .expired: writer.field("outcome", "expired")
-            case .timedOut: writer.field("outcome", "timed_out")
-            }
-            writer.field("error", failure.error)
-            if let worker = failure.worker { writer.field("worker", worker) }
-            if let trace = failure.trace { writer.field("trace", trace) }
-        }
-    }
-
-    /// Writes only the options that are set.
-    mutating func fields(of details: DeliveryDetails) {
-        let options = details.options
-        field("attempts", details.attempts)
-        if !options.group.isEmpty { field("group", options.group) }
-        if !details.name.isEmpty { field("key", details.name) }
-        if options.timeLimit > .zero { field("time_limit", seconds: options.timeLimit) }
-        if options.backoff > .zero { field("backoff", seconds: options.backoff) }
-        guard let origin = details.origin else { return }
-        field("schedule", origin.schedule)
-        field("scheduled_at", time: origin.due)
-    }
-
-    /// Writes a key and stored JSON, null if there is none.
-    mutating func field(_ name: StaticString, stored bytes: [UInt8]?) {
-        key(name)
-        if let bytes { stored(bytes) } else { null() }
-    }
-
-    /// Writes a key and a time in RFC 3339 format, null if there is none.
-    mutating func field(_ name: StaticString, time: WallTime?) {
-        field(name, time.map { CivilTime($0).text })
-    }
 }

@@ -25,59 +25,49 @@ extension QueueEdge {
         ) { .queues(.state, $0.key) },
         HTTPRoute(
             "queue.purge", .delete, "/queue/{name}", "Purge all jobs",
-            responses: counted("queue purged")
-        ) {
-            .queue($0.key, .purge)
-        },
+            responses: [.ok("it is done", purged)]
+        ) { .queue($0.key, .purge) },
         HTTPRoute(
             "queue.receive", .post, "/queue/{name}/receive", "Receive a job", query: receiveFields,
             responses: received
         ) { .queue($0.key, .receive(receiveOptions($0))) },
         HTTPRoute(
             "queue.stats", .get, "/queue/{name}/stats", "How much is in a queue",
-            responses: [HTTPResponseSpec(200, "the statistics", QueueSchemas.statistics)],
+            responses: [.ok("the statistics", QueueShapes.statistics)],
             isShareable: true
         ) { .queues(.state, $0.key) },
         HTTPRoute(
             "queue.dead", .get, "/queue/{name}/dead", "List the dead letters", query: [afterJob],
-            responses: [
-                .ok(
-                    "one page",
-                    [
-                        "queue": QueueSchemas.name,
-                        "messages": QueueSchemas.deliveryList("The dead letters."), "next": .next,
-                    ])
-            ]
+            responses: [.ok("one page", deadPage)]
         ) { .queues(.dead(from: $0[afterJob] ?? 0), $0.key) },
         HTTPRoute(
             "queue.purgeDead", .delete, "/queue/{name}/dead", "Purge dead letters, 1000 at a time",
-            responses: counted("dead letters purged")
+            responses: [.ok("it is done", deadPurged)]
         ) { .queue($0.key, .purgeDead) },
         HTTPRoute(
             "queue.requeue", .post, "/queue/{name}/dead/requeue",
             "Retry dead letters, 1000 at a time",
-            responses: counted("messages sent again")
+            responses: [.ok("it is done", revived)]
         ) { .queue($0.key, .revive) },
         HTTPRoute(
             "queue.list", .get, "/queues", "List the queues", query: [CommonFields.after],
-            responses: [
-                .ok(
-                    "one page",
-                    [
-                        "queues": .array(QueueSchemas.statistics, "The queues, by name."),
-                        "next": .next,
-                    ])
-            ]
+            responses: [.ok("one page", queuePage)]
         ) { .queues(.list, $0[CommonFields.after] ?? "") },
     ]
 
-    private static func counted(_ status: String) -> [HTTPResponseSpec] {
-        [
-            .ok(
-                "it is done",
-                ["status": .status(status), "count": .integer("The number of jobs.")]
-                    + QueueSchemas.home)
-        ]
+    static let queuePage = QueueShapes.statistics.page("queues", "The queues, by name.")
+    static let deadPage = QueueShapes.page(
+        "messages", of: QueueShapes.delivery, "The dead letters.")
+    static let purged = counted("queue purged")
+    static let deadPurged = counted("dead letters purged")
+    static let revived = counted("messages sent again")
+
+    private static func counted(_ status: String) -> Shape<(home: Home, count: Int)> {
+        Shape {
+            $0.status(status)
+            $0.member("count", "The number of jobs.") { $0.count }
+            $0.include(QueueShapes.home) { $0.home }
+        }
     }
 
     // MARK: Sending
@@ -96,14 +86,17 @@ extension QueueEdge {
         "Replaces the waiting job with this key. If that job is running, the new one runs after it."
     ).requires(QueueFields.key)
 
-    private static let sent =
-        [
-            "status": .status("message produced"), "id": QueueSchemas.id,
-            "duplicate": .boolean(
-                "Nothing was added, because of `dedup` or `key`. `id` is the earlier job."
-            ).optional,
-            "replaced": .string("The ID of the waiting job that this one has replaced.").optional,
-        ] + QueueSchemas.home
+    static let sent = Shape<(home: Home, id: UInt64, isRepeated: Bool, replaced: UInt64?)> {
+        $0.status("message produced")
+        $0.member("id", QueueShapes.id) { "\($0.id)" }
+        $0.flag(
+            "duplicate", "Nothing was added, because of `dedup` or `key`. `id` is the earlier job."
+        ) { $0.isRepeated }
+        $0.optional("replaced", "The ID of the waiting job that this one has replaced.") {
+            $0.replaced?.description
+        }
+        $0.include(QueueShapes.home) { $0.home }
+    }
 
     private static func newMessage(_ request: RouteRequest) -> NewMessage {
         var message = NewMessage(request.data)
@@ -134,14 +127,21 @@ extension QueueEdge {
     ]
 
     private static let received = [
-        .ok(
-            "the job, or several",
-            ["status": .status("message consumed", "messages consumed")]
-                + QueueSchemas.delivery.optional
-                + ["messages": QueueSchemas.deliveryList("The jobs, if `max` is above 1.").optional]
-                + QueueSchemas.home),
-        HTTPResponseSpec(404, "the queue is empty"),
+        .ok("the job, or several", consumed), HTTPResponseSpec(404, "the queue is empty"),
     ]
+    static let consumed = Shape<(home: Home, jobs: [Delivery], isSingle: Bool)> {
+        let (one, many) = ("message consumed", "messages consumed")
+        $0.member("status", .status(one, many)) { $0.isSingle ? one : many }
+        $0.when({ $0.isSingle }) {
+            $0.include(QueueShapes.delivery) { ($0.home.queue, $0.jobs[0]) }
+        }
+        $0.when({ !$0.isSingle }) {
+            $0.list("messages", of: QueueShapes.delivery, "The jobs, if `max` is above 1.") {
+                home, jobs, _ in jobs.lazy.map { (home.queue, $0) }
+            }
+        }
+        $0.include(QueueShapes.home) { $0.home }
+    }
 
     private static func receiveOptions(_ request: RouteRequest) -> ReceiveOptions {
         var options = ReceiveOptions()

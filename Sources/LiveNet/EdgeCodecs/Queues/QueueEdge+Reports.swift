@@ -6,7 +6,7 @@ extension QueueEdge {
             body: .object(
                 [QueueFields.receipt, result, isResultDropped, requiresResult],
                 example: #"{"receipt": "8-9", "result": {"width": 640}}"#, repair: droppingResult),
-            responses: reported("message acknowledged"), isShareable: true
+            responses: [.ok("it is recorded", acknowledged), stale], isShareable: true
         ) { request in
             let (receipt, isDropped) = (request[QueueFields.receipt], request[isResultDropped])
             if request[requiresResult], case let result?? = request[result] {
@@ -24,7 +24,7 @@ extension QueueEdge {
             body: .object(
                 [QueueFields.receipt, error, isFinal, trace, worker],
                 example: #"{"receipt": "8-9", "error": "no such file"}"#),
-            responses: reported("message given back"), isShareable: true
+            responses: [.ok("it is recorded", givenBack), stale], isShareable: true
         ) { .queue($0.key, giveBack($0)) },
         HTTPRoute(
             "queue.extend", .post, "/queue/{name}/extend", "Extend the lease of a job",
@@ -32,7 +32,7 @@ extension QueueEdge {
             body: .object(
                 [QueueFields.receipt, progress, isBlocked],
                 example: #"{"receipt": "8-9", "progress": {"done": 3}}"#),
-            responses: reported("message kept")
+            responses: [.ok("it is recorded", extended), stale]
         ) { request in
             let (receipt, lease) = (request[QueueFields.receipt], request[QueueFields.visibility])
             if request[isBlocked] { return .queue(request.key, .extendBlocked(receipt, lease)) }
@@ -44,15 +44,21 @@ extension QueueEdge {
         HTTPRoute(
             "queue.ackToken", .post, "/queue/ack/{ack_token}",
             "Acknowledge a job, as clients of older systems do",
-            path: [ackToken], body: .ignored, responses: reported("message acknowledged")
+            path: [ackToken], body: .ignored,
+            responses: [.ok("it is recorded", acknowledged), stale]
         ) { $0[ackToken] },
     ]
 
-    private static func reported(_ status: String) -> [HTTPResponseSpec] {
-        [
-            .ok("it is recorded", ["status": .status(status)] + QueueSchemas.home),
-            HTTPResponseSpec(409, "the job is not yours any more"),
-        ]
+    static let acknowledged = reported("message acknowledged")
+    static let givenBack = reported("message given back")
+    static let extended = reported("message kept")
+    private static let stale = HTTPResponseSpec(409, "the job is not yours any more")
+
+    private static func reported(_ status: String) -> Shape<Home> {
+        Shape {
+            $0.status(status)
+            $0.include(QueueShapes.home) { $0 }
+        }
     }
 
     /// A result that cannot be stored is nil, so that it never fails the acknowledgment.

@@ -11,38 +11,28 @@ extension QueueEdge {
                     + [QueueFields.group, startAt, endAt, isSchedulePaused, skipsOverlap],
                 example: #"{"data": {"report": "sales"}, "cron": "0 3 * * *"}"#),
             responses: [
-                HTTPResponseSpec(200, "the schedule", schedule),
+                .ok("the schedule", schedule),
                 HTTPResponseSpec(429, "there are too many schedules, or they run too often"),
             ], handler: putSchedule),
         HTTPRoute(
             "queue.getSchedule", .get, "/queue/{name}/schedules/{id}", "Look up a schedule",
-            responses: [HTTPResponseSpec(200, "the schedule", schedule), unknownSchedule]
+            responses: [.ok("the schedule", schedule), unknownSchedule]
         ) { .queues(.schedule($0.item), $0.key) },
         HTTPRoute(
             "queue.unschedule", .delete, "/queue/{name}/schedules/{id}",
             "Delete a schedule; its jobs stay",
-            responses: [
-                .ok("the schedule is gone", ["status": .status("schedule deleted")] + scheduleName),
-                unknownSchedule,
-            ]
+            responses: [.ok("the schedule is gone", unscheduled), unknownSchedule]
         ) { .queue($0.key, .unschedule($0.item)) },
         HTTPRoute(
             "queue.schedules", .get, "/queue/{name}/schedules", "List the schedules of a queue",
             query: [CommonFields.after],
-            responses: [
-                .ok(
-                    "one page",
-                    [
-                        "queue": QueueSchemas.name,
-                        "schedules": .array(schedule, "The schedules, by ID."), "next": .next,
-                    ])
-            ]
+            responses: [.ok("one page", schedulePage)]
         ) { .queues(.schedules(after: $0[CommonFields.after] ?? ""), $0.key) },
         HTTPRoute(
             "queue.configure", .put, "/queue/{name}/settings",
             "Pause a queue or limit its rate; missing fields stay as they are",
             body: .object([isPaused, rate, period], example: #"{"rate": 100, "per": 60}"#),
-            responses: [settingsResponse]
+            responses: [.ok("the settings", namedSettings)]
         ) {
             .queue(
                 $0.key,
@@ -51,7 +41,7 @@ extension QueueEdge {
         },
         HTTPRoute(
             "queue.settings", .get, "/queue/{name}/settings", "The settings of a queue",
-            responses: [settingsResponse]
+            responses: [.ok("the settings", namedSettings)]
         ) { .queues(.settings, $0.key) },
     ]
 
@@ -66,11 +56,15 @@ extension QueueEdge {
         "per", .seconds(QueueSettings.periods),
         "The period of `rate` in seconds. A delivery may wait 1/64 of it longer than necessary.")
 
-    static let settings: Schema.Properties = [
-        "paused": isPaused.schema, "rate": rate.schema, "per": period.schema,
-    ]
-    private static let settingsResponse = HTTPResponseSpec.ok(
-        "the settings", ["queue": QueueSchemas.name] + settings)
+    static let settings = Shape<QueueSettings> {
+        $0.member(isPaused) { $0.isPaused }
+        $0.member(rate) { $0.rate }
+        $0.member(period) { $0.per }
+    }
+    static let namedSettings = Shape<(queue: String, settings: QueueSettings)> {
+        $0.member("queue", QueueShapes.name) { $0.queue }
+        $0.include(settings) { $0.settings }
+    }
 
     // MARK: Schedules
 
@@ -104,7 +98,7 @@ extension QueueEdge {
         "Whether the due times during downtime get one job, or none.")
     private static let startAt = Field("start_at", .time, "The earliest due time.")
     private static let endAt = Field("end_at", .time, "The latest due time.")
-    private static let isSchedulePaused = Field(
+    static let isSchedulePaused = Field(
         "paused", .boolean,
         "The schedule sends no jobs. A request without this field leaves it unchanged.")
     private static let skipsOverlap = Field(
@@ -112,26 +106,43 @@ extension QueueEdge {
         "With `skip`, no job is sent while the previous one is unfinished.")
 
     private static let unknownSchedule = HTTPResponseSpec(404, "there is no such schedule")
-    private static let scheduleName: Schema.Properties = [
-        "id": .string("The ID of the schedule."), "queue": QueueSchemas.name,
-    ]
-    private static let schedule = Schema.object(
-        scheduleName + [
-            "data": data.schema, "cron": cron.schema.nullable, "timezone": timeZone.schema.nullable,
-            "every": every.schema.nullable, "missed": missed.schema,
-            "group": QueueFields.group.schema.nullable,
-            "start_at": startAt.schema.nullable, "end_at": endAt.schema.nullable,
-            "overlap": skipsOverlap.schema,
-            "paused": isSchedulePaused.schema,
-            "next_run": .time(
-                "The next due time. Null while it is paused or suspended, and after its end."
-            ).nullable,
-            "last_run": .time("The due time of its last job.").nullable,
-            "last_job": .string("The ID of that job.").nullable,
-            "runs": .integer("The due times that got a job."),
-            "skipped": .integer(
-                "The due times that got none, apart from those during a pause or suspension."),
-        ] + QueueSchemas.options, named: "Schedule")
+    private static let scheduleID = Schema.string("The ID of the schedule.")
+    static let unscheduled = QueueShapes.changed("schedule deleted", id: scheduleID)
+    static let schedulePage = QueueShapes.page("schedules", of: schedule, "The schedules, by ID.")
+    static let schedule = Shape<(queue: String, schedule: JobSchedule)>(named: "Schedule") {
+        $0.member("id", scheduleID) { $0.schedule.id }
+        $0.member("queue", QueueShapes.name) { $0.queue }
+        $0.include(scheduleDefinition) { $0.schedule.definition }
+        $0.member(isSchedulePaused) { $0.schedule.definition.isPaused == true }
+        $0.member("suspended", QueueShapes.suspended) { $0.schedule.isSuspended }
+        $0.member("creator", QueueShapes.creator) { $0.schedule.creator?.caller }
+        $0.member(
+            "next_run",
+            "The next due time. Null while it is paused or suspended, and after its end."
+        ) { $0.schedule.upcomingRun }
+        $0.member("last_run", "The due time of its last job.") { $0.schedule.lastRun }
+        $0.member("last_job", "The ID of that job.") { $0.schedule.lastJob?.description }
+        $0.member("runs", "The due times that got a job.") { $0.schedule.runs }
+        $0.member(
+            "skipped", "The due times that got none, apart from those during a pause or suspension."
+        ) { $0.schedule.skipped }
+    }
+
+    /// The same in requests and in responses.
+    static let scheduleDefinition = Shape<ScheduleDefinition> {
+        $0.member(data) { RawJSON(stored: $0.body) }
+        $0.member(cron) { $0.timing.fields.cron }
+        $0.member(timeZone) { $0.timing.fields.zone }
+        $0.member(every) { $0.timing.fields.every }
+        $0.member(missed) { $0.missed == .skip ? "skip" : "once" }
+        $0.member(QueueFields.priority) { $0.priority }
+        $0.member(QueueFields.attempts) { $0.attempts }
+        $0.member(QueueFields.group) { $0.options.group.unlessEmpty }
+        $0.include(QueueShapes.options) { $0.options }
+        $0.member(startAt) { $0.startAt }
+        $0.member(endAt) { $0.endAt }
+        $0.member(skipsOverlap) { $0.skipsOverlap ? "skip" : "allow" }
+    }
 
     private static func putSchedule(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
         request.context.counts.schedules += 1
@@ -202,47 +213,11 @@ extension QueueEdge {
     }
 }
 
-extension JSONWriter {
-    mutating func fields(of schedule: JobSchedule, in queue: String) {
-        field("id", schedule.id)
-        field("queue", queue)
-        fields(of: schedule.definition)
-        field("paused", schedule.definition.isPaused == true)
-        field("suspended", schedule.isSuspended)
-        field("creator", schedule.creator?.caller)
-        field("next_run", time: schedule.upcomingRun)
-        field("last_run", time: schedule.lastRun)
-        field("last_job", schedule.lastJob.map { "\($0)" })
-        field("runs", schedule.runs)
-        field("skipped", schedule.skipped)
-    }
-
-    /// The same fields in requests and in responses.
-    mutating func fields(of definition: ScheduleDefinition) {
-        var (cron, zone, every): (String?, String?, Interval?) = (nil, nil, nil)
-        switch definition.timing {
-        case .cron(let text, let rules): (cron, zone) = (text, rules.name)
-        case .every(let interval): every = interval
+extension ScheduleTiming {
+    fileprivate var fields: (cron: String?, zone: String?, every: Interval?) {
+        switch self {
+        case .cron(let text, let rules): (text, rules.name, nil)
+        case .every(let interval): (nil, nil, interval)
         }
-        field("data", stored: definition.body)
-        field("cron", cron)
-        field("timezone", zone)
-        field("every", seconds: every)
-        field("missed", definition.missed == .skip ? "skip" : "once")
-        field("priority", definition.priority)
-        field("attempts", definition.attempts)
-        field("group", definition.options.group.unlessEmpty)
-        field("keep", seconds: definition.options.keep)
-        field("time_limit", seconds: definition.options.timeLimit.unlessZero)
-        field("backoff", seconds: definition.options.backoff.unlessZero)
-        field("start_at", time: definition.startAt)
-        field("end_at", time: definition.endAt)
-        field("overlap", definition.skipsOverlap ? "skip" : "allow")
-    }
-
-    mutating func fields(of settings: QueueSettings) {
-        field("paused", settings.isPaused)
-        field("rate", settings.rate)
-        field("per", seconds: settings.per)
     }
 }

@@ -8,7 +8,7 @@ extension QueueEdge {
                 [rooms, events] + QueueFields.options + [QueueFields.limit],
                 example: #"{"rooms": "ticket/", "events": ["message", "edited", "deleted"]}"#),
             responses: [
-                HTTPResponseSpec(200, "the source", source),
+                .ok("the source", source),
                 HTTPResponseSpec(429, "too many sources match one room, or exist"),
             ]
         ) { request in
@@ -22,27 +22,17 @@ extension QueueEdge {
         },
         HTTPRoute(
             "queue.getSource", .get, "/queue/{name}/sources/{id}", "Look up a source",
-            responses: [HTTPResponseSpec(200, "the source", source), unknownSource]
+            responses: [.ok("the source", source), unknownSource]
         ) { .queues(.source($0.item), $0.key) },
         HTTPRoute(
             "queue.deleteSource", .delete, "/queue/{name}/sources/{id}",
             "Delete a source; its jobs stay",
-            responses: [
-                .ok("the source is gone", ["status": .status("source deleted")] + sourceName),
-                unknownSource,
-            ]
+            responses: [.ok("the source is gone", sourceDeleted), unknownSource]
         ) { .queue($0.key, .deleteSource($0.item)) },
         HTTPRoute(
             "queue.sources", .get, "/queue/{name}/sources", "List the sources of a queue",
             query: [CommonFields.after],
-            responses: [
-                .ok(
-                    "one page",
-                    [
-                        "queue": QueueSchemas.name,
-                        "sources": .array(source, "The sources, by ID."), "next": .next,
-                    ])
-            ]
+            responses: [.ok("one page", sourcePage)]
         ) { .queues(.sources(after: $0[CommonFields.after] ?? ""), $0.key) },
     ]
 
@@ -65,69 +55,43 @@ extension QueueEdge {
             + "message to read again, and its `revision` the one before the gap.")
 
     private static let unknownSource = HTTPResponseSpec(404, "there is no such source")
-    private static let sourceName: Schema.Properties = [
-        "id": .string("The ID of the source."), "queue": QueueSchemas.name,
-    ]
-    private static let source = Schema.object(
-        sourceName + [
-            "rooms": .string("The beginning of the rooms' names."),
-            "events": events.schema("The events that get a job."),
-            "limit": QueueFields.limit.schema,
-            "cluster_full": .boolean(
-                "Events are skipped, because the cluster's data is close to `STATE_LIMIT`."),
-            "jobs": .integer("The jobs that it has sent."),
-            "skipped": .integer("The events that got no job."),
-            "gaps": .integer(
-                "The rooms that are owed a gap job. Until there are none, further events are skipped."
-            ),
-        ] + QueueSchemas.options, named: "Source")
+    private static let sourceID = Schema.string("The ID of the source.")
+    static let sourceDeleted = QueueShapes.changed("source deleted", id: sourceID)
+    static let sourcePage = QueueShapes.page("sources", of: source, "The sources, by ID.")
+    static let source = Shape<(queue: String, source: JobSource)>(named: "Source") {
+        $0.member("id", sourceID) { $0.source.id }
+        $0.member("queue", QueueShapes.name) { $0.queue }
+        $0.include(sourceDefinition) { $0.source.definition }
+        $0.member("creator", QueueShapes.creator) { $0.source.creator?.caller }
+        $0.member("suspended", QueueShapes.suspended) { $0.source.status == .suspended }
+        $0.member(
+            "cluster_full",
+            "Events are skipped, because the cluster's data is close to `STATE_LIMIT`."
+        ) { $0.source.status == .stateFull }
+        $0.member("jobs", "The jobs that it has sent.") { $0.source.jobs }
+        $0.member("skipped", "The events that got no job.") { $0.source.skipped }
+        $0.member(
+            "gaps",
+            "The rooms that are owed a gap job. Until there are none, further events are skipped."
+        ) { $0.source.gaps }
+    }
+
+    /// The same in requests and in responses.
+    static let sourceDefinition = Shape<SourceDefinition> {
+        $0.member("rooms", "The beginning of the rooms' names.") { $0.rooms }
+        $0.member("events", events.schema("The events that get a job.")) { $0.events.map(\.name) }
+        $0.member(QueueFields.priority) { $0.priority }
+        $0.member(QueueFields.attempts) { $0.attempts }
+        $0.include(QueueShapes.options) { $0.options }
+        $0.member(QueueFields.limit) { $0.limit }
+    }
 
     static let tooManySources = HTTPProblem(
         HTTPStatus(429), "Too many sources",
         "At most \(Queues.maxSourcesPerRoom) sources match one room, and a cluster has up to "
             + "\(Queues.maxSources), shared by all callers.")
 
-    static func sourceResponse(_ answer: QueueAnswer, in name: String) -> HTTPResponse {
-        switch answer {
-        case .source(let source): return .json { $0.fields(of: source, in: name) }
-        case .sources(let sources, let next):
-            return .json {
-                $0.field("queue", name)
-                $0.field("sources", objects: sources) { $0.fields(of: $1, in: name) }
-                $0.field("next", next)
-            }
-        default:
-            var problem = HTTPProblem(.forbidden)
-            problem.detail =
-                "This needs a token with `read moderate*:PREFIX`, where PREFIX is the rooms of the "
-                + "existing source; nothing was done."
-            return problem.response
-        }
-    }
-}
-
-extension JSONWriter {
-    mutating func fields(of source: JobSource, in queue: String) {
-        field("id", source.id)
-        field("queue", queue)
-        fields(of: source.definition)
-        field("creator", source.creator?.caller)
-        field("suspended", source.status == .suspended)
-        field("cluster_full", source.status == .stateFull)
-        field("jobs", source.jobs)
-        field("skipped", source.skipped)
-        field("gaps", source.gaps)
-    }
-
-    /// The same fields in requests and in responses.
-    mutating func fields(of definition: SourceDefinition) {
-        field("rooms", definition.rooms)
-        field("events", definition.events.map(\.name))
-        field("priority", definition.priority)
-        field("attempts", definition.attempts)
-        field("keep", seconds: definition.options.keep)
-        field("time_limit", seconds: definition.options.timeLimit.unlessZero)
-        field("backoff", seconds: definition.options.backoff.unlessZero)
-        field("limit", definition.limit)
-    }
+    static let notModerator = HTTPProblem(.forbidden).explained(
+        by: "This needs a token with `read moderate*:PREFIX`, where PREFIX is the rooms of the "
+            + "existing source; nothing was done.")
 }

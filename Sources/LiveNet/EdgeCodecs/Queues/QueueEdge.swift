@@ -14,70 +14,41 @@ public enum QueueEdge: ServiceEdge {
 
     // MARK: Answers
 
+    /// A queue, and the node that copies it to Redis.
+    typealias Home = (queue: String, node: NodeID?)
+
     public static func response(_ answer: ServiceMessage, in context: ResponseContext)
         -> HTTPResponse
     {
         let name = answer.key
-        let home = NodeID.home(of: name, among: context.live)?.description
-        func done(_ status: String, _ more: (inout JSONWriter) -> Void = { _ in }) -> HTTPResponse {
-            .json {
-                $0.field("status", status)
-                more(&$0)
-                $0.field("queue", name)
-                $0.field("node", home)
-            }
-        }
+        func home(of name: String) -> Home { (name, NodeID.home(of: name, among: context.live)) }
         switch answer.answer(of: Queues.self) {
-        case .sent(let message, let isRepeated)?:
-            return done("message produced") {
-                $0.field("id", "\(message)")
-                if isRepeated { $0.field("duplicate", true) }
-            }
-        case .replaced(let message, let previous)?:
-            return done("message produced") {
-                $0.field("id", "\(message)")
-                $0.field("replaced", "\(previous)")
-            }
+        case .sent(let id, let isRepeated)?:
+            return sent.response((home(of: name), id, isRepeated, nil))
+        case .replaced(let id, let old)?: return sent.response((home(of: name), id, false, old))
         case .full(let count)?:
             return HTTPProblem(
                 HTTPStatus(429), "Queue is full", "\(name) has \(count) messages already."
             ).response
-        case .received(let messages)? where context.request.receivesOne:
-            return done("message consumed") { $0.fields(of: messages[0], in: name) }
-        case .received(let messages)?:
-            return done("messages consumed") {
-                $0.field("messages", objects: messages) { $0.fields(of: $1, in: name) }
-            }
-        case .empty?:
-            return HTTPProblem(.notFound, "Nothing to take", "Queue is empty").response
-        case .acknowledged?: return done("message acknowledged")
-        case .givenBack?: return done("message given back")
-        case .extended?: return done("message kept")
+        case .received(let jobs)?:
+            return consumed.response((home(of: name), jobs, context.request.receivesOne))
+        case .empty?: return HTTPProblem(.notFound, "Nothing to take", "Queue is empty").response
+        case .acknowledged?: return acknowledged.response(home(of: name))
+        case .givenBack?: return givenBack.response(home(of: name))
+        case .extended?: return extended.response(home(of: name))
         case .stale?:
             return HTTPProblem(
                 .conflict, "Stale receipt",
                 "The message is not yours any more: its visibility timeout or time limit expired, or it was "
                     + "acknowledged or canceled."
             ).response
-        case .revived(let count)?: return done("messages sent again") { $0.field("count", count) }
+        case .revived(let count)?: return revived.response((home(of: name), count))
         case .purged(let count)?:
             let isAll = context.request.command(to: Queues.self) == .purge
-            return done(isAll ? "queue purged" : "dead letters purged") { $0.field("count", count) }
-        case .state(let view)?:
-            return .json {
-                $0.field("queue", name)
-                $0.fields(of: view)
-                $0.field("node", home)
-            }
+            return (isAll ? purged : deadPurged).response((home(of: name), count))
+        case .state(let view)?: return QueueShapes.statistics.response((home(of: name), view))
         case .list(let queues, let next)?:
-            return .json {
-                $0.field("queues", objects: queues) {
-                    $0.field("queue", $1.name)
-                    $0.fields(of: $1.view)
-                    $0.field("node", NodeID.home(of: $1.name, among: context.live)?.description)
-                }
-                $0.field("next", next)
-            }
+            return queuePage.response((queues.map { (home(of: $0.name), $0.view) }, next))
         case let other?: return jobResponse(other, in: name, to: context.request)
         case nil: return HTTPProblem(.outcomeUnknown).response
         }
@@ -89,51 +60,31 @@ public enum QueueEdge: ServiceEdge {
     ) -> HTTPResponse {
         let (kind, id) = request.queueItem
         let isKey = kind == "key"
-        func done(_ status: String, _ state: JobState? = nil) -> HTTPResponse {
-            .json {
-                $0.field("status", status)
-                $0.field(isKey ? "key" : "id", id)
-                if let state { $0.field("state", state.name) }
-                $0.field("queue", name)
-            }
-        }
         switch answer {
-        case .job(let job, let now): return .json { $0.fields(of: job, in: name, at: now) }
+        case .job(let job, let now): return QueueShapes.job.response((name, job, now))
         case .jobs(let jobs, let next, let now):
-            return .json {
-                $0.field("queue", name)
-                $0.field("messages", objects: jobs) { $0.fields(of: $1, in: name, at: now) }
-                $0.field("next", next.map { "\($0)" })
-            }
-        case .dead(let messages, let next):
-            return .json {
-                $0.field("queue", name)
-                $0.field("messages", objects: messages) { $0.fields(of: $1, in: name) }
-                $0.field("next", next.map { "\($0)" })
-            }
+            return jobPage.response((name, jobs.map { (name, $0, now) }, next?.description))
+        case .dead(let jobs, let next):
+            return deadPage.response((name, jobs.map { (name, $0) }, next?.description))
         case .notFound:
             let detail = "\(name) has no \(isKey ? "unfinished job with the key" : kind) \(id)."
             return HTTPProblem(.notFound, "No such \(isKey ? "job" : kind)", detail).response
-        case .canceled(let state): return done("message canceled", state)
-        case .retried: return done("message sent again")
+        case .canceled(let state):
+            return (isKey ? canceledByKey : canceled).response((name, id, state))
+        case .retried: return retried.response((name, id))
         case .notDead(let state):
             return HTTPProblem(.conflict, "Not a dead letter", "Job \(id) is \(state.name).")
                 .response
-        case .settings(let settings):
-            return .json {
-                $0.field("queue", name)
-                $0.fields(of: settings)
-            }
-        case .schedule(let schedule): return .json { $0.fields(of: schedule, in: name) }
-        case .schedules(let schedules, let next):
-            return .json {
-                $0.field("queue", name)
-                $0.field("schedules", objects: schedules) { $0.fields(of: $1, in: name) }
-                $0.field("next", next)
-            }
-        case .unscheduled: return done("schedule deleted")
-        case .source, .sources, .notModerator: return sourceResponse(answer, in: name)
-        case .sourceDeleted: return done("source deleted")
+        case .settings(let settings): return namedSettings.response((name, settings))
+        case .schedule(let found): return schedule.response((name, found))
+        case .schedules(let found, let next):
+            return schedulePage.response((name, found.map { (name, $0) }, next))
+        case .unscheduled: return unscheduled.response((name, id))
+        case .source(let found): return source.response((name, found))
+        case .sources(let found, let next):
+            return sourcePage.response((name, found.map { (name, $0) }, next))
+        case .notModerator: return notModerator.response
+        case .sourceDeleted: return sourceDeleted.response((name, id))
         case .tooMany where kind == "source": return tooManySources.response
         case .tooMany where kind == "job":
             let detail = "\(Queues.maxWatchersPerJob) requests already wait for job \(id)."
@@ -186,6 +137,9 @@ extension QueueReceipt {
     /// The form that clients see, such as `8-9`.
     var text: String { "\(message)-\(delivery)" }
 
+    /// The ack token. Percent-encoding leaves it unchanged, because `a:b` becomes `a~3Ab`.
+    func token(in queue: String) -> String { "\(text)-\(escaped(queue, by: "~"))" }
+
     /// Parses the form of `text`.
     init?(_ text: Substring) {
         let (bytes, separator) = (text.utf8, UInt8(ascii: "-"))
@@ -195,44 +149,6 @@ extension QueueReceipt {
         else { return nil }
         self.init(message: message, delivery: delivery)
     }
-}
-
-extension JSONWriter {
-    fileprivate mutating func fields(of message: Delivery, in queue: String) {
-        field("message", stored: message.body)
-        field("id", "\(message.receipt.message)")
-        if message.receipt.delivery > 0 {
-            field("receipt", message.receipt.text)
-            field("ack_token", "\(message.receipt.text)-\(tokenPart(queue))")
-        }
-        field("deliveries", message.count)
-        if message.isProvisional { field("provisional", true) }
-        if let details = message.details { fields(of: details) }
-    }
-
-    fileprivate mutating func fields(of view: QueueView) {
-        field("depth", view.ready)
-        field("in_flight", view.taken)
-        field("delayed", view.delayed)
-        field("dead_letters", view.dead)
-        field("waiting_consumers", view.waiting)
-        field("oldest_age", seconds: view.oldest)
-        field("bytes", view.bytes)
-        field("oldest_ready_age", seconds: view.oldestReady)
-        field("done", view.done)
-        fields(of: view.settings)
-        field("schedules", view.schedules)
-        field("sources", view.sources)
-        field("sent_total", view.totals.sent)
-        field("completed_total", view.totals.completed)
-        field("failed_total", view.totals.failed)
-    }
-}
-
-/// Escapes a queue name for an ack token, such that percent-encoding leaves it unchanged: `a:b`
-/// becomes `a~3Ab`.
-private func tokenPart(_ queue: String) -> String {
-    escaped(queue, by: "~")
 }
 
 /// Percent-encodes a string as one path segment.

@@ -14,9 +14,7 @@ public enum RegisterEdge: ServiceEdge {
             "register.get", .get, "/registers/{key}", "Read a register",
             headers: CommonFields.readConditions,
             responses: [
-                .ok(
-                    "its value", versioned + ["value": .string("The value.")],
-                    headers: CommonFields.entityTag + CommonFields.age),
+                .ok("its value", read, headers: CommonFields.entityTag + CommonFields.age),
                 CommonFields.notModified, HTTPResponseSpec(404, "it was never written"),
                 CommonFields.conditionFailed,
             ], isShareable: true
@@ -26,7 +24,7 @@ public enum RegisterEdge: ServiceEdge {
             headers: CommonFields.writeConditions,
             body: .object([value], example: #"{"value": "blue"}"#),
             responses: [
-                .ok("it is written", versioned, headers: CommonFields.entityTag),
+                .ok("it is written", written, headers: CommonFields.entityTag),
                 CommonFields.conditionFailed,
             ],
             isShareable: true, handler: write),
@@ -34,9 +32,16 @@ public enum RegisterEdge: ServiceEdge {
 
     private static let sizeRule = "With its key, it has at most \(Registers.registerLimit) bytes."
     private static let value = Field(required: "value", .string, "The value. " + sizeRule)
-    private static let versioned: Schema.Properties = [
-        "key": .string("The name of the register."), "version": CommonFields.version,
-    ]
+    private static let registerName = Schema.string("The name of the register.")
+    private static let read = Shape<(key: String, content: RegisterValue)> {
+        $0.member("key", registerName) { $0.key }
+        $0.member("value", "The value.") { text($0.content.value) }
+        $0.member("version", CommonFields.version) { $0.content.version }
+    }
+    private static let written = Shape<(key: String, version: UInt64)> {
+        $0.member("key", registerName) { $0.key }
+        $0.member("version", CommonFields.version) { $0.version }
+    }
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         func write(_ value: [UInt8]) -> HTTPRequest {
@@ -75,16 +80,8 @@ public enum RegisterEdge: ServiceEdge {
             return HTTPProblem(.notFound, "No such register", "\(answer.key) was never written.")
                 .response
         case .value(let content)?:
-            return .json {
-                $0.field("key", answer.key)
-                $0.field("value", text(content.value))
-                $0.field("version", content.version)
-            }.tagged(content.version)
-        case .written(let version)?:
-            return .json {
-                $0.field("key", answer.key)
-                $0.field("version", version)
-            }.tagged(version)
+            return read.response((answer.key, content)).tagged(content.version)
+        case .written(let version)?: return written.response((answer.key, version)).tagged(version)
         case .mismatch(let content)?:
             let now = content.version == 0 ? "was never written" : "has version \(content.version)"
             return HTTPProblem(HTTPStatus(412), "Another version", "\(answer.key) \(now).")
@@ -140,24 +137,20 @@ extension RegisterEdge {
 
     /// Appends `register_value`, `register_written` or `register_mismatch`.
     public static func encode(answer: ServiceMessage, into out: inout [UInt8]) {
-        let version: UInt64
         switch answer.answer(of: Registers.self) {
         case .value(let content)?:
-            out.text(#"{"type":"register_value","data":{"key":"#, answer.key)
-            out.text(#","value":"#, text(content.value))
-            version = content.version
+            out.text(#"{"type":"register_value","data":{"#)
+            read.appendMembers(of: (answer.key, content), to: &out)
         case .mismatch(let content)?:
-            out.text(#"{"type":"register_mismatch","data":{"key":"#, answer.key)
-            out.text(#","value":"#, text(content.value))
-            version = content.version
-        case .written(let new)?:
-            out.text(#"{"type":"register_written","data":{"key":"#, answer.key)
-            version = new
+            out.text(#"{"type":"register_mismatch","data":{"#)
+            read.appendMembers(of: (answer.key, content), to: &out)
+        case .written(let version)?:
+            out.text(#"{"type":"register_written","data":{"#)
+            written.appendMembers(of: (answer.key, version), to: &out)
         case nil:
             let error = RequestError.outcomeUnknown
-            return encode(failure: "\(error.explanation)", error, answer.key, into: &out)
+            encode(failure: "\(error.explanation)", error, answer.key, into: &out)
         }
-        out.text(#","version":"#, version)
     }
 
     /// Bytes that are not UTF-8 are shown as U+FFFD, because JSON cannot express them.

@@ -15,7 +15,7 @@ public struct HTTPResponseSpec: Sendable {
         self.meaning = meaning
         self.headers = headers
         content = body.map { [("application/json", $0)] } ?? []
-        if status >= 400 { content = [("application/problem+json", Self.problem)] }
+        if status >= 400 { content = [("application/problem+json", HTTPProblem.schema)] }
     }
 
     /// A JSON object with status 200.
@@ -44,22 +44,4 @@ public struct HTTPResponseSpec: Sendable {
         spec.content = []
         return spec
     }
-
-    /// RFC 9457.
-    private static let problem = Schema.object(
-        [
-            "type": .string("Always `about:blank`."),
-            "title": .string("A summary that is the same for every occurrence."),
-            "status": .integer("The status of the response."),
-            "detail": .string("What is wrong with this request, and what to do."),
-            "error_code": .string("The error code, as over WebSocket.").optional,
-            "limit": .string(
-                "The name of the limit that refused the request, such as `caller_rate`."
-            ).optional,
-            "operation": .integer("The index, from 0, of the operation that failed a batch.")
-                .optional,
-            "answer": .any("The error of that operation.").optional,
-            "room_id": .string("The room that already has the name, if you may see it.").optional,
-            "cycle": .strings("The owners in a deadlock.").optional,
-        ] + LockEdge.claims.optional, named: "Problem")
 }

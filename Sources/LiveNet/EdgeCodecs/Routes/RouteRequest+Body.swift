@@ -80,7 +80,8 @@ extension RouteRequest {
         // Nor is `next_run` or `time_limit` an echo without the `id` of its schedule or job.
         let isDelivery = known.contains("receipt")
         guard isSent("id") || !isDelivery && !known.contains("cron") else { return [] }
-        return response.requiredNames + (isDelivery ? QueueSchemas.delivery.all.map(\.name) : [])
+        return response.requiredNames
+            + (isDelivery ? QueueShapes.delivery.properties.all.map(\.name) : [])
     }
 
     private func unknown(_ name: String, among fields: [AnyField]) -> HTTPProblem {

@@ -47,6 +47,14 @@ public struct Shape<Value>: Sendable {
         HTTPResponse(status, fields: .json, body: json(value))
     }
 
+    /// One page of a list of these objects.
+    func page(_ name: StaticString, _ description: String) -> Shape<([Value], next: String?)> {
+        .init {
+            $0.list(name, of: self, description) { $0.0 }
+            $0.member("next", .next) { $0.next }
+        }
+    }
+
     /// Receives a declaration, and is valid only while that runs.
     public enum Members {
         case writing(UnsafePointer<Value>, UnsafeMutablePointer<[UInt8]>)
@@ -77,7 +85,24 @@ extension Shape.Members {
             return describe(["\(name)": schema().describing(Part.schema).optional])
         }
         guard let part = get(value.pointee) else { return }
-        json.pointee.appendKey(name)
+        name.withUTF8Buffer { json.pointee.appendKey($0) }
+        part.appendJSON(to: &json.pointee)
+    }
+
+    /// A member with the name and the schema of a request's field.
+    @inline(__always)
+    func member<Part: SchemaValue>(_ field: AnyField, _ get: (Value) -> Part) {
+        if case .writing = self { return optional(field) { .some(get($0)) } }
+        describe([field.name: field.schema.describing(Part.schema)])
+    }
+
+    @inline(__always)
+    func optional(_ field: @autoclosure () -> AnyField, _ get: (Value) -> (some SchemaValue)?) {
+        guard case .writing(let value, let json) = self else {
+            return describe([field().name: field().schema.optional])
+        }
+        guard let part = get(value.pointee), case var name = field().name else { return }
+        name.withUTF8 { json.pointee.appendKey($0) }
         part.appendJSON(to: &json.pointee)
     }
 
@@ -114,7 +139,7 @@ extension Shape.Members {
         guard case .writing(let value, let json) = self else {
             return describe(["\(name)": schema()])
         }
-        json.pointee.appendKey(name)
+        name.withUTF8Buffer { json.pointee.appendKey($0) }
         append(value.pointee, &json.pointee)
     }
 
@@ -156,12 +181,12 @@ extension Shape.Members {
 
 extension [UInt8] {
     /// Appends `,"key":` in one piece, without the comma at the start of an object.
-    fileprivate mutating func appendKey(_ key: StaticString) {
-        let (start, end) = (last == UInt8(ascii: "{") ? 1 : 0, key.utf8CodeUnitCount + 4)
+    fileprivate mutating func appendKey(_ key: UnsafeBufferPointer<UInt8>) {
+        let (start, end) = (last == UInt8(ascii: "{") ? 1 : 0, key.count + 4)
         precondition(end <= 64, "the name of a member is too long")
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 64) { text in
             (text[0], text[1]) = (UInt8(ascii: ","), UInt8(ascii: "\""))
-            key.withUTF8Buffer { _ = text[2...].initialize(fromContentsOf: $0) }
+            _ = text[2...].initialize(fromContentsOf: key)
             (text[end - 2], text[end - 1]) = (UInt8(ascii: "\""), UInt8(ascii: ":"))
             append(contentsOf: UnsafeBufferPointer(rebasing: text[start..<end]))
         }
