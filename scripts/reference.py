@@ -100,7 +100,7 @@ def metrics(programs: Path) -> str:
 def limits(programs: Path) -> str:
     """A node says which limits exist, so that the pattern cannot miss one."""
     source = (ROOT / "Sources/Protocols/Core/Admission/Limit.swift").read_text()
-    pattern = r'static let (\w+) = Self\(\s*error: \.(\w+),((?:\s*\w+:\s*".*",?)+)'
+    pattern = r'\.(\w+): \.init\(\s*error: \.(\w+),((?:\s*\w+:\s*".*",?)+)'
     declared = {snake_case(found[1]): found for found in find_all(pattern, source)}
     rows = []
     for name in find_all(r'^parley_refusals_total\{limit="(\w+)"', fetch(programs, "/metrics")):
@@ -108,7 +108,7 @@ def limits(programs: Path) -> str:
         info = dict(re.findall(r'(\w+):\s*"(.*?)"', rest))
         setting = f"`{info['setting']}`" if "setting" in info else ""
         waiting = f"no: {info['advice']}" if "advice" in info else "yes"
-        code = f"`{snake_case(error).upper()}`"
+        code = info.get("title", f"`{snake_case(error).upper()}`")
         rows.append([f"`{name[1]}`", code, info["cause"], waiting, setting, info["remedy"]])
     guide = "[Isolation](../Isolation.md#find-the-limit) explains where these names appear.\n\n"
     return guide + table(["Limit", "Error", "Cause", "Waiting helps", "Setting", "Remedy"], rows)

@@ -37,6 +37,9 @@ def test_a_limit_is_named_in_the_response_the_metrics_and_the_diagnosis(nodes: C
     status, reply = nodes.request("POST", "/rooms", {"room_name": "b", "creator_id": "ann"})
     assert (status, reply["error_code"], reply["limit"]) == (429, "ROOM_LIMIT", "rooms")
     assert 'parley_refusals_total{limit="rooms"} 1\n' in metrics(nodes)
+    problem = last_result(nodes, [operation("POST", "/queue/q?limit=1", {"n": 1})] * 3)
+    assert (problem["title"], problem["limit"]) == ("Queue is full", "queue_length")
+    until(lambda: '{limit="queue_length"} 2\n' in metrics(nodes), "the count")
     report = doctor(nodes)
     assert "for the limit rooms" in report
     assert "raise ROOM_LIMIT on all nodes" in report

@@ -57,6 +57,8 @@ public struct ResponseContext {
     public var indexes: [UInt64] = []
     /// The causes of errors that the node has found, by position in a bulk; 0 for other requests.
     public var causes: [Int: FailureCause] = [:]
+    /// Counts a refusal that admission has not seen.
+    public var onRefusal: (Limit) -> Void = { _ in }
 
     public init(
         request: ServiceMessage, isLocalRead: Bool, leader: NodeID?, live: [NodeID], index: UInt64
@@ -66,6 +68,12 @@ public struct ResponseContext {
         self.leader = leader
         self.live = live
         self.index = index
+    }
+
+    /// The response to an answer that reports a lack of capacity.
+    func refuse(_ limit: Limit) -> HTTPResponse {
+        onRefusal(limit)
+        return HTTPProblem(limit: limit).response
     }
 }
 

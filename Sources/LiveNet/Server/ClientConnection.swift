@@ -523,6 +523,9 @@ extension ClientConnection: ConversationCodec {
             live: server.view.live, index: answerInfo.index)
         context.indexes = answerInfo.indexes
         context.causes = exchange(&answerInfo.causes, with: [:])
+        context.onRefusal = { limit in
+            self.server.onNode { $0.explainer.refusals.count(limit, at: $0.loop.now) }
+        }
         return request.response(answer, in: context)
     }
 

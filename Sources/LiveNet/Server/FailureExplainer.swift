@@ -37,8 +37,7 @@ struct FailureExplainer {
 
     /// The causes of the errors in a reply, by their position in its bulk; 0 for other requests.
     mutating func causes(
-        of reply: ServerMessage, to connection: ConnectionID, at now: @autoclosure () -> Instant,
-        _ node: inout Node
+        of reply: ServerMessage, to connection: ConnectionID, _ node: inout Node
     ) -> [Int: FailureCause] {
         // Events of rooms are replies too, and may precede the answer.
         if case .chat(.newMessage) = reply { return [:] }
@@ -59,10 +58,6 @@ struct FailureExplainer {
             guard case .service(let message, _)? = earlier else { return [:] }
             for (position, error, operation) in Self.failures(in: answer, to: message) {
                 causes[position] = cause(error, .service(operation, request: nil), at: position)
-                // It was admitted, so the answers before it have filled the bulk.
-                guard error == .overloaded, causes[position] == nil else { continue }
-                causes[position] = FailureCause(.bulkSize)
-                refusals.count(.bulkSize, at: now())
             }
         } else if let error = reply.reportedError {
             let request = current?.connection == connection ? current?.request : earlier

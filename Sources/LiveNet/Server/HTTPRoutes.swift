@@ -40,11 +40,7 @@ extension LiveNode {
             if let reason = node.notReady, reason != .diskFull {
                 return completion(.respond(notReady(reason)))
             }
-            guard storage.admitsBackup else {
-                let detail = "Two earlier backups are still being downloaded from this node."
-                return completion(
-                    .respond(problem(.serviceUnavailable, "Too many backups", detail)))
-            }
+            guard storage.admitsBackup else { return completion(.respond(refuse(.backups))) }
             logBackup(by: access?.caller, to: address)
             completion(.backup)
         }

@@ -17,8 +17,7 @@ extension LiveNode {
             return respond(response(answer, to: request, age: age))
         }
         guard deferredReadCount < Self.maxDeferredReads else {
-            explainer.refusals.count(.pendingRequests, at: now)
-            return respond(HTTPProblem(limit: .pendingRequests).response)
+            return respond(refuse(.pendingRequests))
         }
         deferredReadCount += 1
         readBlocks(deferred.missing.map(\.name)) { [unowned self] blocks in

@@ -414,7 +414,7 @@ public final class LiveNode: PeerLinkOwner {
         } else if case .answered(let answer) = message, answer.service == Bulk.service {
             info.indexes = withNode { answer.indexedQueries.map($0.state.fingerprint) }
         }
-        info.causes = explainer.causes(of: message, to: id, at: loop.now, &node)
+        info.causes = explainer.causes(of: message, to: id, &node)
         guard clients.reply(id, message, info) else { return dropSlowClient(id) }
         // Hold back the next history batch until the loop has reported the client's backlog for
         // this one.

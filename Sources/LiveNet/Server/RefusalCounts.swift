@@ -25,3 +25,11 @@ struct RefusalCounts {
         }.joined()
     }
 }
+
+extension LiveNode {
+    /// Counts a refusal that the state machine has not seen.
+    func refuse(_ limit: Limit) -> HTTPResponse {
+        explainer.refusals.count(limit, at: loop.now)
+        return HTTPProblem(limit: limit).response
+    }
+}

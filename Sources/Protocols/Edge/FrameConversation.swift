@@ -94,7 +94,7 @@ public struct FrameConversation: Equatable, Sendable {
             switch message.answer(of: Images.self) {
             case .made?: send(now, &out)
             case .exists?: finish("an image with this id already exists", now, &out)
-            case .overQuota?: finish(HTTPProblem(.stateFull).detail, now, &out)
+            case .overQuota?: finish(Limit.imageQuota.message, now, &out)
             default: finish("unexpected answer from the node", now, &out)
             }
         case .serviceFailed(_, _, .invalidRequest):

@@ -65,6 +65,7 @@ extension HTTPProblem {
 
     package init(limit: Limit) {
         self = HTTPProblem(limit.info.error).explained(by: FailureCause(limit))
+        if let ownTitle = limit.info.title { (title, code) = (ownTitle, nil) }
     }
 
     /// The problem of a caller whose token does not allow this.

@@ -1,3 +1,4 @@
+import EdgeCodecs
 import Protocols
 import Testing
 
@@ -74,11 +75,43 @@ private func makeImage(_ id: String) -> ClientRequest {
 @Suite("Refusals name their limit")
 struct RefusalTests {
     /// These need packs or the driver, so clients/tests reaches them on real nodes.
-    private static let live: [Limit] = [.bulkSize, .rewrites, .damagedData]
+    private static let live: [Limit] = [.bulkSize, .rewrites, .damagedData, .backups]
+
+    /// The limits that a service reports in its answer, with their requests and statuses.
+    private static let answered: [(Limit, ServiceMessage, [UInt8], UInt16)] = [
+        (.queueLength, .queue("q", .send(NewMessage([]))), QueueAnswer.full(1).encoded(), 429),
+        (.jobWaits, .queue("q", .awaitJob(1, wait: .zero)), QueueAnswer.tooMany.encoded(), 429),
+        (.jobLoading, .queue("q", .receive(ReceiveOptions())), QueueAnswer.unread.encoded(), 503),
+        (.schedules, schedule, QueueAnswer.tooMany.encoded(), 429),
+        (.scheduleRate, schedule, QueueAnswer.tooFrequent(callerLimit: nil).encoded(), 429),
+        (.callerScheduleRate, schedule, QueueAnswer.tooFrequent(callerLimit: 1).encoded(), 429),
+        (.sources, source, QueueAnswer.tooMany.encoded(), 429),
+        (.idempotencyKeys, ServiceMessage(Batch([source])), BatchAnswer.tooManyKeys.encoded(), 429),
+        (.revocations, revocation, Revocations.Answer.full.encoded(), 507),
+    ]
+    private static let schedule = ServiceMessage.queue(
+        "q", .schedule("s", ScheduleDefinition([], .every(.seconds(60)))))
+    private static let source = ServiceMessage.queue(
+        "q", .putSource("s", SourceDefinition(rooms: "")))
+    private static let revocation = ServiceMessage(Revocations.self, "web", command: .revoke)
+
+    @Test("a service's refusal is named and counted, and has no code", arguments: answered)
+    func answer(limit: Limit, request: ServiceMessage, answer: [UInt8], status: UInt16) throws {
+        var counted: [Limit] = []
+        var context = ResponseContext(
+            request: request, isLocalRead: false, leader: nil, live: [], index: 0)
+        context.onRefusal = { counted.append($0) }
+        let edge = try #require(serviceEdges.first { $0.service == request.service })
+        let response = edge.response(request.answered(answer), in: context)
+        let reader = JSONReader()
+        try reader.parse(response.body)
+        #expect(counted == [limit] && response.status.code == status)
+        #expect(reader.string("limit") == limit.rawValue && reader.string("error_code") == nil)
+    }
 
     @Test(
         "each limit is reached, with its error and a message of its own",
-        arguments: Limit.allCases.filter { !live.contains($0) })
+        arguments: Limit.allCases.filter { !(live + answered.map(\.0)).contains($0) })
     func reached(limit: Limit) throws {
         let fixture = try #require(exceedCapacity(limit) ?? exceedService(limit))
         #expect(fixture.net.reachedLimits.first == limit)

@@ -19,6 +19,21 @@ import Testing
         rule(TidySource(path: "piece", sample)).map { "\($0.line) \($0.text)" }
     }
 
+    @Test("no edge or agent refuses a request for capacity without a Limit")
+    func refusalsHaveLimits() {
+        let errors = Limit.allCases.map(\.info.error).filter {
+            $0 != .invalidRequest && $0 != .unavailable
+        }
+        let banned =
+            ["Status(429)", "Status(507)"]
+            + Set(errors).flatMap { ["HTTPProblem(.\($0))", ".error(.\($0))", ".failed(.\($0))"] }
+        for source in sources("Sources/Protocols", "Sources/LiveNet")
+        where !source.path.hasSuffix("/HTTPProblem.swift") {
+            let code = source.code.joined()
+            #expect(banned.filter(code.containsBytes) == [], "\(source.path)")
+        }
+    }
+
     // MARK: The pure modules
 
     @Test("a pure module imports only its dependencies")

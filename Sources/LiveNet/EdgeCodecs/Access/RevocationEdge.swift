@@ -140,11 +140,7 @@ public enum RevocationEdge: ServiceEdge {
         case .absent?:
             HTTPProblem(.notFound, "Not revoked", "The tokens of \(answer.key) are not revoked.")
                 .response
-        case .full?:
-            HTTPProblem(
-                HTTPStatus(507), "Too many revocations",
-                "Remove old ones, or revoke a whole issuer and sign with another."
-            ).response
+        case .full?: context.refuse(.revocations)
         case nil: HTTPProblem(.outcomeUnknown).response
         }
     }

@@ -145,12 +145,7 @@ public enum BatchEdge: ServiceEdge {
                 "The Idempotency-Key came with another request in the last ten minutes, or its slot with a "
                     + "later one."
             ).response
-        case .tooManyKeys?:
-            return HTTPProblem(
-                HTTPStatus(429), "Too many keys",
-                "100,000 requests with an Idempotency-Key are remembered, each for ten minutes. Keys of the "
-                    + "form parley-slot/NAME/NUMBER replace each other, and have no such limit."
-            ).response
+        case .tooManyKeys?: return context.refuse(.idempotencyKeys)
         case nil: return HTTPProblem(.outcomeUnknown).response
         }
     }

@@ -130,14 +130,18 @@ public enum BulkEdge: ServiceEdge {
         for (position, operation) in operations.enumerated() {
             let response: HTTPResponse
             switch (operation, results.items[position]) {
-            case (.failure(let problem), _): response = problem.response
+            case (.failure(let problem), _):
+                response = problem.limit.map(context.refuse) ?? problem.response
+            case (.success, .refused)
+            where results.items[position] == .overflow && causes[position] == nil:
+                response = context.refuse(.bulkSize)
             case (.success(let request), .refused(let error)):
                 response =
                     problem(error, of: request.message).explained(by: causes[position]).response
             // A list may be much longer as JSON than in the node's answer.
             case (.success, .message(let answer))
             where answer.isQuery && body.count > Bulk.maxAnswerBytes:
-                response = HTTPProblem(limit: .bulkSize).response
+                response = context.refuse(.bulkSize)
             case (.success(let request), .message(let answer)):
                 context.request = request.message
                 if !causes.isEmpty { context.causes[0] = causes[position] }

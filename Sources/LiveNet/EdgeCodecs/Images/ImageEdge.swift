@@ -73,8 +73,7 @@ public enum ImageEdge: ServiceEdge {
             }
             if let left = view.left { response.fields.append("Upload-Expires", date(in: left)) }
             return response
-        case .overQuota?:
-            return HTTPProblem(limit: .imageQuota).response
+        case .overQuota?: return context.refuse(.imageQuota)
         case .roomNotFound?: return HTTPProblem(.roomNotFound).response
         case .roomClosed?:
             return HTTPProblem(.invalidState).explained(by: "The room is closed.").response

@@ -160,20 +160,6 @@ extension QueueEdge {
         return .queue(request.key, .schedule(request.item, definition))
     }
 
-    static func tooFrequent(callerLimit: Int?) -> HTTPProblem {
-        let cause =
-            if let callerLimit {
-                "Your schedules would run more than \(callerLimit / 60) times a minute, which is "
-                    + "half of CALLER_RATE_LIMIT."
-            } else {
-                "A cluster runs up to \(Queues.maxHourlyRuns / 3_600) schedules a second, shared by "
-                    + "all callers, and your share is used up."
-            }
-        return HTTPProblem(
-            HTTPStatus(429), "Too many schedules",
-            cause + " Each schedule counts as at least one run a minute.")
-    }
-
     private static func timing(_ request: RouteRequest) throws(HTTPProblem) -> ScheduleTiming {
         let (name, host) = (request[timeZone], request.context.host)
         if let interval = request[every] { return .every(interval) }

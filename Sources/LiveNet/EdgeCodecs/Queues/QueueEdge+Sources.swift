@@ -86,11 +86,6 @@ extension QueueEdge {
         $0.member(QueueFields.limit) { $0.limit }
     }
 
-    static let tooManySources = HTTPProblem(
-        HTTPStatus(429), "Too many sources",
-        "At most \(Queues.maxSourcesPerRoom) sources match one room, and a cluster has up to "
-            + "\(Queues.maxSources), shared by all callers.")
-
     static let notModerator = HTTPProblem(.forbidden).explained(
         by: "This needs a token with `read moderate*:PREFIX`, where PREFIX is the rooms of the "
             + "existing source; nothing was done.")

@@ -26,10 +26,7 @@ public enum QueueEdge: ServiceEdge {
         case .sent(let id, let isRepeated)?:
             return sent.response((home(of: name), id, isRepeated, nil))
         case .replaced(let id, let old)?: return sent.response((home(of: name), id, false, old))
-        case .full(let count)?:
-            return HTTPProblem(
-                HTTPStatus(429), "Queue is full", "\(name) has \(count) messages already."
-            ).response
+        case .full?: return context.refuse(.queueLength)
         case .received(let jobs)?:
             return consumed.response((home(of: name), jobs, context.request.receivesOne))
         case .empty?: return HTTPProblem(.notFound, "Nothing to take", "Queue is empty").response
@@ -49,16 +46,16 @@ public enum QueueEdge: ServiceEdge {
         case .state(let view)?: return QueueShapes.statistics.response((home(of: name), view))
         case .list(let queues, let next)?:
             return queuePage.response((queues.map { (home(of: $0.name), $0.view) }, next))
-        case let other?: return jobResponse(other, in: name, to: context.request)
+        case let other?: return jobResponse(other, in: name, context)
         case nil: return HTTPProblem(.outcomeUnknown).response
         }
     }
 
     /// The responses about jobs, dead letters, schedules, sources and settings.
     private static func jobResponse(
-        _ answer: QueueAnswer, in name: String, to request: ServiceMessage
+        _ answer: QueueAnswer, in name: String, _ context: ResponseContext
     ) -> HTTPResponse {
-        let (kind, id) = request.queueItem
+        let (kind, id) = context.request.queueItem
         let isKey = kind == "key"
         switch answer {
         case .job(let job, let now): return QueueShapes.job.response((name, job, now))
@@ -85,17 +82,12 @@ public enum QueueEdge: ServiceEdge {
             return sourcePage.response((name, found.map { (name, $0) }, next))
         case .notModerator: return notModerator.response
         case .sourceDeleted: return sourceDeleted.response((name, id))
-        case .tooMany where kind == "source": return tooManySources.response
-        case .tooMany where kind == "job":
-            let detail = "\(Queues.maxWatchersPerJob) requests already wait for job \(id)."
-            return HTTPProblem(HTTPStatus(429), "Too many waits", detail).response
-        case .tooMany:
-            let detail = "A cluster has up to \(Queues.maxSchedules), shared by all callers."
-            return HTTPProblem(HTTPStatus(429), "Too many schedules", detail).response
-        case .unread:
-            let detail = "Other receives came first; nothing was done, try again."
-            return HTTPProblem(.serviceUnavailable, "Jobs not loaded", detail).response
-        case .tooFrequent(let limit): return tooFrequent(callerLimit: limit).response
+        case .tooMany where kind == "source": return context.refuse(.sources)
+        case .tooMany where kind == "job": return context.refuse(.jobWaits)
+        case .tooMany: return context.refuse(.schedules)
+        case .tooFrequent(callerLimit: nil): return context.refuse(.scheduleRate)
+        case .tooFrequent: return context.refuse(.callerScheduleRate)
+        case .unread: return context.refuse(.jobLoading)
         default: return HTTPProblem(.outcomeUnknown).response
         }
     }

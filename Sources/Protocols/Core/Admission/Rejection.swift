@@ -16,6 +16,12 @@ package struct LimitHit: Equatable, Sendable {
     package let effectCount: Int
 }
 
+extension Bulk.Item {
+    /// The result of an admitted operation that no longer fits. Results are replicated, so they
+    /// have only the limit's error.
+    package static let overflow = refused(Limit.bulkSize.info.error)
+}
+
 extension NodeCore {
     /// Records a refusal, and returns the error for the reply.
     package mutating func reject(
