@@ -10,7 +10,7 @@
 /// read lease, which the leader grants for 200 ms at a time; see `Leases`.
 public struct Cache: Service {
     private var table = CacheTable()
-    /// The version of the last write; 0 before `versionCounterSince`.
+    /// The version of the last write; 0 before `ClusterFeature.cacheVersionCounter`.
     private var lastVersion: UInt64 = 0
     /// The maximum number of keys in a list.
     private var listLimit = StateLimits().cacheKeysPerPage
@@ -19,7 +19,6 @@ public struct Cache: Service {
     public static let name = "cache"
     public static let since = ClusterFeature.services.version
     public static let incrementSince = ClusterFeature.counters.version
-    public static let versionCounterSince = ClusterFeature.cacheVersionCounter.version
     /// A command that fails changes nothing.
     public static let rollsBackSingleCommand = false
     /// Nodes answer queries from their local copy.
@@ -49,15 +48,17 @@ public struct Cache: Service {
     public subscript(key: String) -> CachedValue? { table[TextKey(key)] }
 
     /// Checks the bounds of the value's size and lifetime.
-    public static func isValid(_ command: CacheCommand, for key: String) -> Bool {
-        if case .put(let bytes, _, _) = command, bytes.count > maxValueBytes { return false }
-        return command.life.map { $0 > .zero && $0 <= maxLifetime } ?? true
+    public static func validate(_ command: CacheCommand, for key: String) throws(FieldError) {
+        if let life = command.life { try ensure("ttl", positive: life, atMost: maxLifetime) }
+        guard case .put(let bytes, _, _) = command else { return }
+        try ensure("data", bytes: bytes.count, atMost: maxValueBytes)
     }
 
     /// A value must be JSON, and live long enough to be read.
-    public static func isAdmissible(_ command: CacheCommand, for key: String) -> Bool {
-        if case .put(let bytes, _, _) = command, !JSONSyntax.isValue(bytes) { return false }
-        return command.life ?? minLifetime >= minLifetime
+    public static func checkAdmission(_ command: CacheCommand, for key: String) throws(FieldError) {
+        if let life = command.life { try ensure("ttl", life, in: minLifetime...maxLifetime) }
+        guard case .put(let bytes, _, _) = command else { return }
+        try ensure(JSONSyntax.isValue(bytes), "data must be JSON")
     }
 
     /// True if the value was written or removed.

@@ -19,9 +19,11 @@ public struct Chat: Service {
     public static var rollsBackSingleCommand: Bool { false }
 
     /// Clients may send only `room`. The other commands are the agent's.
-    public static func isValid(_ command: ChatCommand, for key: String) -> Bool {
-        guard case .room(let command) = command else { return false }
-        return command.hasValidFields(for: key) && command.hasValidContent
+    public static func validate(_ command: ChatCommand, for key: String) throws(FieldError) {
+        guard case .room(let command) = command else { throw .nodesOnly }
+        try ensure(
+            command.hasValidFields(for: key) && command.hasValidContent,
+            command.fault(for: key) ?? "A field of the request is invalid")
     }
 
     public static func traits(of command: ChatCommand) -> CommandTraits {

@@ -68,25 +68,32 @@ public struct Images: Service {
     }
 
     /// Checks the id and the bounds of lengths and names.
-    public static func isValid(_ command: ImageCommand, for id: String) -> Bool {
+    public static func validate(_ command: ImageCommand, for id: String) throws(FieldError) {
         switch command {
         case .make(let new), .makeWithin(let new, _):
-            isFileName(id) && new.length <= maxLength && new.name.utf8.count <= 1_024
-                && new.metadata.utf8.count <= 4_096
+            try ensure(isFileName(id), "id must have 1 to 64 letters, digits and hyphens")
+            try ensure("Upload-Length", new.length, in: 0...maxLength)
+            try ensure("filename", bytes: new.name.utf8.count, atMost: 1_024)
+            try ensure("Upload-Metadata", bytes: new.metadata.utf8.count, atMost: 4_096)
         case .add(let pieces):
-            (1...maxPiecesPerEntry).contains(pieces.pieces.count)
-                && pieces.pieces.allSatisfy {
+            guard (1...maxPiecesPerEntry).contains(pieces.pieces.count),
+                pieces.pieces.allSatisfy({
                     (1...maxLength).contains($0.length) && $0.hash.count == PieceList.hashBytes
-                }
-        case .take, .hold, .lose, .remove, .appoint: true
+                })
+            else { throw .nodesOnly }
+        case .take, .hold, .lose, .remove, .appoint: break
         }
     }
 
     /// Clients may only create and remove images; the other commands come from nodes. The metadata
     /// must be well formed, because it is returned in a header.
-    public static func isAdmissible(_ command: ImageCommand, for id: String) -> Bool {
-        guard let new = command.newImage else { return command == .remove }
-        return NewImage.values(inMetadata: new.metadata) != nil && !new.hasInvalidRoom
+    public static func checkAdmission(_ command: ImageCommand, for id: String) throws(FieldError) {
+        guard command != .remove else { return }
+        guard let new = command.newImage else { throw .nodesOnly }
+        try ensure(
+            NewImage.values(inMetadata: new.metadata) != nil,
+            "Upload-Metadata must be a list of names with values in Base64")
+        try ensure(!new.hasInvalidRoom, "parley-room must be the ID of a room")
     }
 
     /// The id becomes part of a file name, so it may contain only letters, digits and hyphens.

@@ -3,11 +3,11 @@ extension Locks {
     public static let minLease = Interval.milliseconds(100)
 
     /// Rejects leases that could expire before the grant reaches the client.
-    public static func isAdmissible(_ command: LockCommand, for name: String) -> Bool {
+    public static func checkAdmission(_ command: LockCommand, for name: String) throws(FieldError) {
         switch command {
-        case .acquire(let options): options.lease >= minLease
-        case .renew(_, let lease): lease >= minLease
-        case .release: true
+        case .acquire(let options): try ensure("ttl", options.lease, in: minLease...maxLease)
+        case .renew(_, let lease): try ensure("ttl", lease, in: minLease...maxLease)
+        case .release: break
         }
     }
 }

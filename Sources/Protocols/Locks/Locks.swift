@@ -54,14 +54,16 @@ public struct Locks: Service {
     }
 
     /// Checks the owner's name and the bounds of the lease and the wait.
-    public static func isValid(_ command: LockCommand, for name: String) -> Bool {
-        func isLease(_ lease: Interval) -> Bool { lease > .zero && lease <= maxLease }
-        return switch command {
+    public static func validate(_ command: LockCommand, for name: String) throws(FieldError) {
+        switch command {
         case .acquire(let options):
-            (options.owner.isEmpty || TextRules.isName(options.owner)) && isLease(options.lease)
-                && options.wait >= .zero && options.wait <= maxWait
-        case .renew(_, let lease): isLease(lease)
-        case .release: true
+            try ensure(
+                options.owner.isEmpty || TextRules.isName(options.owner),
+                "owner must have at most 255 bytes, and no control characters or surrounding space")
+            try ensure("ttl", positive: options.lease, atMost: maxLease)
+            try ensure("wait", options.wait, in: .zero...maxWait)
+        case .renew(_, let lease): try ensure("ttl", positive: lease, atMost: maxLease)
+        case .release: break
         }
     }
 

@@ -38,6 +38,24 @@ extension RequestInfo {
     }
 }
 
+extension ServiceMessage {
+    /// The rule of its service that this request, or a command of this batch, breaks.
+    func fault(at now: WallTime) -> String? {
+        let commands = batch?.commands ?? [self]
+        for (index, var command) in commands.enumerated() {
+            if case .send(let new)? = command.command(to: Queues.self) {
+                command = .queue(command.key, .send(new.resolved(at: now)))
+            }
+            do throws(FieldError) {
+                try Services.empty.type(of: command.service)?.check(encoded: command)
+            } catch {
+                return commands.count > 1 ? "Operation \(index): \(error.text)" : error.text
+            }
+        }
+        return nil
+    }
+}
+
 extension ClientRequest {
     /// How long the client is willing to wait, in addition to the request timeout.
     public var maxWait: Interval {

@@ -9,16 +9,22 @@ public struct JobOptions: Wire {
     /// The jobs of a group are delivered one at a time, in order. Empty for none.
     public var group = ""
 
+    public static let keeps = Interval.zero...Queues.maxKeep
+    public static let timeLimits = Queues.minVisibility...Queues.maxDelay
+    public static let backoffs = Interval.zero...Queues.maxDelay
+
     public init() {}
 
     public var isDefault: Bool {
         keep == .zero && timeLimit == .zero && backoff == .zero && group.isEmpty
     }
 
-    var isValid: Bool {
-        (.zero...Queues.maxKeep).contains(keep) && (.zero...Queues.maxDelay).contains(timeLimit)
-            && (.zero...Queues.maxDelay).contains(backoff)
-            && group.utf8.count <= TextRules.maximumName
+    func validate() throws(FieldError) {
+        try ensure("keep", keep, in: Self.keeps)
+        // Stored jobs may have a shorter limit than clients can set over HTTP.
+        try ensure("time_limit", timeLimit, in: .zero...Self.timeLimits.upperBound)
+        try ensure("backoff", backoff, in: Self.backoffs)
+        try ensure("group", bytes: group.utf8.count, atMost: TextRules.maximumName)
     }
 
     /// The delay after a failed attempt, which is counted from 1.

@@ -34,11 +34,15 @@ public enum ScheduleTiming: Wire {
         return .cron(text, TimeZoneRules(name: zone.name, offset: 0))
     }
 
-    var isValid: Bool {
+    func validate() throws(FieldError) {
         switch self {
         case .every(let interval):
-            Self.intervals.contains(interval) && interval == .milliseconds(interval.milliseconds)
-        case .cron(let text, _): TextRules.hasValidNameLength(text)
+            try ensure("every", interval, in: Self.intervals)
+            try ensure(
+                interval == .milliseconds(interval.milliseconds), "every must be whole milliseconds"
+            )
+        case .cron(let text, _):
+            try ensure(TextRules.hasValidNameLength(text), "cron must have 1 to 255 bytes")
         }
     }
 
@@ -55,7 +59,7 @@ public enum ScheduleTiming: Wire {
         case 1: self = .cron(try reader.read(), try reader.read())
         default: throw .malformed
         }
-        guard isValid else { throw .malformed }
+        guard (try? validate()) != nil else { throw .malformed }
     }
 }
 
@@ -96,11 +100,14 @@ public struct ScheduleDefinition: Wire {
         return message
     }
 
-    var isValid: Bool {
+    func validate() throws(FieldError) {
         let times = ScheduleTiming.times
+        try timing.validate()
+        try ensure("data", bytes: body.count, atMost: Queues.maxScheduleBytes)
+        try message.validate()
         let (start, end) = (startAt ?? times.lowerBound, endAt ?? times.upperBound)
-        return timing.isValid && message.isValid && body.count <= Queues.maxScheduleBytes
-            && times.contains(start) && times.contains(end) && start <= end
+        try ensure(times.contains(start), "start_at must be between the years 1970 and 9000")
+        try ensure(times.contains(end) && start <= end, "end_at must be between start_at and 9000")
     }
 
     var hasAddedFields: Bool { startAt != nil || endAt != nil || isPaused != nil || skipsOverlap }
@@ -300,7 +307,7 @@ public struct JobSchedule: Wire {
         lastJob = try reader.read()
         runs = try reader.read()
         skipped = try reader.read()
-        guard definition.isValid, TimeZoneRules.offsets.contains(nextOffset ?? 0),
+        guard (try? definition.validate()) != nil, TimeZoneRules.offsets.contains(nextOffset ?? 0),
             nextRun.map(ScheduleTiming.times.contains) ?? true
         else {
             throw .malformed

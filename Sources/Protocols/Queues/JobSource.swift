@@ -21,10 +21,13 @@ public struct SourceDefinition: Wire {
         return message
     }
 
-    var isValid: Bool {
-        rooms.utf8.count <= TextRules.maximumName && options.group.isEmpty && !events.isEmpty
-            && events == RoomChange.Kind.allCases.filter(events.contains)
-            && message([], group: "").isValid
+    func validate() throws(FieldError) {
+        try ensure("rooms", bytes: rooms.utf8.count, atMost: TextRules.maximumName)
+        try ensure(options.group.isEmpty, "group cannot be set for a source")
+        try ensure(
+            !events.isEmpty && events == RoomChange.Kind.allCases.filter(events.contains),
+            "events must list at least one kind, in order and each once")
+        try message([], group: "").validate()
     }
 
     public func write(to writer: inout ByteWriter) {

@@ -206,13 +206,30 @@ public struct NewMessage: Wire {
 
     public init(_ body: [UInt8]) { self.body = body }
 
-    var isValid: Bool {
-        Queues.priorities.contains(priority) && Queues.attempts.contains(attempts)
-            && (1...Queues.maxLimit).contains(limit) && body.count <= Queues.maxAnswerBytes
-            && (.zero...Queues.maxJobDelay).contains(delay)
-            && jobKey.utf8.count <= TextRules.maximumName && !(replaces && jobKey.isEmpty)
-            && at.map(ScheduleTiming.times.contains) ?? true
-            && deduplicationID.utf8.count <= TextRules.maximumName && options.isValid
+    func validate() throws(FieldError) {
+        try ensure("priority", priority, in: Queues.priorities)
+        try ensure("attempts", attempts, in: Queues.attempts)
+        try ensure("limit", limit, in: 1...Queues.maxLimit)
+        try ensure("The body", bytes: body.count, atMost: Queues.maxAnswerBytes)
+        if let at {
+            try ensure(
+                ScheduleTiming.times.contains(at) && delay <= Queues.maxJobDelay,
+                "at must be between 1970 and ten years from now")
+        }
+        try ensure("delay", delay, in: .zero...Queues.maxJobDelay)
+        try ensure("key", bytes: jobKey.utf8.count, atMost: TextRules.maximumName)
+        try ensure(!replaces || !jobKey.isEmpty, "replace can only be used with key")
+        try ensure("dedup", bytes: deduplicationID.utf8.count, atMost: TextRules.maximumName)
+        try options.validate()
+    }
+
+    /// Derives `delay` from `at`. A time that is too far ahead makes the message invalid.
+    package func resolved(at now: WallTime) -> NewMessage {
+        guard let at, ScheduleTiming.times.contains(at) else { return self }
+        var message = self
+        let delay = max(at.milliseconds - now.milliseconds, 0)
+        message.delay = .milliseconds(min(delay, Queues.maxJobDelay.milliseconds + 1))
+        return message
     }
 
     var hasAddedFields: Bool { !jobKey.isEmpty || replaces || at != nil }

@@ -54,7 +54,6 @@ public struct QueueCopy: Machine {
     private let password: [UInt8]
     private var link = Link.disconnected
     private var wakeAt = Instant.zero
-    private var sentAt = Instant.zero
     private var expectedReplies: [ExpectedReply] = []
     /// For each list that this node writes, the numbers of its messages, ascending.
     private var lists = OrderedMap<TextKey, [UInt64]>()
@@ -127,7 +126,6 @@ public struct QueueCopy: Machine {
                 send("AUTH", user.isEmpty ? [password] : [user, password], .password, &out)
             }
             send("SMEMBERS", [Self.names], .names, &out)
-            sentAt = now
             wakeAt = now + Self.timeout
         case .closed: if link != .disconnected { onDisconnected(now) }
         case .answered(let value): onReply(value, now, &out)
@@ -170,7 +168,6 @@ public struct QueueCopy: Machine {
                 if allComparedAt != nil { (completeAt, lastError) = (now, nil) }
                 return
             }
-            sentAt = now
             wakeAt = now + Self.timeout
         }
     }

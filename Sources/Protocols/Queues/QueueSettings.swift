@@ -34,9 +34,9 @@ public struct QueueSettingsChange: Wire {
         self.per = per
     }
 
-    var isValid: Bool {
-        (0...QueueSettings.rates.upperBound).contains(rate ?? 0)
-            && per.map(QueueSettings.periods.contains) ?? true
+    func validate() throws(FieldError) {
+        if let rate, rate != 0 { try ensure("rate", rate, in: QueueSettings.rates) }
+        if let per { try ensure("per", per, in: QueueSettings.periods) }
     }
 
     /// True if it can only bring settings back to their defaults.

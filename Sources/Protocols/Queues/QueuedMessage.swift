@@ -306,6 +306,6 @@ extension JobDetails: Wire {
         result = try reader.read()
         isResultDropped = try reader.read()
         history = try reader.values(limit: Queues.maxHistory)
-        guard options.isValid else { throw .malformed }
+        guard (try? options.validate()) != nil else { throw .malformed }
     }
 }

@@ -188,7 +188,9 @@ extension Queues {
         let name = TextKey(try reader.read())
         var source: JobSource = try reader.read()
         let key = Pair(name, TextKey(source.id))
-        guard source.definition.isValid, sources.all.lastKey.map({ $0 < key }) ?? true else {
+        guard (try? source.definition.validate()) != nil,
+            sources.all.lastKey.map({ $0 < key }) ?? true
+        else {
             throw .malformed
         }
         source.gaps = 0

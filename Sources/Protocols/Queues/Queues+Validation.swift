@@ -1,68 +1,84 @@
 /// What is known about a command before it is applied.
 extension Queues {
     /// Checks the bounds of times, counts and sizes.
-    public static func isValid(_ command: QueueCommand, for name: String) -> Bool {
-        func isTime(_ time: Interval, _ limit: Interval) -> Bool { time >= .zero && time <= limit }
-        return switch command {
-        case .send(let message): message.isValid
+    public static func validate(_ command: QueueCommand, for name: String) throws(FieldError) {
+        switch command {
+        case .send(let message): try message.validate()
         case .receive(let options):
-            (1...maxMessagesPerCommand).contains(options.count) && isTime(options.wait, maxWait)
-                && options.visibility > .zero && isTime(options.visibility, maxDelay)
-                && (!options.isProvisional || options.wait > .zero && !options.isFinal)
+            try ensure("max", options.count, in: 1...maxMessagesPerCommand)
+            try ensure("wait", options.wait, in: .zero...maxWait)
+            try ensure("visibility", positive: options.visibility, atMost: maxDelay)
+            try ensure(
+                !options.isProvisional || options.wait > .zero && !options.isFinal,
+                "provisional needs wait, and cannot be used with ack")
         case .acknowledge(let receipts):
-            receipts.count == 1
-                || (2...maxMessagesPerCommand).contains(receipts.count)
-                    && Set(receipts).count == receipts.count
-        case .giveBack(_, let delay), .refund(_, let delay): isTime(delay, maxJobDelay)
+            guard receipts.count != 1 else { return }
+            try ensure("The number of receipts", receipts.count, in: 1...maxMessagesPerCommand)
+            try ensure(Set(receipts).count == receipts.count, "The receipts must differ")
+        case .giveBack(_, let delay), .refund(_, let delay):
+            try ensure("delay", delay, in: .zero...maxJobDelay)
         case .extend(_, let time), .extendBlocked(_, let time):
-            time > .zero && isTime(time, maxDelay)
-        case .complete(_, let result): (result?.count ?? 0) <= maxResultBytes
-        case .completeIfRoom(_, let result): result.count <= maxResultBytes
+            try ensure("visibility", positive: time, atMost: maxDelay)
+        case .complete(_, let result?), .completeIfRoom(_, let result):
+            try ensure("result", bytes: result.count, atMost: maxResultBytes)
         case .fail(_, let failure):
-            isTime(failure.delay ?? .zero, maxJobDelay)
-                && (failure.error?.utf8.count ?? 0) <= maxErrorBytes
-                && (failure.trace?.utf8.count ?? 0) <= maxTraceBytes
-                && (failure.worker?.utf8.count ?? 0) <= TextRules.maximumName
+            try ensure("delay", failure.delay ?? .zero, in: .zero...maxJobDelay)
+            try ensure("error", bytes: failure.error?.utf8.count, atMost: maxErrorBytes)
+            try ensure("trace", bytes: failure.trace?.utf8.count, atMost: maxTraceBytes)
+            try ensure("worker", bytes: failure.worker?.utf8.count, atMost: TextRules.maximumName)
         case .report(_, let time, let progress):
-            time > .zero && isTime(time, maxDelay) && progress.count <= maxProgressBytes
-        case .awaitJob(_, let wait): wait > .zero && isTime(wait, maxWait)
-        case .configure(let change): change.isValid
+            try ensure("visibility", positive: time, atMost: maxDelay)
+            try ensure("progress", bytes: progress.count, atMost: maxProgressBytes)
+        case .awaitJob(_, let wait): try ensure("wait", positive: wait, atMost: maxWait)
+        case .configure(let change): try change.validate()
         case .schedule(let id, let definition, let firstRun, _):
-            TextRules.hasValidNameLength(id) && definition.isValid
-                && firstRun.map(ScheduleTiming.times.contains) ?? true
+            try ensure(TextRules.hasValidNameLength(id), "id must have 1 to 255 bytes")
+            try definition.validate()
+            try ensure(firstRun.map(ScheduleTiming.times.contains) ?? true, "start_at is too late")
         case .putSource(let id, let definition, _, _):
-            TextRules.hasValidNameLength(id) && definition.isValid
+            try ensure(TextRules.hasValidNameLength(id), "id must have 1 to 255 bytes")
+            try definition.validate()
         case .unschedule(let id), .deleteSource(let id, _), .cancelNamed(let id):
-            TextRules.hasValidNameLength(id)
-        case .runSchedule(_, let run): run.isValid
+            try ensure(TextRules.hasValidNameLength(id), "id must have 1 to 255 bytes")
+        case .runSchedule(_, let run): guard run.isValid else { throw .nodesOnly }
         case .revive, .purge, .purgeDead, .cancelJob, .retryJob, .releaseJobs, .runSource,
-            .allowSourceJobs:
-            true
+            .allowSourceJobs, .complete(_, nil):
+            break
         }
     }
 
     /// A message must be a JSON object, and a visibility timeout long enough for the delivery to
     /// reach the worker. Only the leader runs schedules and sources.
-    public static func isAdmissible(_ command: QueueCommand, for name: String) -> Bool {
+    public static func checkAdmission(_ command: QueueCommand, for name: String) throws(FieldError)
+    {
         switch command {
-        case .send(let message): return JSONSyntax.isObject(message.body)
-        case .receive(let options): return options.visibility >= minVisibility
-        case .extend(_, let time), .extendBlocked(_, let time): return time >= minVisibility
-        case .completeIfRoom(_, let result): return JSONSyntax.isValue(result)
-        case .complete(_, let result): return result.map(JSONSyntax.isValue) ?? true
+        case .send(let message):
+            try ensure(JSONSyntax.isObject(message.body), "The body must be a JSON object")
+        case .receive(let options):
+            try ensure("visibility", options.visibility, in: minVisibility...maxDelay)
+        case .extend(_, let time), .extendBlocked(_, let time):
+            try ensure("visibility", time, in: minVisibility...maxDelay)
+        case .complete(_, let result?), .completeIfRoom(_, let result):
+            try ensure(JSONSyntax.isValue(result), "result must be JSON")
         case .report(_, let time, let progress):
-            return time >= minVisibility && JSONSyntax.isValue(progress)
+            try ensure("visibility", time, in: minVisibility...maxDelay)
+            try ensure(JSONSyntax.isValue(progress), "progress must be JSON")
         case .schedule(let id, let definition, _, _):
-            if case .cron(let text, _) = definition.timing, (try? CronExpression(text)) == nil {
-                return false
+            if case .cron(let text, _) = definition.timing {
+                try ensure((try? CronExpression(text)) != nil, "cron must be a cron expression")
             }
-            return !TextRules.hasASCIIControl(id) && JSONSyntax.isObject(definition.body)
+            try ensure(!TextRules.hasASCIIControl(id), "id must have no control characters")
+            try ensure(JSONSyntax.isObject(definition.body), "data must be a JSON object")
         case .putSource(let id, let definition, _, _):
-            return !TextRules.hasASCIIControl(id) && !TextRules.hasASCIIControl(definition.rooms)
-        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs: return false
+            try ensure(!TextRules.hasASCIIControl(id), "id must have no control characters")
+            try ensure(
+                !TextRules.hasASCIIControl(definition.rooms),
+                "rooms must have no control characters")
+        case .runSchedule, .runSource, .allowSourceJobs, .releaseJobs: throw .nodesOnly
         case .acknowledge, .giveBack, .refund, .revive, .purge, .purgeDead, .fail, .cancelJob,
-            .retryJob, .awaitJob, .configure, .unschedule, .cancelNamed, .deleteSource:
-            return true
+            .retryJob, .awaitJob, .configure, .unschedule, .cancelNamed, .deleteSource,
+            .complete(_, nil):
+            break
         }
     }
 

@@ -38,17 +38,21 @@ public struct Registers: Service {
     }
 
     /// True if key and value together are within `registerLimit`.
-    public static func isValid(_ command: RegisterOperation, for key: String) -> Bool {
+    public static func validate(_ command: RegisterOperation, for key: String) throws(FieldError) {
         switch command {
         case .set(let value), .compareAndSet(_, let value):
-            key.utf8.count + value.count <= registerLimit
+            try ensure(
+                "value with its key", bytes: key.utf8.count + value.count, atMost: registerLimit)
         }
     }
 
     /// A value must be valid UTF-8.
-    public static func isAdmissible(_ command: RegisterOperation, for key: String) -> Bool {
+    public static func checkAdmission(_ command: RegisterOperation, for key: String)
+        throws(FieldError)
+    {
         switch command {
-        case .set(let value), .compareAndSet(_, let value): UTF8Validator.isValid(value)
+        case .set(let value), .compareAndSet(_, let value):
+            try ensure(UTF8Validator.isValid(value), "value must be UTF-8")
         }
     }
 

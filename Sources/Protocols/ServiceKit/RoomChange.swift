@@ -28,8 +28,6 @@ public struct RoomChange: Equatable, Sendable {
         }
     }
 
-    public static let since = ClusterFeature.sources.version
-
     public var kind: Kind
     public var room: UniqueID
     public var roomName: String

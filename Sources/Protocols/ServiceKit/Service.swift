@@ -76,12 +76,12 @@ public protocol Service: PayloadOwner, RoomObserver, ServiceBytes {
     static func isList(_ query: Query) -> Bool
     /// Whether the query shows data that permission to read does not cover. Defaults to false.
     static func requiresWriteAccess(_ query: Query) -> Bool
-    /// False for a command that no correct client sends. Such a command never reaches the log.
-    static func isValid(_ command: Command, for key: String) -> Bool
-    /// False for a valid command that clients may not send, over any transport. Unlike `isValid`,
+    /// Throws for a command that no correct client sends. Such a command never reaches the log.
+    static func validate(_ command: Command, for key: String) throws(FieldError)
+    /// Throws for a valid command that clients may not send, over any transport. Unlike `validate`,
     /// this is never checked when an entry is applied, so it can become stricter without changing
     /// the results of older entries.
-    static func isAdmissible(_ command: Command, for key: String) -> Bool
+    static func checkAdmission(_ command: Command, for key: String) throws(FieldError)
     /// False for an answer that reports that nothing was done. Such an answer aborts a batch.
     static func isSuccess(_ answer: Answer) -> Bool
     /// True if a valid command is certain to succeed in a batch; false if that is unknown.
@@ -136,8 +136,11 @@ extension Service {
         _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry
     ) {}
     public func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle? { nil }
-    public static func isValid(_ command: Command, for key: String) -> Bool { true }
-    public static func isAdmissible(_ command: Command, for key: String) -> Bool { true }
+    public static func validate(_ command: Command, for key: String) throws(FieldError) {}
+    public static func checkAdmission(_: Command, for key: String) throws(FieldError) {}
+    @inlinable public static func isValid(_ command: Command, for key: String) -> Bool {
+        (try? validate(command, for: key)) != nil
+    }
     public static func isSuccess(_ answer: Answer) -> Bool { true }
     public func cannotFail(_ command: Command, of key: String, isFirst: Bool) -> Bool { false }
     public static func traits(of command: Command) -> CommandTraits { CommandTraits() }

@@ -59,11 +59,11 @@ extension Service {
 
     /// A command needs a key; a query may omit it to cover the whole service.
     public static func traits(ofEncoded request: ServiceMessage) -> CommandTraits {
-        let hasKey = TextRules.hasValidNameLength(request.key)
         if request.isQuery {
             let query = try? Query(decoding: request.body)
             var traits = CommandTraits(
-                isValid: query != nil && (hasKey || request.key.isEmpty), growsState: false)
+                isValid: query != nil && request.key.utf8.count <= TextRules.maximumName,
+                growsState: false)
             traits.isList = query.map(isList) ?? true
             traits.requiresWriteAccess = query.map(requiresWriteAccess) ?? false
             return traits
@@ -73,13 +73,31 @@ extension Service {
         }
         var traits = traits(of: command)
         if traits.maxWait == .zero { traits.sharing = entrySharing(of: command) }
+        traits.isValid = (try? check(command, traits, for: request.key)) != nil
+        return traits
+    }
+
+    /// Throws the rule for which `traits(ofEncoded:)` finds a request invalid.
+    public static func check(encoded request: ServiceMessage) throws(FieldError) {
+        if let command = request.command(to: Self.self) {
+            return try check(command, traits(of: command), for: request.key)
+        }
+        let field: StaticString = traits(ofEncoded: request).isList ? "after" : "key"
+        try ensure(field, bytes: request.key.utf8.count, atMost: TextRules.maximumName)
+    }
+
+    @inline(__always)
+    static func check(_ command: Command, _ traits: CommandTraits, for key: String)
+        throws(FieldError)
+    {
+        try ensure(TextRules.hasValidNameLength(key), "key must have 1 to 255 bytes")
         // Data stored under an invalid name can still be read and removed. Waiting stores the name,
         // too.
-        let storesKey = traits.growsState || traits.maxWait > .zero
-        traits.isValid =
-            hasKey && !(storesKey && TextRules.hasASCIIControl(request.key))
-            && isValid(command, for: request.key) && isAdmissible(command, for: request.key)
-        return traits
+        if traits.growsState || traits.maxWait > .zero {
+            try ensure(!TextRules.hasASCIIControl(key), "key must have no control characters")
+        }
+        try validate(command, for: key)
+        try checkAdmission(command, for: key)
     }
 
     /// Formats a message to or from this service, for logs and traces.

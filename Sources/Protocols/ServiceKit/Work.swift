@@ -3,8 +3,6 @@
 /// A state machine has no clock, so it counts. The count decides where an entry stops, so it must
 /// depend only on the content of the state, and may change only with the cluster version.
 public enum Work {
-    public static let since = ClusterFeature.slices.version
-
     /// Decoding a command or query, finding its key, and encoding the answer.
     public static let operation = 2
     /// Changing one further item, such as a job, and its indexes.

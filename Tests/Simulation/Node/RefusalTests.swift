@@ -2,6 +2,7 @@ import EdgeCodecs
 import Protocols
 import Testing
 
+@testable import ParleyNode
 @testable import SimulationSupport
 
 /// One closed node, and a caller who may do everything.
@@ -125,6 +126,32 @@ struct RefusalTests {
         #expect(errors.first == limit.info.error)
         let problem = HTTPProblem(limit: limit)
         #expect(Limit.allCases.filter { problem.detail.hasPrefix($0.info.cause + ";") } == [limit])
+    }
+
+    @Test("a service's own validation names the field and the rule")
+    func faults() {
+        var late = NewMessage(Array("{}".utf8))
+        late.at = WallTime(milliseconds: 4_000_000_000_000)
+        let rules: [(ServiceMessage, String)] = [
+            (.queue("q", .send(late)), "at must be between 1970 and ten years"),
+            (
+                ServiceMessage(Batch([Self.source, .queue("q", .send(late))])),
+                "Operation 1: at must"
+            ),
+            (.queue("q", .putSource("s", SourceDefinition(rooms: "\n"))), "rooms must have no"),
+            (.queues(.list, String(repeating: "x", count: 256)), "after must have at most 255"),
+            (.lock("l", .renew(fence: 1, lease: .milliseconds(1))), "ttl must be from"),
+            (.cache("c", .put([], ifVersion: nil, life: nil)), "data must be JSON"),
+            (ServiceMessage(Registers.self, "\n", command: .set(value: [])), "key must have no"),
+            (
+                .image("/", .make(NewImage(length: 1, name: "", metadata: "", at: wall(0)))),
+                "id must"
+            ),
+        ]
+        for (request, rule) in rules {
+            #expect(request.fault(at: wall(0))?.hasPrefix(rule) == true)
+        }
+        #expect(Self.source.fault(at: wall(0)) == nil)
     }
 
     private func exceedCapacity(_ limit: Limit) -> Fixture? {

@@ -51,7 +51,9 @@ private struct Holds: Service {
         }
     }
 
-    static func isValid(_ command: UInt64, for key: String) -> Bool { command > 0 }
+    static func validate(_ command: UInt64, for key: String) throws(FieldError) {
+        try ensure(command > 0, "seconds must be above 0")
+    }
     static func traits(of command: UInt64) -> CommandTraits { CommandTraits(maxWait: .seconds(1)) }
 
     struct Parts: SnapshotParts {

@@ -12,13 +12,13 @@ enum QueueFields {
         "limit", .integer(1...Queues.maxLimit), default: defaults.limit,
         "No job is added while the queue has this many, counting dead letters.")
     static let keep = Field(
-        "keep", .seconds(.zero...Queues.maxKeep), default: 0,
+        "keep", .seconds(JobOptions.keeps), default: 0,
         "Seconds for which a job and its result stay after the acknowledgment.")
     static let timeLimit = Field(
-        "time_limit", .seconds(Queues.minVisibility...Queues.maxDelay),
+        "time_limit", .seconds(JobOptions.timeLimits),
         "Seconds after which a delivery fails, even if its lease is extended.")
     static let backoff = Field(
-        "backoff", .seconds(.zero...Queues.maxDelay), default: 0,
+        "backoff", .seconds(JobOptions.backoffs), default: 0,
         "Seconds to wait after the first failure, doubled after each further one.")
     static let group = Field(
         "group", name, "The jobs of a group are delivered one at a time, in order.")

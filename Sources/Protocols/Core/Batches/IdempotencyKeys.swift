@@ -28,7 +28,9 @@ public struct IdempotencyKeys: TableService {
     public init() {}
 
     /// There are no commands: only batches change this state.
-    public static func isValid(_ command: Nothing, for key: String) -> Bool { false }
+    public static func validate(_ command: Nothing, for key: String) throws(FieldError) {
+        throw .nodesOnly
+    }
     /// Never called, since no command is valid.
     public mutating func apply(
         _ command: Nothing, to key: String, _ entry: inout AppliedEntry

@@ -27,8 +27,8 @@ public struct Members: TableService {
     public var rows: [MemberRow] { table.values.map(\.value) }
 
     /// The key must be a node ID in its canonical form.
-    public static func isValid(_ command: MemberCommand, for key: String) -> Bool {
-        NodeID(name: key) != nil
+    public static func validate(_ command: MemberCommand, for key: String) throws(FieldError) {
+        try ensure(NodeID(name: key) != nil, "node must be a name such as node3.2")
     }
 
     public static func isSuccess(_ answer: MemberAnswer) -> Bool { answer == .accepted }

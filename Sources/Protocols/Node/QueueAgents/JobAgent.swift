@@ -57,12 +57,7 @@ struct JobAgent: ServiceAgent {
                 id, definition, firstRun: definition.firstRun(after: start), creator: creator)
         }
         switch command {
-        case .send(var new):
-            guard let at = new.at else { return command }
-            // A time that is too far ahead makes the command invalid.
-            let delay = max(at.milliseconds - node.wallTime.milliseconds, 0)
-            new.delay = .milliseconds(min(delay, Queues.maxJobDelay.milliseconds + 1))
-            return .send(new)
+        case .send(let new): return new.at == nil ? command : .send(new.resolved(at: node.wallTime))
         case .extendBlocked where node.clusterLacks(.blockedJobs): return command.plain
         case .putSource(let id, let definition, _, _):
             return .putSource(
