@@ -146,6 +146,22 @@ def test_the_room_decides_who_uploads_and_downloads(closed_cluster: Cluster) -> 
     assert [send(cluster, ann, "DELETE", path)[0] for path in (image, upload)] == [403, 204]
 
 
+def test_a_closed_room_is_named_as_the_cause_but_not_to_outsiders(closed_cluster: Cluster) -> None:
+    cluster = closed_cluster
+    room = create_room(cluster, "closed-ticket", users=["cleo"])
+    cleo, eve = user_token(cluster, "cleo"), user_token(cluster, "eve")
+    _, upload = begin(cluster, cleo, room, body=b"he")
+    cluster.call("POST", f"/rooms/{room}/close")
+    metadata = "parley-room " + base64.b64encode(room.encode()).decode()
+    for token in (cleo, eve):
+        for status, _, body in (
+            send(cluster, token, "POST", "/images", Upload_Length="5", Upload_Metadata=metadata),
+            send(cluster, token, "PATCH", upload, b"l", Upload_Offset="2", Content_Type=BYTES),
+        ):
+            assert (status, b"The room is closed" in body) == (403, token == cleo)
+    cluster.call("DELETE", upload)
+
+
 def test_a_backend_lists_all_images_of_a_user(closed_cluster: Cluster) -> None:
     cluster = closed_cluster
     room = create_room(cluster, "ticket/1", users=["ann"])

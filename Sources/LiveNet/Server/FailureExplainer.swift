@@ -26,6 +26,9 @@ struct FailureExplainer {
         case .service(let message, _)
         where [Chat.number, BatchEdge.service, Bulk.service].contains(message.service):
             pending[connection] = request
+        case .images(.append): pending[connection] = request
+        // A piece does not name its image, so the upload's first request explains its error.
+        case .images(.piece): current = nil
         default: break
         }
     }
@@ -41,6 +44,7 @@ struct FailureExplainer {
     ) -> [Int: FailureCause] {
         // Events of rooms are replies too, and may precede the answer.
         if case .chat(.newMessage) = reply { return [:] }
+        if case .images = reply, reply.reportedError == nil { return [:] }
         let earlier = pending.isEmpty ? nil : pending.removeValue(forKey: connection)
         let reached = limits.isEmpty ? nil : limits.removeValue(forKey: connection)
         func cause(_ error: RequestError, _ request: ClientRequest?, at position: Int)

@@ -35,7 +35,7 @@ extension ImageAgent: ServiceAgent {
             length = (length ?? 0) + new.length
             // The image would have no owner, so the caller could not upload its bytes.
             if !node.state.effectiveVersion.supports(.callers),
-                node.requiredOwner(of: message.key, for: connection) != nil
+                ImagePermissions(of: connection, node)?.requiredOwner(of: message.key) != nil
             {
                 return .error(.unavailable)
             }

@@ -24,7 +24,8 @@ extension ImageAgent {
                 .take, id, for: .lease(connection), by: node.caller(of: connection), &node)
             uploads[connection] = Upload(
                 id: id, request: request, offset: offset, hasChecksum: hasChecksum, caller: caller,
-                requiredOwner: node.requiredOwner(of: id, for: connection), lastProgressAt: node.now
+                requiredOwner: ImagePermissions(of: connection, node)?.requiredOwner(of: id),
+                lastProgressAt: node.now
             )
         case .piece(let bytes, let hash): add(bytes, hash, from: connection, &node)
         case .finish:
@@ -32,7 +33,7 @@ extension ImageAgent {
             advanceUpload(connection, &node)
         case .discard: uploads.removeValue(forKey: connection)
         case .read(let id, let offset, let count):
-            guard node.roomAllows(.read, ofImage: id, for: connection) else {
+            guard ImagePermissions(of: connection, node)?.roomAllows(.read, of: id) ?? true else {
                 return reply(.failed(.forbidden), to: connection, &node)
             }
             let reader = Reader(
@@ -75,7 +76,8 @@ extension ImageAgent {
         {
             return end(connection, .failed(.forbidden), &node)
         }
-        guard node.roomAllows(.write, ofImage: upload.id, for: connection) else {
+        guard ImagePermissions(of: connection, node)?.roomAllows(.write, of: upload.id) ?? true
+        else {
             return end(connection, .failed(.forbidden), &node)
         }
         switch answer {
@@ -135,7 +137,8 @@ extension ImageAgent {
         }
         // No member stores a piece of an image that has been removed or has expired.
         guard node.state.images[upload.id] != nil else { return end(connection, .notFound, &node) }
-        guard node.roomAllows(.write, ofImage: upload.id, for: connection) else {
+        guard ImagePermissions(of: connection, node)?.roomAllows(.write, of: upload.id) ?? true
+        else {
             return end(connection, .failed(.forbidden), &node)
         }
         uploads.update(connection) {

@@ -19,14 +19,18 @@ extension Node {
     ) -> String? {
         let access = core.clients.access(of: connection)
         switch error {
-        case .forbidden: return access.flatMap { missingPermission(for: request, of: $0) }
+        case .forbidden:
+            return ImagePermissions(of: connection, core)?.obstacle(to: request)
+                ?? access.flatMap { missingPermission(for: request, of: $0) }
         case .invalidRequest, .invalidContent:
             if case .service(let message, _) = request,
                 (message.batch?.commands.first ?? message).service == Members.number
             {
                 return "The node to remove or replace is unknown; GET /members lists all nodes"
             }
-            return RoomUse(request)?.fault(tokenUser: access?.user)
+            if let use = RoomUse(request) { return use.fault(tokenUser: access?.user) }
+            guard case .service(let message, _) = request else { return nil }
+            return message.fault(at: core.wallTime)
         case .unauthorized, .invalidState, .messageNotFound:
             return RoomUse(request).flatMap { cause(of: error, in: $0, tokenUser: access?.user) }
         default: return nil

@@ -10,7 +10,7 @@ extension Bulk {
         func result(of item: Item) -> Item? {
             guard case .message(let operation) = item else { return item }
             guard operation.service != Bulk.service else { return .refused(.invalidRequest) }
-            guard bytes <= Bulk.maxAnswerBytes else { return .refused(.overloaded) }
+            guard bytes <= Bulk.maxAnswerBytes else { return .overflow }
             switch execute(operation) {
             case .answered(let answer)?:
                 bytes += answer.count
@@ -106,7 +106,7 @@ extension NodeCore {
             let answer = localAnswer(query, at: now, work: &work)
             return answer.map { .answered($0.body) } ?? .refused(.malformed)
         }
-        results += bulk.items[results.count...].map { .refused($0.error ?? .overloaded) }
+        results += bulk.items[results.count...].map { $0.error == nil ? .overflow : $0 }
         return message.answered(BulkAnswer.results(Bulk(results)).encoded())
     }
 }

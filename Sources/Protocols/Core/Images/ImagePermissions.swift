@@ -29,6 +29,15 @@ package struct ImagePermissions {
         self.isCaughtUp = isCaughtUp
     }
 
+    /// For a client whose transfer has begun, so that the node has caught up; nil if the node
+    /// requires no tokens.
+    @inline(__always)  // A call would copy the node.
+    package init?(of connection: ConnectionID, _ node: NodeCore) {
+        guard node.configuration.access == .closed, let access = node.clients.access(of: connection)
+        else { return nil }
+        self.init(access, node.state, isCaughtUp: true)
+    }
+
     /// The permission for a command or query to `Images`. `general` is sufficient, except to attach
     /// an image to a room.
     package mutating func permission(for message: ServiceMessage, general: Permission) -> Permission
@@ -88,7 +97,7 @@ package struct ImagePermissions {
     }
 
     /// A permission of the caller with which it may read the room or post in it; nil if it may not.
-    fileprivate func permission(to use: RoomAuthorizer.Use, in room: UniqueID) -> Permission? {
+    private func permission(to use: RoomAuthorizer.Use, in room: UniqueID) -> Permission? {
         let decision = decide(use, in: room)
         let requester = decision.requester
         let isAllowed =
@@ -119,28 +128,36 @@ package struct ImagePermissions {
         guard !access.allows(general), access.allows(Self.ownImages) else { return general }
         return images[id]?.isOwned(by: access.callerKey) == false ? general : Self.ownImages
     }
-}
 
-extension NodeCore {
-    /// The client's caller, if it may change this image only as its owner.
-    package func requiredOwner(of id: String, for connection: ConnectionID) -> TextKey? {
-        guard configuration.access == .closed, let access = clients.access(of: connection),
-            !access.allows(Permission(Images.scope, id, isWrite: true))
-        else { return nil }
-        return access.callerKey
+    /// The caller, if it may change this image only as its owner.
+    package func requiredOwner(of id: String) -> TextKey? {
+        access.allows(Permission(Images.scope, id, isWrite: true)) ? nil : access.callerKey
     }
 
-    /// False if the image is attached to a room that does not let the client transfer its bytes.
-    /// The node has caught up when the transfer began.
-    package func roomAllows(
-        _ use: RoomAuthorizer.Use, ofImage id: String, for connection: ConnectionID
-    ) -> Bool {
-        guard configuration.access == .closed, let room = state.images[id]?.room,
-            let access = clients.access(of: connection)
-        else { return true }
+    /// False if the image is attached to a room that does not let the caller transfer its bytes.
+    package func roomAllows(_ use: RoomAuthorizer.Use, of id: String) -> Bool {
+        guard let room = images[id]?.room else { return true }
         if use == .read, access.allows(Permission(Images.scope, id, isWrite: false)) { return true }
-        return ImagePermissions(access, state, isCaughtUp: true).permission(to: use, in: room)
-            != nil
+        return permission(to: use, in: room) != nil
+    }
+
+    /// Why a room that the caller may read refuses a change of an attachment; nil if the reason is
+    /// the token.
+    package func obstacle(to request: ClientRequest) -> String? {
+        let (id, new): (String, NewImage?)
+        switch request {
+        case .service(let message, _) where message.service == Images.number && !message.isQuery:
+            (id, new) = (message.key, message.command(to: Images.self)?.newImage)
+        case .images(.append(let image, _, _)): (id, new) = (image, nil)
+        default: return nil
+        }
+        guard let room = new?.room ?? images[id]?.room, access.allows(permission(toAppendTo: id)),
+            permission(to: .read, in: room) != nil,
+            let (isClosed, role) = rooms.table.read(
+                room, { ($0.isClosed, $0.role(of: access.user)) })
+        else { return nil }
+        if isClosed { return "The room is closed" }
+        return role == .reader ? "The user's role in this room is \(role)" : nil
     }
 }
 
