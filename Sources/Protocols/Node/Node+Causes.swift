@@ -20,8 +20,9 @@ extension Node {
         let access = core.clients.access(of: connection)
         switch error {
         case .forbidden:
-            return ImagePermissions(of: connection, core)?.obstacle(to: request)
-                ?? access.flatMap { missingPermission(for: request, of: $0) }
+            guard let access else { return nil }
+            return ImagePermissions(access, core.state, isCaughtUp: true).obstacle(to: request)
+                ?? missingPermission(for: request, of: access)
         case .invalidRequest, .invalidContent:
             if case .service(let message, _) = request,
                 (message.batch?.commands.first ?? message).service == Members.number

@@ -31,8 +31,7 @@ package struct ImagePermissions {
 
     /// For a client whose transfer has begun, so that the node has caught up; nil if the node
     /// requires no tokens.
-    @inline(__always)  // A call would copy the node.
-    package init?(of connection: ConnectionID, _ node: NodeCore) {
+    package init?(of connection: ConnectionID, _ node: AgentContext) {
         guard node.configuration.access == .closed, let access = node.clients.access(of: connection)
         else { return nil }
         self.init(access, node.state, isCaughtUp: true)
