@@ -105,9 +105,7 @@ public enum CacheAnswer: Wire {
         case 4: self = .changed(version: try reader.read())
         case 5: self = .current
         case 6: self = .list(try reader.read(), next: try reader.read(), at: try reader.read())
-        case 7:
-            self = .incremented(
-                try reader.read(), version: try reader.read(), life: try reader.read())
+        case 7: self = try reader.read(Self.incremented)
         case 8: self = .notInteger
         case 9: self = .overflow
         default: throw .malformed

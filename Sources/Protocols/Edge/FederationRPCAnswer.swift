@@ -108,9 +108,7 @@ extension FederationAnswer {
             guard let id = value["message_id"]?.id,
                 let sequence = value["sequence_number"]?.number, sequence > 0
             else { return nil }
-            self = .forwarded(
-                id: id, sequence: sequence,
-                at: value["timestamp"]?.time ?? WallTime(milliseconds: 0))
+            self = .forwarded(id: id, sequence: sequence, at: value.timestamp)
         case .commitDeletion, .rollbackDeletion: self = .finished
         }
     }
@@ -135,7 +133,7 @@ extension HeartbeatAnswer {
         guard value["status"]?.text == "ok", let name = value["node_id"]?.text else { return nil }
         let version = value["protocol"]?.text ?? ""
         self.init(
-            name: ClusterName(name), at: value["timestamp"]?.time ?? WallTime(milliseconds: 0),
+            name: ClusterName(name), at: value.timestamp,
             understandsContext: version.hasPrefix("parley/"), visit: value["visit"]?.number)
     }
 }

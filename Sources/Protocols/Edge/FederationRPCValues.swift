@@ -66,6 +66,8 @@ extension RPCValue {
         }
     }
 
+    /// A missing or invalid member becomes the Unix epoch.
+    var timestamp: WallTime { self["timestamp"]?.time ?? WallTime(milliseconds: 0) }
     package var id: UniqueID? { text.flatMap { UniqueID($0) } }
 }
 
@@ -113,7 +115,6 @@ extension CallContext {
 }
 
 extension ChatMessage {
-    /// A missing or invalid timestamp becomes the Unix epoch.
     package init?(_ value: RPCValue) {
         guard let id = value["message_id"]?.text, let user = value["username"]?.text,
             let content = value["content"]?.text,
@@ -121,12 +122,11 @@ extension ChatMessage {
         else { return nil }
         self.init(
             id: UniqueID(naming: id), sequence: sequence, user: user, content: content,
-            at: value["timestamp"]?.time ?? WallTime(milliseconds: 0))
+            at: value.timestamp)
     }
 }
 
 extension MemberEvent {
-    /// A missing or invalid timestamp becomes the Unix epoch.
     init?(_ kind: Kind, _ value: RPCValue) {
         guard let user = value["username"]?.text, let count = value["member_count"]?.number,
             let count = Int(exactly: count)
@@ -135,7 +135,7 @@ extension MemberEvent {
         self.init(
             kind: kind, user: user, memberCount: count,
             reason: reason.map { LeaveReason(text: $0) } ?? .requested,
-            at: value["timestamp"]?.time ?? WallTime(milliseconds: 0))
+            at: value.timestamp)
     }
 }
 

@@ -63,7 +63,7 @@ public struct ServiceRequest: Equatable, Sendable {
         let knownTag: String?
         let requiredTag: String?
         let unknownParameters: [String]
-        let operations: [Result<ServiceRequest, HTTPProblem>]
+        var operations: [Result<ServiceRequest, HTTPProblem>] = []
         var job: JobLease?
     }
 
@@ -105,8 +105,7 @@ public struct ServiceRequest: Equatable, Sendable {
             Fields(
                 message: message, service: service, keyedCommand: keyedCommand,
                 nodeRequest: nodeRequest, waits: waits,
-                knownTag: knownTag, requiredTag: requiredTag, unknownParameters: unknownParameters,
-                operations: [])
+                knownTag: knownTag, requiredTag: requiredTag, unknownParameters: unknownParameters)
         ]
     }
 
@@ -117,13 +116,8 @@ public struct ServiceRequest: Equatable, Sendable {
             return .message(request.message)
         }
         let message = ServiceMessage(Bulk(items))
-        fields = [
-            Fields(
-                message: message, service: Bulk.service, keyedCommand: nil,
-                nodeRequest: .service(message, request: nil), waits: false, knownTag: nil,
-                requiredTag: nil,
-                unknownParameters: [], operations: operations)
-        ]
+        self.init(message, service: Bulk.service, nodeRequest: .service(message, request: nil))
+        fields[0].operations = operations
     }
 }
 

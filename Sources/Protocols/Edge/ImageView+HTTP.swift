@@ -76,13 +76,7 @@ extension ImageView {
         }
         let plain = "; filename=\"\(String(decoding: fallback, as: UTF8.self))\""
         guard !fallback.elementsEqual(name.utf8) else { return plain }
-        let encoded = name.utf8.map { byte -> String in
-            switch Unicode.Scalar(byte) {
-            case "0"..."9", "A"..."Z", "a"..."z", "-", ".", "_", "~": String(Unicode.Scalar(byte))
-            default: "%" + String(byte, radix: 16, uppercase: true)
-            }
-        }
-        return plain + "; filename*=UTF-8''" + encoded.joined()
+        return plain + "; filename*=UTF-8''" + pathSegment(name)
     }
 
     /// Lists only types that cannot run a script in the origin that shows them. The disposition

@@ -110,14 +110,12 @@ public struct NewImage: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            length: try reader.read(), name: try reader.read(), metadata: try reader.read(),
-            at: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
 /// One piece of an image, without its bytes.
-public struct ImagePiece {
+public struct ImagePiece: Wire {
     /// The length in bytes.
     public var length: UInt64
     /// The SHA-256 of the bytes.
@@ -127,9 +125,7 @@ public struct ImagePiece {
         self.length = length
         self.hash = hash
     }
-}
 
-extension ImagePiece: Wire {
     public func write(to writer: inout ByteWriter) { writer.write(fields: length, hash) }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
@@ -138,7 +134,7 @@ extension ImagePiece: Wire {
 }
 
 /// Consecutive pieces that some nodes have on disk, together with all earlier ones.
-public struct AddedPieces {
+public struct AddedPieces: Wire {
     /// The offset of the first piece.
     public var start: UInt64
     public var pieces: [ImagePiece]
@@ -158,17 +154,13 @@ public struct AddedPieces {
         self.lease = lease
         self.epoch = epoch
     }
-}
 
-extension AddedPieces: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: start, pieces, holders, lease, epoch)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            start: try reader.read(), pieces: try reader.read(), holders: try reader.read(),
-            lease: try reader.read(), epoch: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
@@ -263,7 +255,7 @@ public enum ImageAnswer: Wire {
 }
 
 /// A node's exclusive right to add pieces to an image. It lasts until the next lease is granted.
-public struct UploadLease {
+public struct UploadLease: Wire {
     /// Greater than the number of every earlier lease.
     public var number: UInt64
     /// The offset at which the next piece must begin.
@@ -279,22 +271,18 @@ public struct UploadLease {
         self.length = length
         self.epoch = epoch
     }
-}
 
-extension UploadLease: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: number, start, length, epoch)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            number: try reader.read(), start: try reader.read(), length: try reader.read(),
-            epoch: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
 /// The coordinator of uploads.
-public struct Coordinator {
+public struct Coordinator: Wire {
     public var node: NodeID
     /// Increases with each log entry that appoints a coordinator.
     public var epoch: UInt64
@@ -303,9 +291,7 @@ public struct Coordinator {
         self.node = node
         self.epoch = epoch
     }
-}
 
-extension Coordinator: Wire {
     public func write(to writer: inout ByteWriter) { writer.write(fields: node, epoch) }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
@@ -344,13 +330,10 @@ public struct ImageView: Wire {
     }
 
     init(_ image: Image, at stamp: ClusterTime) {
-        length = image.length
-        offset = image.offset
-        name = image.name
-        metadata = image.metadata
-        at = image.at
-        tag = image.tag
-        left = image.expiresAt.map { max(.zero, $0 - stamp) }
+        let new = NewImage(
+            length: image.length, name: image.name, metadata: image.metadata, at: image.at)
+        let left = image.expiresAt.map { max(.zero, $0 - stamp) }
+        self.init(new, offset: image.offset, tag: image.tag, left: left)
     }
 
     public func write(to writer: inout ByteWriter) {

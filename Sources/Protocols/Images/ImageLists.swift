@@ -37,7 +37,7 @@ public struct ImageLookup: Wire, CustomStringConvertible {
 }
 
 /// An image in a list.
-public struct NamedImage {
+public struct NamedImage: Wire {
     public var id: String
     /// The file name that the client gave.
     public var name: String
@@ -64,23 +64,18 @@ public struct NamedImage {
         self.owner = owner
         self.room = room
     }
-}
 
-extension NamedImage: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: id, name, length, at, isComplete, owner, room)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            id: try reader.read(), name: try reader.read(), length: try reader.read(),
-            at: try reader.read(), isComplete: try reader.read(), owner: try reader.read(),
-            room: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
 /// An unfinished upload in a list.
-public struct NamedUpload {
+public struct NamedUpload: Wire {
     public var id: String
     /// Its properties and progress.
     public var view: ImageView
@@ -98,16 +93,12 @@ public struct NamedUpload {
         self.owner = owner
         self.room = room
     }
-}
 
-extension NamedUpload: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: id, view, holders, owner, room)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            id: try reader.read(), view: try reader.read(), holders: try reader.read(),
-            owner: try reader.read(), room: try reader.read())
+        self = try reader.read(Self.init)
     }
 }

@@ -48,9 +48,7 @@ public struct AcquireOptions: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            owner: try reader.read(), isShared: try reader.read(), lease: try reader.read(),
-            wait: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
@@ -114,7 +112,7 @@ public enum LockAnswer: Wire {
 }
 
 /// One holder's grant of a lock.
-public struct LockGrant {
+public struct LockGrant: Wire {
     /// Empty if the client is anonymous.
     public var owner: String
     /// True if others may hold the lock at the same time.
@@ -131,22 +129,18 @@ public struct LockGrant {
         self.fence = fence
         self.lease = lease
     }
-}
 
-extension LockGrant: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: owner, isShared, fence, lease)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            owner: try reader.read(), isShared: try reader.read(), fence: try reader.read(),
-            lease: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
 /// The holders and waiters of a lock. Long lists are truncated.
-public struct LockView {
+public struct LockView: Wire {
     /// The first holders, by fence.
     public var holders: [LockGrant]
     /// The total, including holders that are not listed.
@@ -164,22 +158,18 @@ public struct LockView {
         self.waiters = waiters
         self.waiterCount = waiterCount
     }
-}
 
-extension LockView: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: holders, holderCount, waiters, waiterCount)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            holders: try reader.read(), holderCount: try reader.read(), waiters: try reader.read(),
-            waiterCount: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
 /// A lock in a list.
-public struct NamedLock {
+public struct NamedLock: Wire {
     public var name: String
     public var view: LockView
 
@@ -187,9 +177,7 @@ public struct NamedLock {
         self.name = name
         self.view = view
     }
-}
 
-extension NamedLock: Wire {
     public func write(to writer: inout ByteWriter) { writer.write(fields: name, view) }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {

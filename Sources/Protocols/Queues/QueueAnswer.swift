@@ -140,7 +140,7 @@ public enum QueueAnswer: Wire {
 }
 
 /// A message as a worker receives it.
-public struct Delivery {
+public struct Delivery: Wire {
     public var receipt: QueueReceipt
     /// How often the message has been delivered, including this delivery.
     public var count: Int
@@ -159,9 +159,7 @@ public struct Delivery {
         self.count = count
         self.body = body
     }
-}
 
-extension Delivery: Wire {
     /// One byte has the flags of the optional fields, so that a delivery without details is
     /// encoded as in older cluster versions.
     public func write(to writer: inout ByteWriter) {
@@ -185,7 +183,7 @@ extension Delivery: Wire {
 }
 
 /// The size of a queue.
-public struct QueueView {
+public struct QueueView: Wire {
     /// Messages that wait for a worker, or for the earlier jobs of their group.
     public var ready = 0
     /// Messages whose delay has not passed.
@@ -210,9 +208,7 @@ public struct QueueView {
     public var totals = QueueTotals()
 
     public init() {}
-}
 
-extension QueueView: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: ready, delayed, taken, dead, waiting, oldest, bytes)
         writer.write(fields: oldestReady, done, schedules)
@@ -256,7 +252,7 @@ public struct QueueTotals: Wire {
 }
 
 /// A queue in a list.
-public struct NamedQueue {
+public struct NamedQueue: Wire {
     public var name: String
     public var view: QueueView
 
@@ -264,9 +260,7 @@ public struct NamedQueue {
         self.name = name
         self.view = view
     }
-}
 
-extension NamedQueue: Wire {
     public func write(to writer: inout ByteWriter) { writer.write(fields: name, view) }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {

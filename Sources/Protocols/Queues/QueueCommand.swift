@@ -153,18 +153,12 @@ public enum QueueCommand: Wire {
         case 13: self = .retryJob(try reader.read())
         case 14: self = .awaitJob(try reader.read(), wait: try reader.read())
         case 15: self = .configure(try reader.read())
-        case 16:
-            self = .schedule(
-                try reader.read(), try reader.read(), firstRun: try reader.read(),
-                creator: try reader.read())
+        case 16: self = try reader.read(Self.schedule)
         case 17: self = .unschedule(try reader.read())
         case 18: self = .runSchedule(try reader.read(), try reader.read())
         case 19: self = .cancelNamed(try reader.read())
         case 20: self = .releaseJobs(through: try reader.read())
-        case 21:
-            self = .putSource(
-                try reader.read(), try reader.read(), creator: try reader.read(),
-                moderated: try reader.read())
+        case 21: self = try reader.read(Self.putSource)
         case 22: self = .deleteSource(try reader.read(), moderated: try reader.read())
         case 23: self = .runSource(try reader.read(), try reader.read())
         case 24: self = .allowSourceJobs(try reader.read())

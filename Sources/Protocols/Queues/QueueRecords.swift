@@ -11,8 +11,7 @@ extension Consumer: Wire {
     func write(to writer: inout ByteWriter) { writer.write(fields: options, ticket, expiresAt) }
 
     init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            options: try reader.read(), ticket: try reader.read(), expiresAt: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
@@ -46,8 +45,7 @@ extension JobWatcher: Wire {
     func write(to writer: inout ByteWriter) { writer.write(fields: message, ticket, expiresAt) }
 
     init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            message: try reader.read(), ticket: try reader.read(), expiresAt: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
@@ -72,9 +70,7 @@ extension GroupHold: Wire {
     }
 
     init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            group: try reader.read(), order: try reader.read(), delivery: try reader.read(),
-            expiresAt: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 

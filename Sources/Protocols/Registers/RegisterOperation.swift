@@ -5,6 +5,12 @@ public enum RegisterOperation: Wire {
     /// Replaces the value if the version is the expected one; version 0 means absent.
     case compareAndSet(expectedVersion: UInt64, value: [UInt8])
 
+    var value: [UInt8] {
+        switch self {
+        case .set(let value), .compareAndSet(_, let value): value
+        }
+    }
+
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .set(let value): writer.write(kind: 0, value)

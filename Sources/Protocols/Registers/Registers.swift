@@ -37,23 +37,13 @@ public struct Registers: Service {
         return blocks.read(start) { $0.version(of: key) } ?? 0
     }
 
-    /// True if key and value together are within `registerLimit`.
     public static func validate(_ command: RegisterOperation, for key: String) throws(FieldError) {
-        switch command {
-        case .set(let value), .compareAndSet(_, let value):
-            try ensure(
-                "value with its key", bytes: key.utf8.count + value.count, atMost: registerLimit)
-        }
+        try ensure("value", bytes: command.value.count, atMost: registerLimit - key.utf8.count)
     }
 
-    /// A value must be valid UTF-8.
-    public static func checkAdmission(_ command: RegisterOperation, for key: String)
-        throws(FieldError)
+    public static func checkAdmission(_ write: RegisterOperation, for _: String) throws(FieldError)
     {
-        switch command {
-        case .set(let value), .compareAndSet(_, let value):
-            try ensure(UTF8Validator.isValid(value), "value must be UTF-8")
-        }
+        try ensure(UTF8Validator.isValid(write.value), "value must be UTF-8")
     }
 
     /// Writes a register, unless its version differs from the expected one.
@@ -63,12 +53,10 @@ public struct Registers: Service {
         guard Registers.isValid(command, for: key) else { throw .malformed }
         let version = version(of: key)
         let next = entry.nextNumber(after: version)
-        switch command {
-        case .set(let value): write(value, next, to: key, entry.limits)
-        case .compareAndSet(let expected, let value):
-            guard version == expected else { return .done(.mismatch(self[key])) }
-            write(value, next, to: key, entry.limits)
+        if case .compareAndSet(let expected, _) = command, version != expected {
+            return .done(.mismatch(self[key]))
         }
+        write(command.value, next, to: key, entry.limits)
         return .done(.written(version: next))
     }
 

@@ -39,11 +39,7 @@ extension QueueEdge {
         HTTPRoute(
             "queue.cancelByKey", .delete, "/queue/{name}/keys/{key}",
             "Cancel the unfinished job with a key, and its successor",
-            responses: [
-                .ok("the job is gone", canceledByKey),
-                unknownKey,
-            ],
-            isShareable: true
+            responses: [.ok("the job is gone", canceledByKey), unknownKey], isShareable: true
         ) { .queue($0.key, .cancelNamed($0.item)) },
     ]
 

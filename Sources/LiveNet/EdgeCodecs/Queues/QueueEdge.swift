@@ -130,7 +130,7 @@ extension QueueReceipt {
     var text: String { "\(message)-\(delivery)" }
 
     /// The ack token. Percent-encoding leaves it unchanged, because `a:b` becomes `a~3Ab`.
-    func token(in queue: String) -> String { "\(text)-\(escaped(queue, by: "~"))" }
+    func token(in queue: String) -> String { "\(text)-\(percentEncoded(queue, by: "~"))" }
 
     /// Parses the form of `text`.
     init?(_ text: Substring) {
@@ -141,24 +141,4 @@ extension QueueReceipt {
         else { return nil }
         self.init(message: message, delivery: delivery)
     }
-}
-
-/// Percent-encodes a string as one path segment.
-public func pathSegment(_ text: String) -> String { escaped(text, by: "%") }
-
-/// Replaces `escape`, and each byte that is not unreserved in a URL (RFC 3986, 2.3), with `escape`
-/// and two hexadecimal digits.
-private func escaped(_ text: String, by escape: Unicode.Scalar) -> String {
-    func isPlain(_ byte: UInt8) -> Bool {
-        switch byte {
-        case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F, 0x7E: byte != escape.value
-        default: false
-        }
-    }
-    guard !text.utf8.allSatisfy(isPlain) else { return text }
-    return text.utf8.map { byte in
-        isPlain(byte)
-            ? String(UnicodeScalar(byte))
-            : "\(escape)" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
-    }.joined()
 }

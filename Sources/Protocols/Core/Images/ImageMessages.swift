@@ -28,23 +28,16 @@ public enum ImageMessage: Wire {
         switch try reader.byte() {
         case 0: self = .bully(try reader.read())
         case 1: self = .store(try reader.read())
-        case 2:
-            self = .stored(
-                id: try reader.read(), lease: try reader.read(), through: try reader.read(),
-                isBehind: try reader.read())
-        case 3:
-            self = .fetch(
-                id: try reader.read(), offset: try reader.read(), count: try reader.read())
-        case 4:
-            self = .fetched(
-                id: try reader.read(), offset: try reader.read(), bytes: try reader.read())
+        case 2: self = try reader.read(Self.stored)
+        case 3: self = try reader.read(Self.fetch)
+        case 4: self = try reader.read(Self.fetched)
         default: throw .malformed
         }
     }
 }
 
 /// A piece of an image for a member to write to disk.
-public struct StoredPiece {
+public struct StoredPiece: Wire {
     package var id: String
     /// The lease under which the client sent the piece, and the offset at which that lease started.
     /// Bytes after that offset from earlier leases are invalid.
@@ -60,17 +53,13 @@ public struct StoredPiece {
         self.offset = offset
         self.bytes = bytes
     }
-}
 
-extension StoredPiece: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: id, lease, leaseStart, offset, bytes)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            id: try reader.read(), lease: try reader.read(), leaseStart: try reader.read(),
-            offset: try reader.read(), bytes: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 
@@ -111,14 +100,10 @@ public enum ImageRequest: Wire {
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
-        case 0:
-            self = .append(
-                id: try reader.read(), at: try reader.read(), hasChecksum: try reader.read())
+        case 0: self = try reader.read(Self.append)
         case 1: self = .piece(try reader.read(), hash: try reader.read())
         case 2: self = .finish
-        case 3:
-            self = .read(
-                id: try reader.read(), offset: try reader.read(), count: try reader.read())
+        case 3: self = try reader.read(Self.read)
         case 4: self = .discard
         default: throw .malformed
         }
