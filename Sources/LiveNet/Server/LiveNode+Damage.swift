@@ -22,51 +22,64 @@ enum BlockRoutes {
         "Its name in this node's `GET /blocks`. A block that is not listed there stays as it is.")
 
     private static let accepted = HTTPResponseSpec(
-        202, "it will be done; GET /blocks shows how far it is",
-        .object(["status": .status("accepted")]))
+        202, "it will be done; GET /blocks shows how far it is", pending.schema)
+    fileprivate static let pending = Shape.status("accepted")
 
-    private static let report: Schema.Properties = [
-        "node": .string("The name of this node."),
-        "stored": .integer("The number of blocks in its packs."),
-        "verified": .integer("How many of them a verification in progress has read.").nullable,
-        "damaged": .integer("How many it knows to be damaged."),
-        "unrecoverable": .integer("How many of those are damaged on all members."),
-        "stalled_entry": .integer("The log entry that waits for a damaged block.").nullable,
-        "blocks": .array(
-            .object([
-                "name": .string("The name of the block on this node."),
-                "contents": .string("What it holds, in words."),
-                "room_id": .string("The room whose messages it holds.").optional,
-                "first": .integer("The sequence number of the first message.").optional,
-                "last": .integer("That of the last message.").optional,
-                "queue": .string("The queue whose bodies or results it holds.").optional,
-                "jobs": .strings("The IDs of those jobs.").optional,
-                "possible_holders": .strings(
-                    "The members that may have a copy; empty if the block is unrecoverable."),
-            ]), "Up to \(maxCount) damaged blocks, the unrecoverable ones first."),
-    ]
+    fileprivate static let report = Shape<(live: LiveNode, core: NodeCore, access: Access?)> {
+        $0.member("node", "The name of this node.") { $0.live.settings.node }
+        $0.member("stored", "The number of blocks in its packs.") { $0.live.storage.blockCount }
+        $0.member("verified", "How many of them a verification in progress has read.") {
+            live, core, _ in
+            core.storage.verifiedBlockCount.map { min($0, live.storage.blockCount) }
+        }
+        $0.member("damaged", "How many it knows to be damaged.") {
+            $0.core.storage.damagedBlockCount
+        }
+        $0.member("unrecoverable", "How many of those are damaged on all members.") {
+            $0.core.unrecoverableBlockCount
+        }
+        $0.member("stalled_entry", "The log entry that waits for a damaged block.") {
+            $0.core.stalledEntry?.rawValue
+        }
+        $0.list(
+            "blocks", of: block, "Up to \(maxCount) damaged blocks, the unrecoverable ones first."
+        ) { live, core, access in
+            core.damagedBlocks(limit: maxCount).map {
+                ($0, live.contents(of: $0.loss, for: access))
+            }
+        }
+    }
+    private static let block = Shape<(block: DamagedBlock, lost: LostContents)> {
+        $0.member("name", "The name of the block on this node.") { "\($0.block.name)" }
+        $0.member("contents", "What it holds, in words.") { $0.lost.description }
+        $0.include(optional: messages) {
+            guard case .messages(let room, _, let first, let last) = $0.lost else { return nil }
+            return (room, first, last)
+        }
+        $0.include(optional: jobs) { if case .jobs(let users) = $0.lost { users } else { nil } }
+        $0.member(
+            "possible_holders",
+            "The members that may have a copy; empty if the block is unrecoverable."
+        ) { $0.block.possibleHolders }
+    }
+    private static let messages = Shape<(room: UniqueID, first: UInt64, last: UInt64)> {
+        $0.member("room_id", "The room whose messages it holds.") { $0.room }
+        $0.member("first", "The sequence number of the first message.") { $0.first }
+        $0.member("last", "That of the last message.") { $0.last }
+    }
+    private static let jobs = Shape<PayloadUsers> {
+        $0.member("queue", "The queue whose bodies or results it holds.") { $0.key }
+        $0.member("jobs", "The IDs of those jobs.") { $0.all.map(\.description) }
+    }
 }
 
 extension LiveNode {
     func blockReport(for access: Access?) -> HTTPResponse {
-        let (core, stored) = (node.core, storage.blockCount)
-        return .json { writer in
-            writer.field("node", "\(settings.node)")
-            writer.field("stored", stored)
-            writer.field("verified", core.storage.verifiedBlockCount.map { min($0, stored) })
-            writer.field("damaged", core.storage.damagedBlockCount)
-            writer.field("unrecoverable", core.unrecoverableBlockCount)
-            writer.field("stalled_entry", core.stalledEntry?.rawValue)
-            writer.field("blocks", objects: core.damagedBlocks(limit: BlockRoutes.maxCount)) {
-                $0.field("name", "\($1.name)")
-                $0.fields(of: contents(of: $1.loss, for: access))
-                $0.field("possible_holders", $1.possibleHolders.map(\.description))
-            }
-        }
+        BlockRoutes.report.response((self, node.core, access))
     }
 
     /// Hides the name of a private room that is not in the caller's lists.
-    private func contents(of loss: BlockLoss, for access: Access?) -> LostContents {
+    fileprivate func contents(of loss: BlockLoss, for access: Access?) -> LostContents {
         let contents = node.state.contents(of: loss)
         let authorizer = RoomAuthorizer(access, mode: settings.access, isCaughtUp: true)
         guard case .messages(let id, _, let first, let last) = contents,
@@ -112,25 +125,5 @@ extension LiveNode {
         return node.core.session == nil ? summary : nil
     }
 
-    private static var accepted: HTTPResponse {
-        var response = HTTPResponse.json { $0.field("status", "accepted") }
-        response.status = .accepted
-        return response
-    }
-}
-
-extension JSONWriter {
-    fileprivate mutating func fields(of contents: LostContents) {
-        field("contents", contents.description)
-        switch contents {
-        case .messages(let room, _, let first, let last):
-            field("room_id", "\(room)")
-            field("first", first)
-            field("last", last)
-        case .jobs(let users?):
-            field("queue", users.key)
-            field("jobs", users.all.map(\.description))
-        case .jobs(nil): break
-        }
-    }
+    private static let accepted = BlockRoutes.pending.response((), status: .accepted)
 }

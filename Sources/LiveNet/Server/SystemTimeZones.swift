@@ -55,7 +55,7 @@ struct TimeZoneMonitor {
         }
     }
 
-    /// The fields of `/cluster` by which `parley doctor` compares the nodes.
+    /// `parley doctor` compares the nodes by these.
     var fingerprints: [(name: String, rules: String?)] {
         zones.sorted { $0.key < $1.key }.map { ($0, $1.fingerprint.map { String($0, radix: 16) }) }
     }
