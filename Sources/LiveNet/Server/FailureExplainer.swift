@@ -24,7 +24,8 @@ struct FailureExplainer {
             break
         case .chat: pending[connection] = request
         case .service(let message, _)
-        where [Chat.number, BatchEdge.service, Bulk.service].contains(message.service):
+        where [Chat.number, BatchEdge.service, Bulk.service].contains(message.service)
+            || message.service == Images.number && !message.isQuery:
             pending[connection] = request
         case .images(.append): pending[connection] = request
         // A piece does not name its image, so the upload's first request explains its error.

@@ -53,6 +53,9 @@ extension Node {
         {
             return "The token is read-only; nothing was done."
         }
+        // Permission to post would be enough for an attachment, as the edge's own text says.
+        let isUpload = info.messages.contains { $0.command(to: Images.self)?.newImage != nil }
+        if isUpload, missing.kind == ChatRequest.moderationScope { return nil }
         var legend = ""
         if [ChatRequest.scope, ChatRequest.moderationScope].contains(missing.kind),
             let name = missing.name, !missing.isPrefix, RoomUse(request)?.key != name
