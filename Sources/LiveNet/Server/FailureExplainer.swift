@@ -25,8 +25,12 @@ struct FailureExplainer {
             break
         case .chat: pending[connection] = request
         case .service(let message, _)
-        where [Chat.number, BatchEdge.service, Bulk.service].contains(message.service):
+        where [Chat.number, BatchEdge.service, Bulk.service].contains(message.service)
+            || message.service == Images.number && !message.isQuery:
             pending[connection] = request
+        case .images(.append): pending[connection] = request
+        // A piece does not name its image, so the upload's first request explains its error.
+        case .images(.piece): current = nil
         default: break
         }
     }
@@ -38,11 +42,11 @@ struct FailureExplainer {
 
     /// The causes of the errors in a reply, by their position in its bulk; 0 for other requests.
     mutating func causes(
-        of reply: ServerMessage, to connection: ConnectionID, at now: @autoclosure () -> Instant,
-        _ node: inout Node
+        of reply: ServerMessage, to connection: ConnectionID, _ node: inout Node
     ) -> [Int: FailureCause] {
         // Events of rooms are replies too, and may precede the answer.
         if case .chat(.newMessage) = reply { return [:] }
+        if case .images = reply, reply.reportedError == nil { return [:] }
         let earlier = pending.isEmpty ? nil : pending.removeValue(forKey: connection)
         let reached = limits.isEmpty ? nil : limits.removeValue(forKey: connection)
         func cause(_ error: RequestError, _ request: ClientRequest?, at position: Int)
@@ -60,10 +64,6 @@ struct FailureExplainer {
             guard case .service(let message, _)? = earlier else { return [:] }
             for (position, error, operation) in Self.failures(in: answer, to: message) {
                 causes[position] = cause(error, .service(operation, request: nil), at: position)
-                // It was admitted, so the answers before it have filled the bulk.
-                guard error == .overloaded, causes[position] == nil else { continue }
-                causes[position] = FailureCause(.bulkSize)
-                refusals.count(.bulkSize, at: now())
             }
         } else if let error = reply.reportedError {
             let request = current?.connection == connection ? current?.request : earlier

@@ -19,14 +19,19 @@ extension Node {
     ) -> String? {
         let access = core.clients.access(of: connection)
         switch error {
-        case .forbidden: return access.flatMap { missingPermission(for: request, of: $0) }
+        case .forbidden:
+            guard let access else { return nil }
+            return ImagePermissions(access, core.state, isCaughtUp: true).obstacle(to: request)
+                ?? missingPermission(for: request, of: access)
         case .invalidRequest, .invalidContent:
             if case .service(let message, _) = request,
                 (message.batch?.commands.first ?? message).service == Members.number
             {
                 return "The node to remove or replace is unknown; GET /members lists all nodes"
             }
-            return RoomUse(request)?.fault(tokenUser: access?.user)
+            if let use = RoomUse(request) { return use.fault(tokenUser: access?.user) }
+            guard case .service(let message, _) = request else { return nil }
+            return message.fault(at: core.wallTime)
         case .unauthorized, .invalidState, .messageNotFound:
             return RoomUse(request).flatMap { cause(of: error, in: $0, tokenUser: access?.user) }
         default: return nil
@@ -48,6 +53,9 @@ extension Node {
         {
             return "The token is read-only; nothing was done."
         }
+        // Permission to post would be enough for an attachment, as the edge's own text says.
+        let isUpload = info.messages.contains { $0.command(to: Images.self)?.newImage != nil }
+        if isUpload, missing.kind == ChatRequest.moderationScope { return nil }
         var legend = ""
         if [ChatRequest.scope, ChatRequest.moderationScope].contains(missing.kind),
             let name = missing.name, !missing.isPrefix, RoomUse(request)?.key != name

@@ -153,18 +153,12 @@ public enum QueueCommand: Wire {
         case 13: self = .retryJob(try reader.read())
         case 14: self = .awaitJob(try reader.read(), wait: try reader.read())
         case 15: self = .configure(try reader.read())
-        case 16:
-            self = .schedule(
-                try reader.read(), try reader.read(), firstRun: try reader.read(),
-                creator: try reader.read())
+        case 16: self = try reader.read(Self.schedule)
         case 17: self = .unschedule(try reader.read())
         case 18: self = .runSchedule(try reader.read(), try reader.read())
         case 19: self = .cancelNamed(try reader.read())
         case 20: self = .releaseJobs(through: try reader.read())
-        case 21:
-            self = .putSource(
-                try reader.read(), try reader.read(), creator: try reader.read(),
-                moderated: try reader.read())
+        case 21: self = try reader.read(Self.putSource)
         case 22: self = .deleteSource(try reader.read(), moderated: try reader.read())
         case 23: self = .runSource(try reader.read(), try reader.read())
         case 24: self = .allowSourceJobs(try reader.read())
@@ -206,13 +200,30 @@ public struct NewMessage: Wire {
 
     public init(_ body: [UInt8]) { self.body = body }
 
-    var isValid: Bool {
-        Queues.priorities.contains(priority) && Queues.attempts.contains(attempts)
-            && (1...Queues.maxLimit).contains(limit) && body.count <= Queues.maxAnswerBytes
-            && (.zero...Queues.maxJobDelay).contains(delay)
-            && jobKey.utf8.count <= TextRules.maximumName && !(replaces && jobKey.isEmpty)
-            && at.map(ScheduleTiming.times.contains) ?? true
-            && deduplicationID.utf8.count <= TextRules.maximumName && options.isValid
+    func validate() throws(FieldError) {
+        try ensure("priority", priority, in: Queues.priorities)
+        try ensure("attempts", attempts, in: Queues.attempts)
+        try ensure("limit", limit, in: 1...Queues.maxLimit)
+        try ensure("The body", bytes: body.count, atMost: Queues.maxAnswerBytes)
+        if let at {
+            try ensure(
+                ScheduleTiming.times.contains(at) && delay <= Queues.maxJobDelay,
+                "at must be between 1970 and ten years from now")
+        }
+        try ensure("delay", delay, in: .zero...Queues.maxJobDelay)
+        try ensure("key", bytes: jobKey.utf8.count, atMost: TextRules.maximumName)
+        try ensure(!replaces || !jobKey.isEmpty, "replace can only be used with key")
+        try ensure("dedup", bytes: deduplicationID.utf8.count, atMost: TextRules.maximumName)
+        try options.validate()
+    }
+
+    /// Derives `delay` from `at`. A time that is too far ahead makes the message invalid.
+    package func resolved(at now: WallTime) -> NewMessage {
+        guard let at, ScheduleTiming.times.contains(at) else { return self }
+        var message = self
+        let delay = max(at.milliseconds - now.milliseconds, 0)
+        message.delay = .milliseconds(min(delay, Queues.maxJobDelay.milliseconds + 1))
+        return message
     }
 
     var hasAddedFields: Bool { !jobKey.isEmpty || replaces || at != nil }

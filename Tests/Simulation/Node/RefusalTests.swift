@@ -1,6 +1,8 @@
+import EdgeCodecs
 import Protocols
 import Testing
 
+@testable import ParleyNode
 @testable import SimulationSupport
 
 /// One closed node, and a caller who may do everything.
@@ -74,11 +76,43 @@ private func makeImage(_ id: String) -> ClientRequest {
 @Suite("Refusals name their limit")
 struct RefusalTests {
     /// These need packs or the driver, so clients/tests reaches them on real nodes.
-    private static let live: [Limit] = [.bulkSize, .rewrites, .damagedData]
+    private static let live: [Limit] = [.bulkSize, .rewrites, .damagedData, .backups]
+
+    /// The limits that a service reports in its answer, with their requests and statuses.
+    private static let answered: [(Limit, ServiceMessage, [UInt8], UInt16)] = [
+        (.queueLength, .queue("q", .send(NewMessage([]))), QueueAnswer.full(1).encoded(), 429),
+        (.jobWaits, .queue("q", .awaitJob(1, wait: .zero)), QueueAnswer.tooMany.encoded(), 429),
+        (.jobLoading, .queue("q", .receive(ReceiveOptions())), QueueAnswer.unread.encoded(), 503),
+        (.schedules, schedule, QueueAnswer.tooMany.encoded(), 429),
+        (.scheduleRate, schedule, QueueAnswer.tooFrequent(callerLimit: nil).encoded(), 429),
+        (.callerScheduleRate, schedule, QueueAnswer.tooFrequent(callerLimit: 1).encoded(), 429),
+        (.sources, source, QueueAnswer.tooMany.encoded(), 429),
+        (.idempotencyKeys, ServiceMessage(Batch([source])), BatchAnswer.tooManyKeys.encoded(), 429),
+        (.revocations, revocation, Revocations.Answer.full.encoded(), 507),
+    ]
+    private static let schedule = ServiceMessage.queue(
+        "q", .schedule("s", ScheduleDefinition([], .every(.seconds(60)))))
+    private static let source = ServiceMessage.queue(
+        "q", .putSource("s", SourceDefinition(rooms: "")))
+    private static let revocation = ServiceMessage(Revocations.self, "web", command: .revoke)
+
+    @Test("a service's refusal is named and counted, and has no code", arguments: answered)
+    func answer(limit: Limit, request: ServiceMessage, answer: [UInt8], status: UInt16) throws {
+        var counted: [Limit] = []
+        var context = ResponseContext(
+            request: request, isLocalRead: false, leader: nil, live: [], index: 0)
+        context.onRefusal = { counted.append($0) }
+        let edge = try #require(serviceEdges.first { $0.service == request.service })
+        let response = edge.response(request.answered(answer), in: context)
+        let reader = JSONReader()
+        try reader.parse(response.body)
+        #expect(counted == [limit] && response.status.code == status)
+        #expect(reader.string("limit") == limit.rawValue && reader.string("error_code") == nil)
+    }
 
     @Test(
         "each limit is reached, with its error and a message of its own",
-        arguments: Limit.allCases.filter { !live.contains($0) })
+        arguments: Limit.allCases.filter { !(live + answered.map(\.0)).contains($0) })
     func reached(limit: Limit) throws {
         let fixture = try #require(exceedCapacity(limit) ?? exceedService(limit))
         #expect(fixture.net.reachedLimits.first == limit)
@@ -92,6 +126,32 @@ struct RefusalTests {
         #expect(errors.first == limit.info.error)
         let problem = HTTPProblem(limit: limit)
         #expect(Limit.allCases.filter { problem.detail.hasPrefix($0.info.cause + ";") } == [limit])
+    }
+
+    @Test("a service's own validation names the field and the rule")
+    func faults() {
+        var late = NewMessage(Array("{}".utf8))
+        late.at = WallTime(milliseconds: 4_000_000_000_000)
+        let rules: [(ServiceMessage, String)] = [
+            (.queue("q", .send(late)), "at must be between 1970 and ten years"),
+            (
+                ServiceMessage(Batch([Self.source, .queue("q", .send(late))])),
+                "Operation 1: at must"
+            ),
+            (.queue("q", .putSource("s", SourceDefinition(rooms: "\n"))), "rooms must have no"),
+            (.queues(.list, String(repeating: "x", count: 256)), "after must have at most 255"),
+            (.lock("l", .renew(fence: 1, lease: .milliseconds(1))), "ttl must be from"),
+            (.cache("c", .put([], ifVersion: nil, life: nil)), "data must be JSON"),
+            (ServiceMessage(Registers.self, "\n", command: .set(value: [])), "key must have no"),
+            (
+                .image("/", .make(NewImage(length: 1, name: "", metadata: "", at: wall(0)))),
+                "id must"
+            ),
+        ]
+        for (request, rule) in rules {
+            #expect(request.fault(at: wall(0))?.hasPrefix(rule) == true)
+        }
+        #expect(Self.source.fault(at: wall(0)) == nil)
     }
 
     private func exceedCapacity(_ limit: Limit) -> Fixture? {
