@@ -73,6 +73,7 @@ extension ChatAgent: ServiceAgent {
             let key = original.key
             if let command = original.roomCommand?.resolved(for: key, from: connection, &node) {
                 info.messages[index] = .room(key, command)
+                if case .create = command.action { info.createsRoom = true }
                 reserveWork(for: info.messages[index], &info, &node)
                 if batch == nil, let draft = command.draft, let user = command.requester.user {
                     info.growth = growth(of: draft, by: user, in: UniqueID(key), node)

@@ -69,6 +69,7 @@ extension ChatAgent {
             let message = ServiceMessage.room(
                 key, command.resolved(for: key, from: connection, &node))
             operation = .service(message)
+            if case .create = command.action { info.createsRoom = true }
             info.changedBlocks = node.changedBlocks(of: .chat(request))
             reserveWork(for: message, &info, &node)
         } else {

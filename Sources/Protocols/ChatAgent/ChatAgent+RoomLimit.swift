@@ -17,8 +17,8 @@ extension ChatAgent {
                 || Reserve.admits(1, held: held + pending, used: used + pending, limit: limit)
         }
         guard admits(pending: 0) else { return .limit(.roomShare) }
-        // Any of the caller's pending requests may create a room. Assume as many at every other node.
-        let pending = node.pendingRequestCount(of: caller) * node.members.count
+        // Assume that the caller creates as many rooms at every other node.
+        let pending = node.pendingRoomCount(of: caller) * node.members.count
         return admits(pending: pending) ? nil : .limit(.pendingRooms)
     }
 }

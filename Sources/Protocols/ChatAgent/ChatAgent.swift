@@ -77,7 +77,9 @@ public struct ChatAgent: Equatable, Sendable {
         _ command: ChatCommand, for pending: PendingChange, by caller: TextKey? = nil,
         _ node: inout AgentContext
     ) {
-        pendingCommands[node.submit(.chat(command), RequestInfo(caller: caller))] = pending
+        var info = RequestInfo(caller: caller)
+        if case .createRoom = command { info.createsRoom = true }
+        pendingCommands[node.submit(.chat(command), info)] = pending
     }
 
     mutating func readList(

@@ -123,10 +123,10 @@ public struct AgentContext {
         core.admission.admitsSources(of: creator, stateBytes: state.byteCount)
     }
     package mutating func checkGrowth(_ info: RequestInfo) -> Limit? { core.checkGrowth(info) }
-    package var pendingCount: Int { mutating get { core.requests.count } }
+    @inline(__always) public var pendingCount: Int { core.requests.count }
     package var pendingBytes: Int { core.requests.bytes }
-    package func pendingRequestCount(of caller: TextKey) -> Int {
-        core.requests.loads[caller].pending
+    package func pendingRoomCount(of caller: TextKey) -> Int {
+        core.requests.commands.count { $1.createsRoom && $1.caller == caller }
     }
     @inline(__always) public var chargesCallers: Bool { core.chargesCallers }
     package mutating func charge(_ work: Int, to connection: ConnectionID) {

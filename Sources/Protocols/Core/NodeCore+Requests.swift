@@ -16,7 +16,9 @@ extension NodeCore {
                 maxWait: info.maxWait, grants: isRetryable ? [] : info.grants,
                 claims: info.claims, work: info.work * state.members.count + info.deliveryWork,
                 rewriteBytes: info.changedBlocks.totalLength,
-                payloadBlocks: info.payloadBlocks, retries: info.retries, endsWait: endsWait,
+                payloadBlocks: info.payloadBlocks, retries: info.retries,
+                createsRoom: info.createsRoom,
+                endsWait: endsWait,
                 replyForm: replyForm, deadline: now + configuration.limits.requestTimeout))
         propose(number)
         return number

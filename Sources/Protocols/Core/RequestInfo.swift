@@ -50,6 +50,7 @@ public struct RequestInfo: Equatable, Sendable {
     package var grants: [ServiceMessage] = []
     /// It lists all items of a service.
     package var isList = false
+    package var createsRoom = false
     /// It is a query that needs permission to write.
     package var requiresWriteAccess = false
     package var idempotencyKey: String?

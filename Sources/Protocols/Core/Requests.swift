@@ -25,6 +25,7 @@ public struct PendingCommand: Equatable, Sendable {
     /// See the properties of `RequestInfo`.
     var payloadBlocks: [UInt64] = []
     package var retries: UInt8 = 0
+    var createsRoom = false
     /// It cancels a command that was waiting.
     package var endsWait = false
     package var replyForm = ReplyForm.service

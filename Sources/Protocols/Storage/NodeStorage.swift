@@ -92,13 +92,15 @@ public struct NodeStorage: Equatable, Sendable {
         self.now = .zero
     }
 
-    @inline(__always)
-    public func isDue(_ duty: Duty, at now: Instant) -> Bool {
+    /// Like `hasSpace`, this is `mutating` only because a call would otherwise copy the machine.
+    package mutating func isDue(_ duty: Duty, applied: LogIndex, at now: Instant) -> Bool {
         switch duty {
         case .purge: purge.checkAt <= now
         case .snapshotPart: nextPartAt ?? .distantFuture <= now
         case .retries: configuration.blockCacheBytes > 0 && fetching.retryAt <= now
-        case .snapshot, .blocks: true
+        // These two also keep the inputs current, on which the queries depend.
+        case .snapshot: applied != summary.applied.index || mayNeedSnapshot
+        case .blocks: true
         }
     }
 

@@ -30,7 +30,7 @@ extension NodeStorage {
     }
 
     /// Background work, in the order in which a step of the node offers it.
-    public enum Duty: Sendable {
+    package enum Duty: Sendable {
         /// At the start of a tick.
         case purge, snapshotPart
         /// In every step, after the committed entries are applied.
@@ -48,7 +48,7 @@ extension NodeStorage {
         case readEntries(from: LogIndex)
         /// The message may be lost.
         case send(NodeID, Message)
-        /// Never caused by the events that stem from Raft's own effects.
+        /// Neither this nor a proposal follows from Raft's own effects, so Raft is not reentered.
         case raft(Raft.Event)
         /// Propose any entry, if the node can.
         case proposeEntry

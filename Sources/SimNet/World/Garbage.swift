@@ -123,7 +123,8 @@ extension World {
         let before = statistics.marks[refused]
         let message = RaftMessage(group: .main, term: term, body: body)
         // A node that is short of disk space drops chunks without examining them.
-        let isExamined = nodes[host].core.storage.hasSpace(for: message, at: .zero)
+        var storage = nodes[host].core.storage
+        let isExamined = storage.hasSpace(for: message, at: .zero)
         isForging = true
         step(host, .peer(peer, .raft(message)))
         isForging = false

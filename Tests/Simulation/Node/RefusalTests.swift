@@ -128,6 +128,18 @@ struct RefusalTests {
         #expect(Limit.allCases.filter { problem.detail.hasPrefix($0.info.cause + ";") } == [limit])
     }
 
+    @Test("pending messages do not count against a caller's share of the rooms")
+    func messagesAreNoRooms() {
+        var fixture = Fixture { $0.roomLimit = 20 }
+        let room = fixture.createRoom("first")
+        let send = ChatRequest(sending: MessageDraft(content: "hi"), to: room, as: "ann")
+        fixture.net.slowDisk = 1
+        for request in Array(repeating: .chat(send), count: 30) + [create("second")] {
+            _ = fixture.net.send(1, fixture.client, request, for: 0)
+        }
+        #expect(fixture.net.reachedLimits == [] && fixture.net[1].pendingCount == 31)
+    }
+
     @Test("a service's own validation names the field and the rule")
     func faults() {
         var late = NewMessage(Array("{}".utf8))

@@ -167,11 +167,13 @@ private let infos: [Limit: Limit.Info] = [
         advice: "watch it instead, or join after a member has left",
         remedy: "Let readers watch the room instead of joining it, or raise MEMBER_LIMIT."),
     .watchedRooms: .init(
-        error: .overloaded, cause: "The connection already follows 1,000 rooms",
+        error: .overloaded,
+        cause: "The connection already follows \(ChatRequest.maxWatchedRooms) rooms",
         advice: "unwatch one or use another connection",
         remedy: "Spread the rooms over more connections."),
     .listenedUsers: .init(
-        error: .overloaded, cause: "The connection already listens as 100 users",
+        error: .overloaded,
+        cause: "The connection already listens as \(ChatRequest.maxListenedUsers) users",
         advice: "use another connection", remedy: "Spread the users over more connections."),
     .signals: .init(
         error: .overloaded, cause: "The node has too many signals to deliver",

@@ -72,6 +72,27 @@ extension ReplicatedState {
         rooms.members(of: room)
     }
 
+    // MARK: - History
+
+    /// Up to `limit` messages after a sequence number, oldest first. Messages before
+    /// `firstSequence(in:)` are no longer available.
+    public func messages(in room: UniqueID, after sequence: UInt64, limit: Int) -> [ChatMessage] {
+        guard sequence < .max else { return [] }
+        return rooms.table.read(room) { $0.history.messages(from: sequence + 1, limit: limit) }
+            ?? []
+    }
+
+    /// A room's newest messages, at most `limit`, oldest first.
+    public func lastMessages(in room: UniqueID, limit: Int) -> [ChatMessage] {
+        rooms.table.read(room) { $0.history.last(limit) } ?? []
+    }
+
+    /// The sequence number of the oldest message in a room's history, or of the next one if it is
+    /// empty.
+    public func firstSequence(in room: UniqueID) -> UInt64? {
+        rooms.table.read(room) { $0.history.firstSequence }
+    }
+
     /// The sequence number of a room's newest message; 0 before the first.
     public func lastSequence(in room: UniqueID) -> UInt64? {
         rooms.table.read(room) { $0.history.lastSequence }

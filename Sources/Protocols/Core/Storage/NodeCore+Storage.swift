@@ -3,7 +3,7 @@ extension NodeCore {
     package typealias Woken = [(waiter: BlockWaiter, isLoaded: Bool)]
 
     package mutating func runStorage(_ duty: NodeStorage.Duty) {
-        if storage.isDue(duty, at: now) { stepStorage(.run(duty)) }
+        if storage.isDue(duty, applied: state.applied.index, at: now) { stepStorage(.run(duty)) }
     }
 
     /// Steps storage and performs its effects. Only a `disk` event wakes waiters.

@@ -19,11 +19,13 @@ extension NodeStorage {
         deadBlockBytes + max(snapshots.lastBytes - nextSnapshotBytes, 0)
     }
 
-    /// Stays true until that snapshot is saved.
     @inline(__always)
-    var isReclaimDue: Bool {
-        disk.dead.threshold < .max && reclaimableBytes >= disk.dead.threshold && canReclaim
+    var hasEnoughToReclaim: Bool {
+        disk.dead.threshold < .max && reclaimableBytes >= disk.dead.threshold
     }
+
+    /// Stays true until that snapshot is saved.
+    @inline(__always) var isReclaimDue: Bool { hasEnoughToReclaim && canReclaim }
 
     /// A transfer keeps its snapshot and the blocks of that, until a purge ends it.
     private var canReclaim: Bool {

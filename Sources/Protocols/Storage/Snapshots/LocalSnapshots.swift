@@ -86,10 +86,16 @@ extension NodeStorage {
 
     package var encoder: StateEncoder? { snapshots.encoder.first }
 
+    /// False if no snapshot is due, whatever the status of the log is.
+    @inline(__always)
+    var mayNeedSnapshot: Bool {
+        snapshots.logBytes >= logBytesPerSnapshot || hasEnoughToReclaim || snapshots.encoded != nil
+            || purge.needsSnapshot
+    }
+
     /// Starts a snapshot once the log is larger than the last one. Over time, snapshots then write
     /// at most about twice as much as the log. A purge also needs one, and so do dead blocks.
     mutating func takeSnapshotIfDue(_ state: some StoredState) {
-        // This runs after every event, and the first condition is usually false.
         guard
             snapshots.logBytes >= logBytesPerSnapshot || isReclaimDue
                 || snapshots.encoded != nil || purge.needsSnapshot && canCoverPurge,
