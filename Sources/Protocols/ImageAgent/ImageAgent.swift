@@ -297,9 +297,7 @@ public struct ImageAgent: Equatable, Sendable {
             overdueRead = nil
             // The disk has recovered, so reads that arrived meanwhile need not wait for other
             // members.
-            let waiting = readers
-            readers = []
-            for var reader in waiting {
+            for var reader in exchange(&readers, with: []) {
                 reader.since = node.now
                 read(reader, &node)
             }
@@ -344,9 +342,7 @@ public struct ImageAgent: Equatable, Sendable {
                 !found.contains($0)
             }
             // Later pieces of a lost file may already be in transit, so restart the copy from zero.
-            for id in lostFiles where copies[TextKey(id)] != nil {
-                copies[TextKey(id)]?.restart(at: 0)
-            }
+            for id in lostFiles { copies.update(TextKey(id)) { $0.restart(at: 0) } }
             for id in unnamed where copies[TextKey(id)] == nil {
                 guard let image = node.state.images[id], image.isComplete,
                     image.holders[node.configuration.id] == image.length

@@ -68,9 +68,7 @@ public struct Image: ExpiringValue {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: length, name, metadata, at, Array(pieces), lease, expiresAt)
         writer.write(count: holders.count)
-        for (node, through) in zip(holders.keys, holders.values) {
-            writer.write(fields: node, through)
-        }
+        for (node, through) in holders { writer.write(fields: node, through) }
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {

@@ -396,10 +396,8 @@ public struct Images: Service {
         } else if let room = lookup.room {
             find(room, in: byRoom)
         } else {
-            for (key, _) in (lookup.query == .list ? complete : unfinished).elements(from: start) {
-                guard found.count <= listLimit else { break }
-                found.append(key.text)
-            }
+            let ids = (lookup.query == .list ? complete : unfinished).elements(from: start)
+            found = ids.prefix(listLimit + 1).map(\.key.text)
         }
         let next = found.count > listLimit ? found.removeLast() : nil
         return (found.compactMap { id in self[id].map { (id, $0) } }, next)
@@ -447,8 +445,7 @@ public struct Images: Service {
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {
         if kind == 2 {
-            let known: Coordinator = try reader.stream.read()
-            coordinator = known
+            coordinator = try Coordinator(from: &reader.stream)
         } else if kind == 3 {
             guard case (let key, var image)? = table.values.last, image.owner == nil,
                 image.length <= Images.maxLength

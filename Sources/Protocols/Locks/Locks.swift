@@ -272,9 +272,7 @@ public struct Locks: Service {
         if claim.isShared { sharedHolders[Pair(TextKey(claim.owner), id)] = nil }
         claimsByTicket.removeValue(forKey: Pair(claim.ticket, id))
         byteCount -= Locks.size(claim, id)
-        if !claim.owner.isEmpty {
-            claimsByOwner.removeValue(forKey: Pair(TextKey(claim.owner), id))
-        }
+        if !claim.owner.isEmpty { claimsByOwner[Pair(TextKey(claim.owner), id)] = nil }
     }
 
     static func size(_ claim: LockClaim, _ id: LockClaimID) -> Int {
@@ -414,12 +412,11 @@ public struct Locks: Service {
         fileprivate var lastNumber: UInt64?
         fileprivate var locks: OrderedMap<TextKey, Lock>.Iterator
         fileprivate var name = TextKey("")
-        fileprivate var holders: OrderedMap<UInt64, LockClaim>.Iterator
-        fileprivate var waiters: OrderedMap<UInt64, LockClaim>.Iterator
+        fileprivate var holders = Lock().holders.makeIterator()
+        fileprivate var waiters = Lock().waiters.makeIterator()
 
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
-            if let number = lastNumber {
-                lastNumber = nil
+            if let number = lastNumber.take() {
                 writer.item { $0.write(kind: 1, number) }
                 return true
             }
@@ -442,10 +439,7 @@ public struct Locks: Service {
 
     /// Produces no parts if no lock was ever claimed.
     public func makeParts() -> Parts {
-        let none = OrderedMap<UInt64, LockClaim>().makeIterator()
-        return Parts(
-            lastNumber: lastNumber > 0 ? lastNumber : nil, locks: table.makeIterator(),
-            holders: none, waiters: none)
+        Parts(lastNumber: lastNumber > 0 ? lastNumber : nil, locks: table.makeIterator())
     }
 
     /// Appends a claim; throws if it is out of order.

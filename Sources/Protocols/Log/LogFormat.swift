@@ -189,18 +189,11 @@ extension BatchHeader {
 
 /// Encodes one batch into preallocated memory.
 struct BatchEncoder {
-    private let base: UnsafeMutableRawPointer
-    private var position = 0
-    private let fileOffset: Int
-    private let segmentSeed: UInt32
-    private var seed: UInt32 = 0
-
-    /// `fileOffset` is the offset in the segment at which the batch will be written.
-    init(base: UnsafeMutableRawPointer, fileOffset: Int, segmentSeed: UInt32) {
-        self.base = base
-        self.fileOffset = fileOffset
-        self.segmentSeed = segmentSeed
-    }
+    let base: UnsafeMutableRawPointer
+    private(set) var position = 0
+    let fileOffset: Int
+    let segmentSeed: UInt32
+    private(set) var seed: UInt32 = 0
 
     var count: Int { position }
 

@@ -62,18 +62,15 @@ struct LogReplay: Equatable {
         let header: SegmentHeader
         do {
             header = try SegmentHeader(decoding: bytes)
+        } catch .version(let version) {
+            throw .unsupportedVersion(file: file, version: version)
         } catch {
-            switch error {
-            case .version(let version):
-                throw .unsupportedVersion(file: file, version: version)
-            case .damaged:
-                // The header is synced before a batch is written, so any batch proves corruption.
-                guard isLast, LogReplay.findSyncProof(of: 0, in: bytes, from: 0, seed: seed) == nil
-                else {
-                    throw .corrupt(file: file, offset: 0, reason: .header)
-                }
-                return .unused
+            // The header is synced before a batch is written, so any batch proves corruption.
+            guard isLast, LogReplay.findSyncProof(of: 0, in: bytes, from: 0, seed: seed) == nil
+            else {
+                throw .corrupt(file: file, offset: 0, reason: .header)
             }
+            return .unused
         }
         try applyHeader(header, file: file, number: number)
         recordedSyncOffset = 0

@@ -215,15 +215,10 @@ public struct RPCBuilder: Equatable, Sendable {
     }
 
     private mutating func store(value frame: Frame) throws(RPCParseError) {
-        let value: RPCValue
-        if let inner = frame.value {
-            guard isWhitespace else {
-                throw .misplaced("there is text beside an element in a value")
-            }
-            value = inner
-        } else {
-            value = .string(String(decoding: text, as: UTF8.self))
+        guard frame.value == nil || isWhitespace else {
+            throw .misplaced("there is text beside an element in a value")
         }
+        let value = frame.value ?? .string(String(decoding: text, as: UTF8.self))
         if stack[stack.count - 1].element == .data {
             stack[stack.count - 1].values?.append(value)
         } else {
@@ -286,10 +281,7 @@ public struct RPCBuilder: Equatable, Sendable {
     }
 
     private var trimmedText: ArraySlice<UInt8> {
-        var slice = text[...]
-        while let byte = slice.first, RPCBuilder.isWhitespaceByte(byte) {
-            slice = slice.dropFirst()
-        }
+        var slice = text.drop(while: RPCBuilder.isWhitespaceByte)
         while let byte = slice.last, RPCBuilder.isWhitespaceByte(byte) { slice = slice.dropLast() }
         return slice
     }
@@ -301,17 +293,8 @@ public struct RPCBuilder: Equatable, Sendable {
         let slice = trimmedText
         guard !slice.isEmpty, slice.count <= 400 else { return false }
         if ["nan", "inf", "-inf"].contains(trimmed) { return true }
-        var hasDigit = false
-        for byte in slice {
-            switch byte {
-            case UInt8(ascii: "0")...UInt8(ascii: "9"): hasDigit = true
-            case UInt8(ascii: "+"), UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "e"),
-                UInt8(ascii: "E"):
-                continue
-            default: return false
-            }
-        }
-        return hasDigit
+        let digits = slice.filter { !"+-.eE".utf8.contains($0) }
+        return !digits.isEmpty && digits.allSatisfy("0123456789".utf8.contains)
     }
 
     /// Decodes the text as Base64, ignoring whitespace. Nil if it is invalid or lacks its padding.

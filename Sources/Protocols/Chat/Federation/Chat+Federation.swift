@@ -502,12 +502,8 @@ extension Chat {
     /// Queues another join at the host for a local member, unless one is already pending.
     private mutating func rejoin(_ user: String, _ room: UniqueID) {
         guard let host = rooms.table.read(room, { $0.host }) ?? nil else { return }
-        clusters.register(host)
-        clusters.table.update(host) { cluster in
-            if !cluster.outbox.isJoining(user, room) {
-                cluster.outbox.push(.join(room: room, user: user, requester: nil))
-            }
-        }
+        guard clusters.table.read(host, { $0.outbox.isJoining(user, room) }) != true else { return }
+        clusters.push(.join(room: room, user: user, requester: nil), to: host)
     }
 
     /// Detaches the waiting clients from the queued joins that satisfy `shouldForget`.

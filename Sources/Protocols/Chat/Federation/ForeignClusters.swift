@@ -77,10 +77,7 @@ public struct ForeignClusters: Equatable, Sendable {
     // MARK: Encoding
 
     func encode(into writer: inout SnapshotWriter) {
-        writer.item {
-            $0.write(visits)
-            $0.write(count: table.count)
-        }
+        writer.item { $0.write(fields: visits, UInt64(table.count)) }
         for (name, cluster) in table {
             writer.item { stream in
                 stream.write(
@@ -94,11 +91,9 @@ public struct ForeignClusters: Equatable, Sendable {
     init(reading reader: inout SnapshotReader) throws(DecodeError) {
         visits = try reader.stream.number()
         guard visits < ForeignClusters.firstVisit else { throw .malformed }
-        var last: ClusterName?
         for _ in 0..<(try reader.count()) {
             let name = try reader.stream.read() as ClusterName
-            if let last, !(last < name) { throw .malformed }
-            last = name
+            if let last = table.keys.last, last >= name { throw .malformed }
             let visit = try reader.stream.number()
             guard visit > ForeignClusters.firstVisit,
                 visit - ForeignClusters.firstVisit <= visits, !isVisit(SessionID(visit))

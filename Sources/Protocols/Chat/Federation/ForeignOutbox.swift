@@ -107,10 +107,7 @@ public struct ForeignOutbox: Equatable, Sendable {
     func encode(into writer: inout ByteWriter) {
         writer.write(lastNumber)
         writer.write(count: items.count)
-        for (number, item) in items {
-            writer.write(number)
-            item.write(to: &writer)
-        }
+        for (number, item) in items { writer.write(fields: number, item) }
     }
 
     package init(reading reader: inout ByteReader) throws(DecodeError) {

@@ -109,8 +109,7 @@ extension Federation {
             retry(index, &node)
             submit(.rejoin(room: forward.message.room), &node)
         case .answered(.refused(.invalidRequest, FederationRefusal.storageFullText)):
-            forwards.remove(at: index)
-            fail(forward, .stateFull, &node)
+            fail(forwards.remove(at: index), .stateFull, &node)
         case .answered(.refused(let refusal, _)):
             forwards.remove(at: index)
             if refusal == .roomNotFound {
@@ -118,9 +117,7 @@ extension Federation {
                 submit(.rejoin(room: forward.message.room), &node)
             }
             fail(forward, RequestError(refusal), &node)
-        case .answered, .fault, .failed:
-            forwards.remove(at: index)
-            fail(forward, .outcomeUnknown, &node)
+        case .answered, .fault, .failed: fail(forwards.remove(at: index), .outcomeUnknown, &node)
         }
     }
 

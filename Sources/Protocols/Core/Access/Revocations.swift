@@ -86,6 +86,9 @@ public struct Revocation: ExpiringValue {
         guard let issuedBefore, let issued = access.issued else { return true }
         return issued <= issuedBefore
     }
+}
+
+extension Revocation {
 
     public func write(to writer: inout ByteWriter) {
         if let issuedBefore { writer.write(fields: Self.marker, issuedBefore) }
@@ -97,11 +100,6 @@ public struct Revocation: ExpiringValue {
         guard at == Self.marker else { return }
         issuedBefore = try WallTime(from: &reader)
         at = try reader.read()
-    }
-
-    init(at: ClusterTime, issuedBefore: WallTime? = nil) {
-        self.at = at
-        self.issuedBefore = issuedBefore
     }
 }
 

@@ -93,9 +93,7 @@ public struct CallContext: Wire {
     }
 
     public var isEmpty: Bool { self == CallContext() }
-}
 
-extension CallContext {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: caller, stream, number, since, clientMessageID)
     }

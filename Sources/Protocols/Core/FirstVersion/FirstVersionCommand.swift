@@ -18,10 +18,7 @@ enum FirstVersionCommand {
 
     private static func operation(_ reader: inout ByteReader) throws(DecodeError) -> Operation {
         switch try reader.byte() {
-        case 0:
-            return .openNodeSession(
-                node: try reader.read(), incarnation: try reader.read(), boot: try reader.read(),
-                at: try reader.read())
+        case 0: return try reader.read(Operation.openNodeSession)
         case 1: return .openClientSession
         case 2: return .keepAlive
         case 3: return .expireSessions(at: try reader.read())
@@ -31,14 +28,8 @@ enum FirstVersionCommand {
         case 7: return .chat(try reader.read(ChatCommand.disconnect))
         case 8: return .chat(.send(try submission(&reader, isNamed: false)))
         case 9: return .chat(.send(try submission(&reader, isNamed: true)))
-        case 10:
-            let key: String = try reader.read()
-            return register(key, .set(value: try reader.read()))
-        case 11:
-            let key: String = try reader.read()
-            return register(
-                key,
-                .compareAndSet(expectedVersion: try reader.read(), value: try reader.read()))
+        case 10: return try register(reader.read(), reader.read(RegisterOperation.set))
+        case 11: return try register(reader.read(), reader.read(RegisterOperation.compareAndSet))
         case 12: return .chat(.deleteRoom(try reader.read()))
         case 13:
             return .chat(

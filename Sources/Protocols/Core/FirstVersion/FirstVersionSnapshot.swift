@@ -203,11 +203,10 @@ struct FirstVersionSnapshot {
         keep { $0.write(fields: UInt64(blocks), first) }
         for _ in 0..<blocks {
             let count = try reader.stream.number()
-            let stamps: (ClusterTime, ClusterTime) = (
-                try reader.stream.read(), try reader.stream.read()
-            )
+            let oldest: ClusterTime = try reader.stream.read()
+            let newest: ClusterTime = try reader.stream.read()
             let block = try reader.block()
-            keep { $0.write(fields: count, stamps.0, stamps.1) }
+            keep { $0.write(fields: count, oldest, newest) }
             if isKept { writer.block(block) }
         }
         let keys = try reader.count()

@@ -56,9 +56,7 @@ public struct RequestNumbering: Wire {
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            session: try reader.read(), sequence: try reader.read(),
-            acknowledgedBelow: try reader.read())
+        self = try reader.read(Self.init)
     }
 }
 

@@ -73,9 +73,7 @@ extension NodeEvent: Wire {
         case 14: self = .called(CallID(try reader.number()), try reader.read())
         case 15: self = .imageFile(try reader.read(), try reader.read())
         case 16: self = .found
-        case 17:
-            self = .access(
-                try reader.read(), try reader.read(), lasts: try reader.read())
+        case 17: self = try reader.read(Self.access)
         case 18: self = .timeZone(try reader.read(), tzif: try reader.read())
         case 19: self = .job(try reader.read(), try reader.read())
         case 24: self = .storage(try reader.read())

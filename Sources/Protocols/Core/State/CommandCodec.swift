@@ -23,10 +23,7 @@ extension Command {
     }
 
     package func write(to writer: inout ByteWriter) {
-        writer.write(byte: Command.formatVersion)
-        writer.write(session.rawValue)
-        writer.write(sequence)
-        writer.write(acknowledgedBelow)
+        writer.write(kind: Command.formatVersion, session, sequence, acknowledgedBelow)
         if let caller { writer.write(kind: Command.callerTag, caller) }
         operation.write(to: &writer)
     }
@@ -121,10 +118,7 @@ extension Operation: Wire {
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
-        case 0:
-            self = .openNodeSession(
-                node: try reader.read(), incarnation: try reader.read(),
-                boot: Boot(try reader.read()), at: try reader.read())
+        case 0: self = try reader.read(Self.openNodeSession)
         case 1: self = .openClientSession
         case 2: self = .keepAlive
         case 3: self = .expireSessions(at: try reader.read())

@@ -183,11 +183,10 @@ public struct Sessions: Equatable, Sendable {
     }
 
     mutating func replaceOutcome(of ticket: Ticket, by outcome: Outcome) {
-        var change = 0
-        table.update(ticket.session) { session in
-            change = session.outcomes.replace(at: ticket.sequence, by: outcome)
+        let change = table.update(ticket.session) {
+            $0.outcomes.replace(at: ticket.sequence, by: outcome)
         }
-        tableBytes += change
+        tableBytes += change ?? 0
     }
 
     // MARK: - Opening and ending

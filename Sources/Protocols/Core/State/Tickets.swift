@@ -108,9 +108,7 @@ package struct Tickets: Equatable, Sendable {
         for _ in 0..<(try reader.count()) {
             let ticket: Ticket = try reader.stream.read()
             if let last = table.last, last.key >= ticket { throw .malformed }
-            let held = Held(
-                service: try reader.stream.read(), key: try reader.stream.read(),
-                answer: try reader.stream.read())
+            let held = try reader.stream.read(Held.init)
             if held.answer != nil { expiries.schedule(ticket, at: try reader.stream.read()) }
             table[ticket] = held
             byteCount += held.byteCount

@@ -124,10 +124,8 @@ public struct RecordingWriter: Sendable {
             block.bytes[8 + offset] = UInt8(truncatingIfNeeded: blockNumber >> UInt64(8 * offset))
         }
         blockNumber += 1
-        var next = ByteWriter(capacity: RecordingWriter.targetBlockBytes + 4_096)
-        swap(&next, &block)
-        beginBlock()
-        return next.bytes
+        defer { beginBlock() }
+        return exchange(&block, with: ByteWriter(capacity: Self.targetBlockBytes + 4_096)).bytes
     }
 
     // MARK: Start
@@ -173,8 +171,7 @@ public struct RecordingWriter: Sendable {
     /// Call this before the step, so that an event that traps is in the recording.
     public mutating func write(_ event: NodeEvent, at now: Instant) {
         steps += 1
-        block.write(byte: Recording.Kind.event.rawValue)
-        block.write(signed: (now - last).nanoseconds)
+        block.write(fields: Recording.Kind.event, now - last)
         block.write(byte: UInt8(truncatingIfNeeded: effects.value))
         block.write(byte: UInt8(truncatingIfNeeded: effects.value >> 8))
         event.write(to: &block)

@@ -143,11 +143,7 @@ public struct RecordingReader: Sendable {
             return .configuration(configuration, now: last)
         case .durable: return try durable()
         case .snapshotChunk: return .snapshotChunk(try records.byteString())
-        case .entry:
-            return .entry(
-                Entry(
-                    index: try records.read(), term: try records.read(), stamp: try records.read(),
-                    kind: try records.read(), payload: try records.read()))
+        case .entry: return .entry(try records.read(Entry.init(index:term:stamp:kind:payload:)))
         case .started: return .started(digest: try records.fixed64())
         case .dataBlock: return .dataBlock(try records.read())
         case .event:

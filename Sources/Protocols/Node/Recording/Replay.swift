@@ -145,16 +145,14 @@ public struct Replay: Sendable {
 
     private mutating func makeNode(_ digest: UInt64) throws(ReplayError) {
         guard let configuration else { throw .outOfOrder(after: 0) }
-        let created: Node
         do throws(StartRefusal) {
-            created = try Node(configuration, durable: durable, now: startedAt)
+            node = try Node(configuration, durable: durable, now: startedAt)
         } catch {
             throw .cannotStart(error)
         }
         self.configuration = nil
         durable = DurableState()
-        node = created
         phase = .running
-        try compare(digest, created.fullDigest, .state)
+        try compare(digest, node?.fullDigest ?? 0, .state)
     }
 }
