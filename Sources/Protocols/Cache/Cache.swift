@@ -167,9 +167,7 @@ public struct Cache: Service {
         case .list:
             var keys: [CachedKey] = []
             for (key, value) in table.elements(from: TextKey(key)) {
-                guard keys.count < listLimit else {
-                    return .list(keys, next: key.text, at: time)
-                }
+                guard keys.count < listLimit else { return .list(keys, next: key.text, at: time) }
                 keys.append(CachedKey(key.text, value))
             }
             return .list(keys, next: nil, at: time)

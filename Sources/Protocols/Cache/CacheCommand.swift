@@ -25,8 +25,7 @@ public enum CacheCommand: Wire {
 
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .put(let value, let version, let life):
-            writer.write(kind: 0, version, life, value)
+        case .put(let value, let version, let life): writer.write(kind: 0, version, life, value)
         case .remove(let version): writer.write(kind: 1, version)
         case .increment(let amount, let life): writer.write(kind: 2, amount, life)
         }

@@ -77,9 +77,7 @@ extension ImageAgent {
             return end(connection, .failed(.forbidden), &node)
         }
         guard ImagePermissions(of: connection, node)?.roomAllows(.write, of: upload.id) ?? true
-        else {
-            return end(connection, .failed(.forbidden), &node)
-        }
+        else { return end(connection, .failed(.forbidden), &node) }
         switch answer {
         case .taken(let lease)?:
             guard lease.start == upload.offset else {
@@ -138,9 +136,7 @@ extension ImageAgent {
         // No member stores a piece of an image that has been removed or has expired.
         guard node.state.images[upload.id] != nil else { return end(connection, .notFound, &node) }
         guard ImagePermissions(of: connection, node)?.roomAllows(.write, of: upload.id) ?? true
-        else {
-            return end(connection, .failed(.forbidden), &node)
-        }
+        else { return end(connection, .failed(.forbidden), &node) }
         uploads.update(connection) {
             // Time spent waiting for the client does not count as a stall.
             if $0.bufferedCount == 0 { $0.lastProgressAt = node.now }
@@ -319,9 +315,7 @@ extension ImageAgent {
         }
     }
 
-    func serve(
-        _ reader: Reader, _ bytes: [UInt8], from start: UInt64, _ node: inout AgentContext
-    ) {
+    func serve(_ reader: Reader, _ bytes: [UInt8], from start: UInt64, _ node: inout AgentContext) {
         let rest = bytes[Int(reader.offset - start)...].prefix(Int(min(reader.count, 1 << 30)))
         reply(.bytes(Array(rest)), to: reader.connection, &node)
     }

@@ -385,9 +385,7 @@ public struct ImageAgent: Equatable, Sendable {
     }
 
     /// Removes the upload and sends the client its final reply.
-    mutating func end(
-        _ connection: ConnectionID, _ last: ImageReply, _ node: inout AgentContext
-    ) {
+    mutating func end(_ connection: ConnectionID, _ last: ImageReply, _ node: inout AgentContext) {
         guard uploads.removeValue(forKey: connection) != nil else { return }
         reply(last, to: connection, &node)
     }

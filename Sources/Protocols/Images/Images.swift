@@ -194,9 +194,7 @@ public struct Images: Service {
             // longer a majority, the node must recount.
             let holders = entry.members.count { new.holders.contains($0.id) }
             guard !entry.version.supports(.holderRecount) || holders > entry.members.count / 2
-            else {
-                return .otherEpoch(coordinator.epoch)
-            }
+            else { return .otherEpoch(coordinator.epoch) }
             guard new.start == image.offset,
                 new.pieces.reduce(image.offset, { $0 + $1.length }) <= image.length
             else { return .superseded }

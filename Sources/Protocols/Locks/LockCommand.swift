@@ -150,9 +150,7 @@ public struct LockView: Wire {
     /// The total, including waiters that are not listed.
     public var waiterCount: Int
 
-    public init(
-        holders: [LockGrant], holderCount: Int, waiters: [String], waiterCount: Int
-    ) {
+    public init(holders: [LockGrant], holderCount: Int, waiters: [String], waiterCount: Int) {
         self.holders = holders
         self.holderCount = holderCount
         self.waiters = waiters

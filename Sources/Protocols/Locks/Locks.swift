@@ -127,9 +127,7 @@ public struct Locks: Service {
             guard table.contains(name) else { return .done(.free) }
             guard let fence = fence ?? firstFence(of: TextKey(""), at: name),
                 let holder = table[name]?.holders[fence]
-            else {
-                return .done(.stale)
-            }
+            else { return .done(.stale) }
             removeClaim(LockClaimID(name: name, number: fence))
             return .done(.released(by: holder.owner, to: grantToWaiters(name, &entry)))
         }
@@ -356,8 +354,7 @@ public struct Locks: Service {
     public func answer(_ query: LockQuery, of name: String, at time: ClusterTime) -> LockAnswer {
         switch query {
         case .state:
-            return .state(
-                view(of: table[TextKey(name)] ?? Lock(), at: time, limit: queryViewLimit))
+            return .state(view(of: table[TextKey(name)] ?? Lock(), at: time, limit: queryViewLimit))
         case .list:
             var list: [NamedLock] = []
             for (name, lock) in table.elements(from: TextKey(name)) {

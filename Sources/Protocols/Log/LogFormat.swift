@@ -121,7 +121,6 @@ struct SegmentHeader: Equatable, Sendable {
         fields.write(fixed64: UInt64(previousLength))
         return FileHeader.seal(LogFormat.magic, fields.bytes)
     }
-
 }
 
 extension SegmentHeader {

@@ -350,8 +350,7 @@ private struct DirectoryRecovery {
     private var deletions: [FileOperation] { listing.temporaries.map { .delete($0) } }
 
     private func newMark(_ position: LogPosition) -> SyncMark {
-        SyncMark(
-            machine: machine ?? MachineBoot(0), position: position, mayLackTail: mayLackTail)
+        SyncMark(machine: machine ?? MachineBoot(0), position: position, mayLackTail: mayLackTail)
     }
 
     /// Decides whether data lost after the last complete batch may have been acknowledged.

@@ -67,9 +67,7 @@ struct LogReplay: Equatable {
         } catch {
             // The header is synced before a batch is written, so any batch proves corruption.
             guard isLast, LogReplay.findSyncProof(of: 0, in: bytes, from: 0, seed: seed) == nil
-            else {
-                throw .corrupt(file: file, offset: 0, reason: .header)
-            }
+            else { throw .corrupt(file: file, offset: 0, reason: .header) }
             return .unused
         }
         try applyHeader(header, file: file, number: number)

@@ -34,7 +34,6 @@ struct SyncMark: Equatable, Sendable {
         fields.write(fixed32: mayLackTail ? 1 : 0)
         return FileHeader.seal("PARLEYSM", fields.bytes)
     }
-
 }
 
 extension SyncMark {

@@ -91,9 +91,7 @@ package struct RegisterBlock: Equatable, Sendable {
         TextKey(bytes.withUnsafeBytes { String(decoding: keyBytes(index, $0), as: UTF8.self) })
     }
 
-    private func keyBytes(
-        _ index: Int, _ bytes: UnsafeRawBufferPointer
-    ) -> UnsafeRawBufferPointer {
+    private func keyBytes(_ index: Int, _ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         let start = Int(offsets[index])
         let length = UInt32(
             littleEndian: bytes.loadUnaligned(fromByteOffset: start, as: UInt32.self))

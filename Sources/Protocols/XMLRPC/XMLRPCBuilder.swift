@@ -135,9 +135,7 @@ public struct RPCBuilder: Equatable, Sendable {
 
     /// Handles the end tag of the innermost open element.
     public mutating func end() throws(RPCParseError) {
-        guard let frame = stack.popLast() else {
-            throw .misplaced("an end tag has no start tag")
-        }
+        guard let frame = stack.popLast() else { throw .misplaced("an end tag has no start tag") }
         switch frame.element {
         case .methodName, .name: try store(name: frame.element)
         case .int, .i1, .i2, .i4, .i8, .boolean, .string, .double, .base64, .dateTime, .null:

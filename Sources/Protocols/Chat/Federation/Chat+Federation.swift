@@ -34,8 +34,7 @@ extension Chat {
         case .finishDeletion(let room, let transaction, let isCommitted, let from):
             try finishDeletion(of: room, transaction, isCommitted, from, &entry)
         case .joinForeign(let room, let host, let user, let connection, let at):
-            let connection = MemberConnection(
-                session: entry.ticket.session, connection: connection)
+            let connection = MemberConnection(session: entry.ticket.session, connection: connection)
             return try join(room, host: host, user: user, via: connection, at: at, &entry)
         case .rejoin(let room): rejoin(room)
         case .delivered(let cluster, let number):
@@ -394,9 +393,7 @@ extension Chat {
         // room.
         guard requester == nil, entry.version.supports(.federatedRejoins),
             clusters.table[host]?.outgoingVisit ?? 0 > 0
-        else {
-            return
-        }
+        else { return }
         // The host refused to readmit a member, who would receive no more events. End the
         // memberships, so that the user's clients join again.
         let ended = rooms.memberships(with: TextKey(user), in: room)

@@ -37,8 +37,7 @@ public enum FederationOperation: Equatable, Sendable {
     /// The cluster has received the outbox items up to this number.
     case delivered(ClusterName, through: UInt64)
     /// The answer to the join with this outbox number, which requested the messages after `since`.
-    case joinAnswered(
-        ClusterName, number: UInt64, FederationAnswer, since: UInt64?, at: WallTime)
+    case joinAnswered(ClusterName, number: UInt64, FederationAnswer, since: UInt64?, at: WallTime)
     /// The cluster is away (unreachable) or back.
     case setAway(ClusterName, Bool, at: WallTime)
     /// The visit number that the other cluster currently assigns to this cluster's users.

@@ -30,8 +30,7 @@ extension Rooms {
         }
         table.update(hosted.id) { $0.hostLastSequence = max($0.hostLastSequence, hostLastSequence) }
         for message in messages {
-            receive(
-                message, in: hosted.id, canSkip: true, limits: limits, &entry)
+            receive(message, in: hosted.id, canSkip: true, limits: limits, &entry)
         }
         let reported = members.map { TextKey($0) }.sorted()
         let known = table.read(hosted.id) { room in room.members.map { ($0.key, $0.value) } } ?? []
@@ -96,18 +95,14 @@ extension Rooms {
     }
 
     /// Applies a member event from the host.
-    mutating func receive(
-        _ event: MemberEvent, in id: UniqueID, _ entry: inout AppliedEntry
-    ) {
+    mutating func receive(_ event: MemberEvent, in id: UniqueID, _ entry: inout AppliedEntry) {
         let user = TextKey(event.user)
         switch event.kind {
         case .joined: addMember(user, to: id, at: event.at, &entry)
         case .left:
             guard let connectionCount = table.read(id, { $0.members[user] }) ?? nil,
                 connectionCount <= 0
-            else {
-                return
-            }
+            else { return }
             removeMember(user, of: id, reason: event.reason, at: event.at, &entry)
         }
     }

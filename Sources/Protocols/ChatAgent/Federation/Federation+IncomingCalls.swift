@@ -107,9 +107,7 @@ extension Federation {
         case .messageBroadcast(_, let message):
             guard TextRules.hasValidNameLength(message.user),
                 TextRules.fitsContentLimit(message.content)
-            else {
-                return (.invalidRequest, "The message is too long")
-            }
+            else { return (.invalidRequest, "The message is too long") }
             // The message will not be resent, so mirrors may exceed the limit by an eighth.
             spare = max(1 << 20, node.stateLimit / 8)
         case .memberEventBroadcast(_, let event):
@@ -156,8 +154,7 @@ extension Federation {
         case .memberEventBroadcast(let room, let event):
             return .memberEvent(context.caller.map(position), room: room, event)
         case .prepareDeletion(let room, let transaction, let coordinator):
-            return .prepareDeletion(
-                room: room, transaction: transaction, coordinator: coordinator)
+            return .prepareDeletion(room: room, transaction: transaction, coordinator: coordinator)
         case .commitDeletion(let room, let transaction, _):
             return .finishDeletion(
                 room: room, transaction: transaction, isCommitted: true, from: context.caller)

@@ -17,9 +17,7 @@ extension Federation {
         listings.append(listing)
     }
 
-    mutating func onListed(
-        _ result: CallResult, of peer: ClusterName, _ node: inout AgentContext
-    ) {
+    mutating func onListed(_ result: CallResult, of peer: ClusterName, _ node: inout AgentContext) {
         peerStatuses.update(peer) { $0.isListing = false }
         var rooms: [HostedRoom]?
         if case .answered(.hostedRooms(let listed)) = result {

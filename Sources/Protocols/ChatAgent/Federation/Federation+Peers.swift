@@ -128,9 +128,7 @@ extension Federation {
 
     // MARK: Heartbeats
 
-    private mutating func sendHeartbeat(
-        _ peer: ClusterName, _ node: inout AgentContext
-    ) {
+    private mutating func sendHeartbeat(_ peer: ClusterName, _ node: inout AgentContext) {
         guard let status = peerStatuses[peer], !status.isHeartbeatPending else { return }
         guard status.heartbeatAt <= node.now else { return wake(status.heartbeatAt) }
         peerStatuses.update(peer) { $0.isHeartbeatPending = true }
@@ -200,9 +198,7 @@ extension Federation {
 
     // MARK: Outboxes
 
-    private mutating func deliver(
-        to peer: ClusterName, _ node: inout AgentContext
-    ) {
+    private mutating func deliver(to peer: ClusterName, _ node: inout AgentContext) {
         guard let status = peerStatuses[peer], !status.isDelivering, status.hasResponded
         else { return }
         let isAway = node.state.clusters.table.read(peer) { $0.isAway } ?? true
@@ -240,8 +236,7 @@ extension Federation {
                     mirrored = node.state.lastSequence(in: room)
                     context.since = mirrored ?? 0
                 }
-                self.call(
-                    peer, call, context, for: .outbox(number, since: mirrored), &node)
+                self.call(peer, call, context, for: .outbox(number, since: mirrored), &node)
                 return
             }
             peerStatuses.update(peer) { $0.cursor = cursor }

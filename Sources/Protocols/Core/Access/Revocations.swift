@@ -59,11 +59,8 @@ public struct Revocations: TableService {
     }
 
     /// Lists all revocations.
-    public func answer(
-        _ query: Nothing, of key: String, at time: ClusterTime
-    ) -> RevocationAnswer {
-        .names(
-            table.values.map(\.key.text), issuedBefore: table.values.map(\.value.issuedBefore))
+    public func answer(_ query: Nothing, of key: String, at time: ClusterTime) -> RevocationAnswer {
+        .names(table.values.map(\.key.text), issuedBefore: table.values.map(\.value.issuedBefore))
     }
 }
 

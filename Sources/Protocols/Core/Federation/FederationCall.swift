@@ -18,8 +18,7 @@ public enum FederationCall: Equatable, Sendable {
     /// The host of a room reports that a member joined or left.
     case memberEventBroadcast(room: UniqueID, MemberEvent)
     /// A user of the calling cluster has disconnected.
-    case memberDisconnected(
-        room: UniqueID, user: String, from: ClusterName, reason: LeaveReason)
+    case memberDisconnected(room: UniqueID, user: String, from: ClusterName, reason: LeaveReason)
     /// Requests a vote on deleting the room.
     case prepareDeletion(room: UniqueID, transaction: UniqueID, coordinator: ClusterName)
     case commitDeletion(room: UniqueID, transaction: UniqueID, name: String?)

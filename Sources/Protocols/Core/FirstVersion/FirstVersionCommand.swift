@@ -58,9 +58,7 @@ enum FirstVersionCommand {
             at: at)
     }
 
-    private static func verdict(
-        _ reader: inout ByteReader
-    ) throws(DecodeError) -> DeletionVerdict {
+    private static func verdict(_ reader: inout ByteReader) throws(DecodeError) -> DeletionVerdict {
         try reader.flag()
             ? .commit(without: try reader.read())
             : .abort(by: try reader.read(), reason: try reader.read())

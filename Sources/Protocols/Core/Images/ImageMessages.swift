@@ -19,8 +19,7 @@ public enum ImageMessage: Wire {
         case .stored(let id, let lease, let through, let isBehind):
             writer.write(kind: 2, id, lease, through, isBehind)
         case .fetch(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
-        case .fetched(let id, let offset, let bytes):
-            writer.write(kind: 4, id, offset, bytes)
+        case .fetched(let id, let offset, let bytes): writer.write(kind: 4, id, offset, bytes)
         }
     }
 

@@ -31,9 +31,7 @@ public struct NodeConfiguration: Equatable, Sendable {
     public static let newestVersion: UInt32 = 22
 
     /// Uses the default timeouts and limits.
-    public init(
-        id: NodeID, members: [NodeID], incarnation: Incarnation, boot: Boot, seed: UInt64
-    ) {
+    public init(id: NodeID, members: [NodeID], incarnation: Incarnation, boot: Boot, seed: UInt64) {
         self.id = id
         self.members = members
         self.incarnation = incarnation

@@ -5,8 +5,7 @@ extension NodeConfiguration {
     static let maximumMembers = 1_024
 
     package func write(to writer: inout ByteWriter) {
-        writer.write(
-            kind: NodeConfiguration.formatVersion, id, members, incarnation, address, boot)
+        writer.write(kind: NodeConfiguration.formatVersion, id, members, incarnation, address, boot)
         writer.write(fixed64: seed)
         raft.write(to: &writer)
         state.write(to: &writer)

@@ -91,12 +91,9 @@ extension Note: Writable {
         case .roleChanged(let role, let term, let leader):
             writer.write(kind: 3, UInt64(role.rawValue), term.rawValue, leader)
         case .peerRefused(let peer, let refusal): writer.write(kind: 4, peer, refusal)
-        case .peerFaulty(let peer, let fault):
-            writer.write(kind: 5, peer, UInt64(fault.rawValue))
-        case .contradicted(let leader, let index):
-            writer.write(kind: 6, leader, index)
-        case .entriesLost(let last, let through):
-            writer.write(kind: 7, last, through)
+        case .peerFaulty(let peer, let fault): writer.write(kind: 5, peer, UInt64(fault.rawValue))
+        case .contradicted(let leader, let index): writer.write(kind: 6, leader, index)
+        case .entriesLost(let last, let through): writer.write(kind: 7, last, through)
         case .snapshotTaken(let point, let bytes): writer.write(kind: 8, point, bytes)
         case .snapshotInstalled(let point, let bytes): writer.write(kind: 9, point, bytes)
         case .awaitingSnapshot(let entry): writer.write(kind: 40, entry)
@@ -116,8 +113,7 @@ extension Note: Writable {
             writer.write(kind: 18, room, isCommitted, without)
         case .clusterVersion(let version): writer.write(kind: 19, UInt64(version))
         case .coordinatorPicked(let member): writer.write(kind: 20, member)
-        case .membersChanged(let members, let learners):
-            writer.write(kind: 21, members, learners)
+        case .membersChanged(let members, let learners): writer.write(kind: 21, members, learners)
         case .asksToJoin(let member): writer.write(kind: 22, member)
         case .secondCluster(let peer): writer.write(kind: 51, peer)
         case .outdatedCopy: writer.write(kind: 52)

@@ -102,9 +102,7 @@ public struct ReplicatedState: Equatable, Sendable {
 
     /// Applies the next entry; entries must come one by one, in the order of the log.
     @discardableResult
-    public mutating func apply(
-        _ logged: Entry, into effects: inout [StateEffect]
-    ) -> ApplyReport {
+    public mutating func apply(_ logged: Entry, into effects: inout [StateEffect]) -> ApplyReport {
         apply(logged, into: &effects, isMetered: false)
     }
 

@@ -24,9 +24,7 @@ extension Sessions {
     }
 
     /// Reads the next session. `readNodes` must have run first.
-    mutating func read(
-        from reader: inout SnapshotReader, stamp: ClusterTime
-    ) throws(DecodeError) {
+    mutating func read(from reader: inout SnapshotReader, stamp: ClusterTime) throws(DecodeError) {
         let id = SessionID(try reader.stream.number())
         if let last = table.last, last.key >= id { throw .malformed }
         insert(try readSession(id, from: &reader, stamp: stamp), as: id)

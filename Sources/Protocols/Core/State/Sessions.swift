@@ -164,8 +164,7 @@ public struct Sessions: Equatable, Sendable {
             guard ticket.sequence >= session.acknowledgedBelow,
                 session.outcomes[ticket.sequence] == nil
             else { return }
-            change = session.outcomes.insert(
-                .refused(.alreadyAcknowledged), at: ticket.sequence)
+            change = session.outcomes.insert(.refused(.alreadyAcknowledged), at: ticket.sequence)
         }
         tableBytes += change
     }

@@ -186,8 +186,7 @@ extension ReplicatedState {
             let index = LogIndex(try reader.stream.number())
             let last = checkpoints.last?.index ?? .zero
             guard index > last, index <= applied.index else { throw .malformed }
-            checkpoints.append(
-                CheckpointPayload(index: index, digest: try reader.stream.fixed64()))
+            checkpoints.append(CheckpointPayload(index: index, digest: try reader.stream.fixed64()))
         }
         try sessions.readNodes(from: &reader)
         if effectiveVersion.supports(.slices) { sessions.closing = try reader.stream.read() }

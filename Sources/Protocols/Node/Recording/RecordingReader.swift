@@ -3,8 +3,7 @@ public enum RecordedItem: Equatable, Sendable {
     /// The first record: the node's configuration and start time.
     case configuration(NodeConfiguration, now: Instant)
     /// The durable state. This many chunks and entries follow.
-    case durable(
-        HardState, mayLackTail: Bool, snapshot: SnapshotPoint?, chunks: Int, entries: Int)
+    case durable(HardState, mayLackTail: Bool, snapshot: SnapshotPoint?, chunks: Int, entries: Int)
     /// The next chunk of the snapshot.
     case snapshotChunk([UInt8])
     /// The next entry.
