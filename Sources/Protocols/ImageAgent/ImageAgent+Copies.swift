@@ -73,8 +73,7 @@ extension ImageAgent {
         } else {
             send(
                 .stored(id: id, lease: lease, through: through, isBehind: isBehind), to: writer,
-                &node
-            )
+                &node)
         }
     }
 

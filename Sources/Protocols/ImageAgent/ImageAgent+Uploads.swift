@@ -86,12 +86,9 @@ extension ImageAgent {
             uploads.update(connection) { $0.lease = lease }
             requestPiece(connection, &node)
             advanceUpload(connection, &node)
-        case .state(let view)?:
-            let isAtOffset = view.offset == upload.offset
-            end(
-                connection,
-                isAtOffset ? .safe(view.offset, isComplete: true) : .wrongOffset(view.offset),
-                &node)
+        case .state(let view)? where view.offset == upload.offset:
+            end(connection, .safe(view.offset, isComplete: true), &node)
+        case .state(let view)?: end(connection, .wrongOffset(view.offset), &node)
         case .absent?: end(connection, .notFound, &node)
         default: end(connection, .failed(.unavailable), &node)
         }
@@ -117,10 +114,8 @@ extension ImageAgent {
         uploads.update(connection) { $0.isThrottled = false }
         let sharers = min(max(sharerCount(of: connection), 8), ImageAgent.maxSharers)
         let count = ImageAgent.maxBufferedPieces * sharers
-        reply(
-            .readyForPiece(max(1, node.configuration.limits.imageBytes / count)), to: connection,
-            &node
-        )
+        let maxBytes = max(1, node.configuration.limits.imageBytes / count)
+        reply(.readyForPiece(maxBytes), to: connection, &node)
     }
 
     private mutating func add(
@@ -273,9 +268,8 @@ extension ImageAgent {
                 node.now - upload.lastProgressAt >= node.imageStallTimeout
             {
                 let isFull = copies[TextKey(upload.id)]?.writeFailures ?? 0 > 0
-                end(
-                    connection,
-                    .failed(isFull ? node.reject(.limit(.disk), connection) : .unavailable), &node)
+                let error = isFull ? node.reject(.limit(.disk), connection) : .unavailable
+                end(connection, .failed(error), &node)
             } else if upload.lease?.epoch == 0, epoch > 0 {
                 uploads.update(connection) { $0.lease?.epoch = epoch }
                 advanceUpload(connection, &node)

@@ -394,8 +394,10 @@ public struct Images: Service {
         } else if let room = lookup.room {
             find(room, in: byRoom)
         } else {
-            let ids = (lookup.query == .list ? complete : unfinished).elements(from: start)
-            found = ids.prefix(listLimit + 1).map(\.key.text)
+            for (key, _) in (lookup.query == .list ? complete : unfinished).elements(from: start) {
+                guard found.count <= listLimit else { break }
+                found.append(key.text)
+            }
         }
         let next = found.count > listLimit ? found.removeLast() : nil
         return (found.compactMap { id in self[id].map { (id, $0) } }, next)

@@ -200,14 +200,16 @@ public struct Locks: Service {
     /// grant.
     public mutating func cancel(_ ticket: Ticket, of name: String, _ entry: inout AppliedEntry) {
         let name = TextKey(name)
-        guard let claim = claimID(of: ticket, at: name) else { return }
+        guard let claim = firstClaim(of: ticket, at: name, in: claimsByTicket) else { return }
         removeClaim(claim)
         _ = grantToWaiters(name, &entry)
     }
 
-    private func claimID(of ticket: Ticket, at name: TextKey) -> LockClaimID? {
-        var claims = claimsByTicket.elements(from: Pair(ticket, LockClaimID(name: name, number: 0)))
-        guard let found = claims.next()?.key, found.first == ticket, found.second.name == name
+    private func firstClaim<Key>(
+        of key: Key, at name: TextKey, in index: OrderedMap<Pair<Key, LockClaimID>, Nothing>
+    ) -> LockClaimID? {
+        var claims = index.elements(from: Pair(key, LockClaimID(name: name, number: 0)))
+        guard let found = claims.next()?.key, found.first == key, found.second.name == name
         else { return nil }
         return found.second
     }
@@ -242,10 +244,7 @@ public struct Locks: Service {
         if let first = table[name]?.holders.first, TextKey(first.value.owner) == owner {
             return first.key
         }
-        var holders = sharedHolders.elements(from: Pair(owner, LockClaimID(name: name, number: 0)))
-        guard let found = holders.next()?.key, found.first == owner, found.second.name == name
-        else { return nil }
-        return found.second.number
+        return firstClaim(of: owner, at: name, in: sharedHolders)?.number
     }
 
     private mutating func addToIndexes(_ claim: LockClaim, _ id: LockClaimID, isHolder: Bool) {
@@ -359,10 +358,8 @@ public struct Locks: Service {
             var list: [NamedLock] = []
             for (name, lock) in table.elements(from: TextKey(name)) {
                 guard list.count < listLimit else { return .list(list, next: name.text) }
-                list.append(
-                    NamedLock(
-                        name: name.text,
-                        view: view(of: lock, at: time, limit: commandViewLimit)))
+                let view = view(of: lock, at: time, limit: commandViewLimit)
+                list.append(NamedLock(name: name.text, view: view))
             }
             return .list(list, next: nil)
         }

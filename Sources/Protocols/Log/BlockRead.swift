@@ -43,9 +43,8 @@ public struct BlockRead: Sendable {
         }
         for var size in sizes {
             let file = DataFile.packName(size.pack)
-            (size.length, size.allocated) = (
-                files.length(of: file) ?? 0, files.allocatedBytes(of: file)
-            )
+            size.length = files.length(of: file) ?? 0
+            size.allocated = files.allocatedBytes(of: file)
             content.sizes.append(size)
         }
         return content

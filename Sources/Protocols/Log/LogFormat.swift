@@ -190,11 +190,10 @@ extension BatchHeader {
 struct BatchEncoder {
     let base: UnsafeMutableRawPointer
     private(set) var position = 0
+    /// The offset in the segment at which the batch will be written.
     let fileOffset: Int
     let segmentSeed: UInt32
     private(set) var seed: UInt32 = 0
-
-    var count: Int { position }
 
     mutating func write(_ header: BatchHeader) {
         let start = begin(.batch, content: LogFormat.batchContentSize)

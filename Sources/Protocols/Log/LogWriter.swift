@@ -319,7 +319,7 @@ public struct LogWriter: Equatable, Sendable {
                 if let point = write.startAfter { encoder.write(point) }
                 for entry in write.entries { encoder.write(entry) }
             }
-            precondition(encoder.count == size, "the encoded batch differs from its computed size")
+            precondition(encoder.position == size, "the batch differs from its computed size")
             written = size
         }
         updateTail(writes)

@@ -40,9 +40,8 @@ package struct PackIndexFile: Sequence, IteratorProtocol, Sendable {
 
     private mutating func nextPart(of file: String) -> [FileOperation] {
         // Both files share the temporary name, which every release deletes after a crash.
-        let (temporary, isFirst) = (
-            DataFile.temporaryName(PackIndex.fileName), written.entries == 0
-        )
+        let temporary = DataFile.temporaryName(PackIndex.fileName)
+        let isFirst = written.entries == 0
         var part = ByteWriter()
         for (number, pack) in packs.elements(from: written.nextPack) {
             guard part.bytes.count < Self.appendBytes else { break }

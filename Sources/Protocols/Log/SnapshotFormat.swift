@@ -118,13 +118,12 @@ extension Snapshot {
         guard let bytes = read(0..<min(fileLength, FileHeader.maximumLength)) else {
             throw .unreadable(file: file)
         }
-        var fields: ByteReader
         let found: Incarnation
         let point: SnapshotPoint
         let size: UInt64
         let count: Int
         do {
-            fields = try FileHeader.open(
+            var fields = try FileHeader.open(
                 SnapshotFormat.magic, bytes, fieldBytes: SnapshotFormat.fieldBytes)
             found = Incarnation(try fields.fixed64())
             point = SnapshotPoint(

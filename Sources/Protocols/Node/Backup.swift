@@ -103,7 +103,7 @@ public struct Backup: Equatable, Sendable {
     public static func section(_ kind: Kind, _ body: [UInt8]) -> [UInt8] {
         var writer = ByteWriter(capacity: body.count + Header.length)
         writer.write(byte: kind.rawValue)
-        writer.write(fixed32: CRC32C.extend(0, body, in: body.indices))
+        writer.write(fixed32: CRC32C.checksum(body))
         writer.write(fixed64: UInt64(body.count))
         return writer.bytes + body
     }
@@ -214,7 +214,7 @@ public struct Backup: Equatable, Sendable {
 
     /// Adds the next section.
     public mutating func add(_ header: Header, _ body: [UInt8]) throws(DecodeError) {
-        guard CRC32C.extend(0, body, in: body.indices) == header.checksum else { throw .malformed }
+        guard CRC32C.checksum(body) == header.checksum else { throw .malformed }
         var reader = ByteReader(body)
         switch header.kind {
         case .chunk:

@@ -194,13 +194,10 @@ public struct RPCBuilder: Equatable, Sendable {
         case (.member, .value): return parent.name != nil && parent.value == nil
         case (.array, .data): return parent.values == nil
         case (.value, .array), (.value, .structure): return parent.value == nil
-        case (.value, let inner): return parent.value == nil && isScalar(inner)
+        case (.value, .methodName), (.value, .name): return false
+        case (.value, let inner): return parent.value == nil && inner.isText
         default: return false
         }
-    }
-
-    private func isScalar(_ element: Element) -> Bool {
-        element.isText && element != .methodName && element != .name
     }
 
     // MARK: Values

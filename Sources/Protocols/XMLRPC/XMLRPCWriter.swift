@@ -67,7 +67,10 @@ public struct RPCWriter: Sendable {
         literal("<value>")
         switch value {
         case .int(let number):
-            element(Int32(exactly: number) == nil ? "i8" : "int", String(number))
+            let isShort = Int32(exactly: number) != nil
+            literal(isShort ? "<int>" : "<i8>")
+            bytes.append(contentsOf: String(number).utf8)
+            literal(isShort ? "</int>" : "</i8>")
         case .bool(let flag):
             literal(flag ? "<boolean>1</boolean>" : "<boolean>0</boolean>")
         case .string(let text): element("string", text)
@@ -82,8 +85,9 @@ public struct RPCWriter: Sendable {
         case .structure(let members):
             literal("<struct>")
             for member in members {
-                literal("<member>")
-                element("name", member.name)
+                literal("<member><name>")
+                escaped(member.name)
+                literal("</name>")
                 write(member.value)
                 literal("</member>")
             }

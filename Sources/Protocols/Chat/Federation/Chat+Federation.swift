@@ -206,16 +206,14 @@ extension Chat {
     ) {
         let present = guests(of: room)
         let name = rooms.table.read(room) { $0.name } ?? ""
-        guard
-            let deletion = rooms.decideDeletion(of: room, transaction, verdict, &entry)
+        guard let deletion = rooms.decideDeletion(of: room, transaction, verdict, &entry)
         else { return }
         var recipients = deletion.participants
         for guest in present where !recipients.contains(guest) { recipients.append(guest) }
-        let item =
+        let item: OutboxItem =
             switch verdict {
-            case .commit:
-                OutboxItem.commitDeletion(room: room, transaction: transaction, name: name)
-            case .abort: OutboxItem.rollbackDeletion(room: room, transaction: transaction)
+            case .commit: .commitDeletion(room: room, transaction: transaction, name: name)
+            case .abort: .rollbackDeletion(room: room, transaction: transaction)
             }
         for cluster in recipients { clusters.push(item, to: cluster) }
     }
@@ -312,8 +310,7 @@ extension Chat {
         _ name: ClusterName, _ number: UInt64, _ answer: FederationAnswer, since: UInt64?,
         at: WallTime, _ entry: inout AppliedEntry
     ) {
-        guard
-            let item = clusters.table.update(name, { $0.outbox.items[number] }) ?? nil,
+        guard let item = clusters.table.read(name, { $0.outbox.items[number] }) ?? nil,
             case .join(let room, let user, let requester) = item
         else { return }
         clusters.table.update(name) { _ = $0.outbox.remove(number) }

@@ -78,8 +78,7 @@ public struct ForeignOutbox: Equatable, Sendable {
 
     @discardableResult
     mutating func removeAll(where shouldRemove: (UInt64, OutboxItem) -> Bool) -> [OutboxItem] {
-        let removed = items.filter { shouldRemove($0.key, $0.value) }.map(\.key)
-        return removed.compactMap { remove($0) }
+        items.filter { shouldRemove($0.key, $0.value) }.compactMap { remove($0.key) }
     }
 
     /// Detaches the waiting clients from the joins that satisfy `shouldForget`.
@@ -112,12 +111,10 @@ public struct ForeignOutbox: Equatable, Sendable {
 
     package init(reading reader: inout ByteReader) throws(DecodeError) {
         lastNumber = try reader.number()
-        var last: UInt64 = 0
         for _ in 0..<(try reader.count(limit: reader.remaining)) {
             let number = try reader.number()
-            guard number > last, number <= lastNumber else { throw .malformed }
+            guard number > items.lastKey ?? 0, number <= lastNumber else { throw .malformed }
             insert(try OutboxItem(from: &reader), at: number)
-            last = number
         }
     }
 }

@@ -109,7 +109,8 @@ extension Federation {
             retry(index, &node)
             submit(.rejoin(room: forward.message.room), &node)
         case .answered(.refused(.invalidRequest, FederationRefusal.storageFullText)):
-            fail(forwards.remove(at: index), .stateFull, &node)
+            forwards.remove(at: index)
+            fail(forward, .stateFull, &node)
         case .answered(.refused(let refusal, _)):
             forwards.remove(at: index)
             if refusal == .roomNotFound {
@@ -117,7 +118,9 @@ extension Federation {
                 submit(.rejoin(room: forward.message.room), &node)
             }
             fail(forward, RequestError(refusal), &node)
-        case .answered, .fault, .failed: fail(forwards.remove(at: index), .outcomeUnknown, &node)
+        case .answered, .fault, .failed:
+            forwards.remove(at: index)
+            fail(forward, .outcomeUnknown, &node)
         }
     }
 

@@ -407,10 +407,8 @@ extension Federation {
         _ result: CallResult, of peer: ClusterName, _ transaction: UniqueID,
         _ node: inout AgentContext
     ) {
-        guard
-            let (room, _) = node.state.rooms.deletions.first(where: {
-                $0.deletion.transaction == transaction
-            })
+        let open = node.state.rooms.deletions
+        guard let (room, _) = open.first(where: { $0.deletion.transaction == transaction })
         else { return }
         let pause = node.configuration.federation.retryPause
         switch result {

@@ -86,7 +86,6 @@ public struct Revocation: ExpiringValue {
 }
 
 extension Revocation {
-
     public func write(to writer: inout ByteWriter) {
         if let issuedBefore { writer.write(fields: Self.marker, issuedBefore) }
         writer.write(fields: at)

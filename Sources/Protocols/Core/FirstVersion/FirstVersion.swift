@@ -91,8 +91,7 @@ package enum FirstVersion {
     /// restarted. Other clusters see a new visit and rejoin their users.
     package static func end(_ state: inout ReplicatedState) {
         var sessions = Sessions()
-        for (node, record) in state.sessions.nodes {
-            var record = record
+        for case (let node, var record) in state.sessions.nodes {
             record.session = nil
             sessions.insert(record, for: node)
         }

@@ -16,8 +16,6 @@ public struct OutcomeWindow: Equatable, Sendable {
 
     static let outcomeBytes = 80
 
-    init() {}
-
     public var count: Int { items.count - head }
     /// The lowest number that has an outcome.
     public var lowest: UInt64? { head < items.count ? items[head].sequence : nil }

@@ -55,14 +55,12 @@ extension Sessions {
         var session = Session(node: node, lastActive: lastActive, owner: caller)
         session.acknowledgedBelow = try reader.stream.number()
         guard session.acknowledgedBelow > 0 else { throw .malformed }
-        var minSequence = session.acknowledgedBelow
-        var isExhausted = false
+        var previous = session.acknowledgedBelow - 1
         for _ in 0..<(try reader.count()) {
             let sequence = try reader.stream.number()
-            guard !isExhausted, sequence >= minSequence else { throw .malformed }
+            guard sequence > previous else { throw .malformed }
             _ = session.outcomes.insert(try Outcome(from: &reader.stream), at: sequence)
-            isExhausted = sequence == .max
-            minSequence = sequence &+ 1
+            previous = sequence
         }
         return session
     }

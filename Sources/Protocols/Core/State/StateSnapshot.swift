@@ -149,8 +149,7 @@ extension ReplicatedState {
         writer.item { stream in
             stream.write(byte: SnapshotReader.formatVersion)
             stream.write(fixed64: 0)  // the stream's length, known at its end
-            stream.write(fields: stamp, applied)
-            stream.write(fields: clusterVersion, founders)
+            stream.write(fields: stamp, applied, clusterVersion, founders)
             if effectiveVersion.supports(.membershipChanges) {
                 stream.write(fields: members, learners)
             }
