@@ -77,9 +77,7 @@ extension ImageAgent {
             return end(connection, .failed(.forbidden), &node)
         }
         guard ImagePermissions(of: connection, node)?.roomAllows(.write, of: upload.id) ?? true
-        else {
-            return end(connection, .failed(.forbidden), &node)
-        }
+        else { return end(connection, .failed(.forbidden), &node) }
         switch answer {
         case .taken(let lease)?:
             guard lease.start == upload.offset else {
@@ -88,12 +86,9 @@ extension ImageAgent {
             uploads.update(connection) { $0.lease = lease }
             requestPiece(connection, &node)
             advanceUpload(connection, &node)
-        case .state(let view)?:
-            let isAtOffset = view.offset == upload.offset
-            end(
-                connection,
-                isAtOffset ? .safe(view.offset, isComplete: true) : .wrongOffset(view.offset),
-                &node)
+        case .state(let view)? where view.offset == upload.offset:
+            end(connection, .safe(view.offset, isComplete: true), &node)
+        case .state(let view)?: end(connection, .wrongOffset(view.offset), &node)
         case .absent?: end(connection, .notFound, &node)
         default: end(connection, .failed(.unavailable), &node)
         }
@@ -119,10 +114,8 @@ extension ImageAgent {
         uploads.update(connection) { $0.isThrottled = false }
         let sharers = min(max(sharerCount(of: connection), 8), ImageAgent.maxSharers)
         let count = ImageAgent.maxBufferedPieces * sharers
-        reply(
-            .readyForPiece(max(1, node.configuration.limits.imageBytes / count)), to: connection,
-            &node
-        )
+        let maxBytes = max(1, node.configuration.limits.imageBytes / count)
+        reply(.readyForPiece(maxBytes), to: connection, &node)
     }
 
     private mutating func add(
@@ -138,9 +131,7 @@ extension ImageAgent {
         // No member stores a piece of an image that has been removed or has expired.
         guard node.state.images[upload.id] != nil else { return end(connection, .notFound, &node) }
         guard ImagePermissions(of: connection, node)?.roomAllows(.write, of: upload.id) ?? true
-        else {
-            return end(connection, .failed(.forbidden), &node)
-        }
+        else { return end(connection, .failed(.forbidden), &node) }
         uploads.update(connection) {
             // Time spent waiting for the client does not count as a stall.
             if $0.bufferedCount == 0 { $0.lastProgressAt = node.now }
@@ -277,9 +268,8 @@ extension ImageAgent {
                 node.now - upload.lastProgressAt >= node.imageStallTimeout
             {
                 let isFull = copies[TextKey(upload.id)]?.writeFailures ?? 0 > 0
-                end(
-                    connection,
-                    .failed(isFull ? node.reject(.limit(.disk), connection) : .unavailable), &node)
+                let error = isFull ? node.reject(.limit(.disk), connection) : .unavailable
+                end(connection, .failed(error), &node)
             } else if upload.lease?.epoch == 0, epoch > 0 {
                 uploads.update(connection) { $0.lease?.epoch = epoch }
                 advanceUpload(connection, &node)
@@ -319,9 +309,7 @@ extension ImageAgent {
         }
     }
 
-    func serve(
-        _ reader: Reader, _ bytes: [UInt8], from start: UInt64, _ node: inout AgentContext
-    ) {
+    func serve(_ reader: Reader, _ bytes: [UInt8], from start: UInt64, _ node: inout AgentContext) {
         let rest = bytes[Int(reader.offset - start)...].prefix(Int(min(reader.count, 1 << 30)))
         reply(.bytes(Array(rest)), to: reader.connection, &node)
     }

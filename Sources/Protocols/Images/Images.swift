@@ -194,9 +194,7 @@ public struct Images: Service {
             // longer a majority, the node must recount.
             let holders = entry.members.count { new.holders.contains($0.id) }
             guard !entry.version.supports(.holderRecount) || holders > entry.members.count / 2
-            else {
-                return .otherEpoch(coordinator.epoch)
-            }
+            else { return .otherEpoch(coordinator.epoch) }
             guard new.start == image.offset,
                 new.pieces.reduce(image.offset, { $0 + $1.length }) <= image.length
             else { return .superseded }
@@ -447,8 +445,7 @@ public struct Images: Service {
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {
         if kind == 2 {
-            let known: Coordinator = try reader.stream.read()
-            coordinator = known
+            coordinator = try Coordinator(from: &reader.stream)
         } else if kind == 3 {
             guard case (let key, var image)? = table.values.last, image.owner == nil,
                 image.length <= Images.maxLength

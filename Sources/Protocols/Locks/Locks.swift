@@ -127,9 +127,7 @@ public struct Locks: Service {
             guard table.contains(name) else { return .done(.free) }
             guard let fence = fence ?? firstFence(of: TextKey(""), at: name),
                 let holder = table[name]?.holders[fence]
-            else {
-                return .done(.stale)
-            }
+            else { return .done(.stale) }
             removeClaim(LockClaimID(name: name, number: fence))
             return .done(.released(by: holder.owner, to: grantToWaiters(name, &entry)))
         }
@@ -202,14 +200,16 @@ public struct Locks: Service {
     /// grant.
     public mutating func cancel(_ ticket: Ticket, of name: String, _ entry: inout AppliedEntry) {
         let name = TextKey(name)
-        guard let claim = claimID(of: ticket, at: name) else { return }
+        guard let claim = firstClaim(of: ticket, at: name, in: claimsByTicket) else { return }
         removeClaim(claim)
         _ = grantToWaiters(name, &entry)
     }
 
-    private func claimID(of ticket: Ticket, at name: TextKey) -> LockClaimID? {
-        var claims = claimsByTicket.elements(from: Pair(ticket, LockClaimID(name: name, number: 0)))
-        guard let found = claims.next()?.key, found.first == ticket, found.second.name == name
+    private func firstClaim<Key>(
+        of key: Key, at name: TextKey, in index: OrderedMap<Pair<Key, LockClaimID>, Nothing>
+    ) -> LockClaimID? {
+        var claims = index.elements(from: Pair(key, LockClaimID(name: name, number: 0)))
+        guard let found = claims.next()?.key, found.first == key, found.second.name == name
         else { return nil }
         return found.second
     }
@@ -244,10 +244,7 @@ public struct Locks: Service {
         if let first = table[name]?.holders.first, TextKey(first.value.owner) == owner {
             return first.key
         }
-        var holders = sharedHolders.elements(from: Pair(owner, LockClaimID(name: name, number: 0)))
-        guard let found = holders.next()?.key, found.first == owner, found.second.name == name
-        else { return nil }
-        return found.second.number
+        return firstClaim(of: owner, at: name, in: sharedHolders)?.number
     }
 
     private mutating func addToIndexes(_ claim: LockClaim, _ id: LockClaimID, isHolder: Bool) {
@@ -272,9 +269,7 @@ public struct Locks: Service {
         if claim.isShared { sharedHolders[Pair(TextKey(claim.owner), id)] = nil }
         claimsByTicket.removeValue(forKey: Pair(claim.ticket, id))
         byteCount -= Locks.size(claim, id)
-        if !claim.owner.isEmpty {
-            claimsByOwner.removeValue(forKey: Pair(TextKey(claim.owner), id))
-        }
+        if !claim.owner.isEmpty { claimsByOwner[Pair(TextKey(claim.owner), id)] = nil }
     }
 
     static func size(_ claim: LockClaim, _ id: LockClaimID) -> Int {
@@ -358,16 +353,13 @@ public struct Locks: Service {
     public func answer(_ query: LockQuery, of name: String, at time: ClusterTime) -> LockAnswer {
         switch query {
         case .state:
-            return .state(
-                view(of: table[TextKey(name)] ?? Lock(), at: time, limit: queryViewLimit))
+            return .state(view(of: table[TextKey(name)] ?? Lock(), at: time, limit: queryViewLimit))
         case .list:
             var list: [NamedLock] = []
             for (name, lock) in table.elements(from: TextKey(name)) {
                 guard list.count < listLimit else { return .list(list, next: name.text) }
-                list.append(
-                    NamedLock(
-                        name: name.text,
-                        view: view(of: lock, at: time, limit: commandViewLimit)))
+                let view = view(of: lock, at: time, limit: commandViewLimit)
+                list.append(NamedLock(name: name.text, view: view))
             }
             return .list(list, next: nil)
         }
@@ -414,12 +406,11 @@ public struct Locks: Service {
         fileprivate var lastNumber: UInt64?
         fileprivate var locks: OrderedMap<TextKey, Lock>.Iterator
         fileprivate var name = TextKey("")
-        fileprivate var holders: OrderedMap<UInt64, LockClaim>.Iterator
-        fileprivate var waiters: OrderedMap<UInt64, LockClaim>.Iterator
+        fileprivate var holders = Lock().holders.makeIterator()
+        fileprivate var waiters = Lock().waiters.makeIterator()
 
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
-            if let number = lastNumber {
-                lastNumber = nil
+            if let number = lastNumber.take() {
                 writer.item { $0.write(kind: 1, number) }
                 return true
             }
@@ -442,10 +433,7 @@ public struct Locks: Service {
 
     /// Produces no parts if no lock was ever claimed.
     public func makeParts() -> Parts {
-        let none = OrderedMap<UInt64, LockClaim>().makeIterator()
-        return Parts(
-            lastNumber: lastNumber > 0 ? lastNumber : nil, locks: table.makeIterator(),
-            holders: none, waiters: none)
+        Parts(lastNumber: lastNumber > 0 ? lastNumber : nil, locks: table.makeIterator())
     }
 
     /// Appends a claim; throws if it is out of order.

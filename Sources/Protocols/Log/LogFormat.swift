@@ -121,7 +121,6 @@ struct SegmentHeader: Equatable, Sendable {
         fields.write(fixed64: UInt64(previousLength))
         return FileHeader.seal(LogFormat.magic, fields.bytes)
     }
-
 }
 
 extension SegmentHeader {
@@ -189,20 +188,12 @@ extension BatchHeader {
 
 /// Encodes one batch into preallocated memory.
 struct BatchEncoder {
-    private let base: UnsafeMutableRawPointer
-    private var position = 0
-    private let fileOffset: Int
-    private let segmentSeed: UInt32
-    private var seed: UInt32 = 0
-
-    /// `fileOffset` is the offset in the segment at which the batch will be written.
-    init(base: UnsafeMutableRawPointer, fileOffset: Int, segmentSeed: UInt32) {
-        self.base = base
-        self.fileOffset = fileOffset
-        self.segmentSeed = segmentSeed
-    }
-
-    var count: Int { position }
+    let base: UnsafeMutableRawPointer
+    private(set) var position = 0
+    /// The offset in the segment at which the batch will be written.
+    let fileOffset: Int
+    let segmentSeed: UInt32
+    private(set) var seed: UInt32 = 0
 
     mutating func write(_ header: BatchHeader) {
         let start = begin(.batch, content: LogFormat.batchContentSize)

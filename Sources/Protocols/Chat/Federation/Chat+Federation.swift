@@ -34,8 +34,7 @@ extension Chat {
         case .finishDeletion(let room, let transaction, let isCommitted, let from):
             try finishDeletion(of: room, transaction, isCommitted, from, &entry)
         case .joinForeign(let room, let host, let user, let connection, let at):
-            let connection = MemberConnection(
-                session: entry.ticket.session, connection: connection)
+            let connection = MemberConnection(session: entry.ticket.session, connection: connection)
             return try join(room, host: host, user: user, via: connection, at: at, &entry)
         case .rejoin(let room): rejoin(room)
         case .delivered(let cluster, let number):
@@ -207,16 +206,14 @@ extension Chat {
     ) {
         let present = guests(of: room)
         let name = rooms.table.read(room) { $0.name } ?? ""
-        guard
-            let deletion = rooms.decideDeletion(of: room, transaction, verdict, &entry)
+        guard let deletion = rooms.decideDeletion(of: room, transaction, verdict, &entry)
         else { return }
         var recipients = deletion.participants
         for guest in present where !recipients.contains(guest) { recipients.append(guest) }
-        let item =
+        let item: OutboxItem =
             switch verdict {
-            case .commit:
-                OutboxItem.commitDeletion(room: room, transaction: transaction, name: name)
-            case .abort: OutboxItem.rollbackDeletion(room: room, transaction: transaction)
+            case .commit: .commitDeletion(room: room, transaction: transaction, name: name)
+            case .abort: .rollbackDeletion(room: room, transaction: transaction)
             }
         for cluster in recipients { clusters.push(item, to: cluster) }
     }
@@ -313,8 +310,7 @@ extension Chat {
         _ name: ClusterName, _ number: UInt64, _ answer: FederationAnswer, since: UInt64?,
         at: WallTime, _ entry: inout AppliedEntry
     ) {
-        guard
-            let item = clusters.table.update(name, { $0.outbox.items[number] }) ?? nil,
+        guard let item = clusters.table.read(name, { $0.outbox.items[number] }) ?? nil,
             case .join(let room, let user, let requester) = item
         else { return }
         clusters.table.update(name) { _ = $0.outbox.remove(number) }
@@ -394,9 +390,7 @@ extension Chat {
         // room.
         guard requester == nil, entry.version.supports(.federatedRejoins),
             clusters.table[host]?.outgoingVisit ?? 0 > 0
-        else {
-            return
-        }
+        else { return }
         // The host refused to readmit a member, who would receive no more events. End the
         // memberships, so that the user's clients join again.
         let ended = rooms.memberships(with: TextKey(user), in: room)
@@ -502,12 +496,8 @@ extension Chat {
     /// Queues another join at the host for a local member, unless one is already pending.
     private mutating func rejoin(_ user: String, _ room: UniqueID) {
         guard let host = rooms.table.read(room, { $0.host }) ?? nil else { return }
-        clusters.register(host)
-        clusters.table.update(host) { cluster in
-            if !cluster.outbox.isJoining(user, room) {
-                cluster.outbox.push(.join(room: room, user: user, requester: nil))
-            }
-        }
+        guard clusters.table.read(host, { $0.outbox.isJoining(user, room) }) != true else { return }
+        clusters.push(.join(room: room, user: user, requester: nil), to: host)
     }
 
     /// Detaches the waiting clients from the queued joins that satisfy `shouldForget`.

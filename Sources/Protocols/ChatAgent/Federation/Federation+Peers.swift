@@ -128,9 +128,7 @@ extension Federation {
 
     // MARK: Heartbeats
 
-    private mutating func sendHeartbeat(
-        _ peer: ClusterName, _ node: inout AgentContext
-    ) {
+    private mutating func sendHeartbeat(_ peer: ClusterName, _ node: inout AgentContext) {
         guard let status = peerStatuses[peer], !status.isHeartbeatPending else { return }
         guard status.heartbeatAt <= node.now else { return wake(status.heartbeatAt) }
         peerStatuses.update(peer) { $0.isHeartbeatPending = true }
@@ -200,9 +198,7 @@ extension Federation {
 
     // MARK: Outboxes
 
-    private mutating func deliver(
-        to peer: ClusterName, _ node: inout AgentContext
-    ) {
+    private mutating func deliver(to peer: ClusterName, _ node: inout AgentContext) {
         guard let status = peerStatuses[peer], !status.isDelivering, status.hasResponded
         else { return }
         let isAway = node.state.clusters.table.read(peer) { $0.isAway } ?? true
@@ -240,8 +236,7 @@ extension Federation {
                     mirrored = node.state.lastSequence(in: room)
                     context.since = mirrored ?? 0
                 }
-                self.call(
-                    peer, call, context, for: .outbox(number, since: mirrored), &node)
+                self.call(peer, call, context, for: .outbox(number, since: mirrored), &node)
                 return
             }
             peerStatuses.update(peer) { $0.cursor = cursor }
@@ -412,10 +407,8 @@ extension Federation {
         _ result: CallResult, of peer: ClusterName, _ transaction: UniqueID,
         _ node: inout AgentContext
     ) {
-        guard
-            let (room, _) = node.state.rooms.deletions.first(where: {
-                $0.deletion.transaction == transaction
-            })
+        let open = node.state.rooms.deletions
+        guard let (room, _) = open.first(where: { $0.deletion.transaction == transaction })
         else { return }
         let pause = node.configuration.federation.retryPause
         switch result {

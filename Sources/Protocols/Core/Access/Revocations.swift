@@ -59,11 +59,8 @@ public struct Revocations: TableService {
     }
 
     /// Lists all revocations.
-    public func answer(
-        _ query: Nothing, of key: String, at time: ClusterTime
-    ) -> RevocationAnswer {
-        .names(
-            table.values.map(\.key.text), issuedBefore: table.values.map(\.value.issuedBefore))
+    public func answer(_ query: Nothing, of key: String, at time: ClusterTime) -> RevocationAnswer {
+        .names(table.values.map(\.key.text), issuedBefore: table.values.map(\.value.issuedBefore))
     }
 }
 
@@ -86,7 +83,9 @@ public struct Revocation: ExpiringValue {
         guard let issuedBefore, let issued = access.issued else { return true }
         return issued <= issuedBefore
     }
+}
 
+extension Revocation {
     public func write(to writer: inout ByteWriter) {
         if let issuedBefore { writer.write(fields: Self.marker, issuedBefore) }
         writer.write(fields: at)
@@ -97,11 +96,6 @@ public struct Revocation: ExpiringValue {
         guard at == Self.marker else { return }
         issuedBefore = try WallTime(from: &reader)
         at = try reader.read()
-    }
-
-    init(at: ClusterTime, issuedBefore: WallTime? = nil) {
-        self.at = at
-        self.issuedBefore = issuedBefore
     }
 }
 

@@ -24,9 +24,7 @@ extension Sessions {
     }
 
     /// Reads the next session. `readNodes` must have run first.
-    mutating func read(
-        from reader: inout SnapshotReader, stamp: ClusterTime
-    ) throws(DecodeError) {
+    mutating func read(from reader: inout SnapshotReader, stamp: ClusterTime) throws(DecodeError) {
         let id = SessionID(try reader.stream.number())
         if let last = table.last, last.key >= id { throw .malformed }
         insert(try readSession(id, from: &reader, stamp: stamp), as: id)
@@ -57,14 +55,12 @@ extension Sessions {
         var session = Session(node: node, lastActive: lastActive, owner: caller)
         session.acknowledgedBelow = try reader.stream.number()
         guard session.acknowledgedBelow > 0 else { throw .malformed }
-        var minSequence = session.acknowledgedBelow
-        var isExhausted = false
+        var previous = session.acknowledgedBelow - 1
         for _ in 0..<(try reader.count()) {
             let sequence = try reader.stream.number()
-            guard !isExhausted, sequence >= minSequence else { throw .malformed }
+            guard sequence > previous else { throw .malformed }
             _ = session.outcomes.insert(try Outcome(from: &reader.stream), at: sequence)
-            isExhausted = sequence == .max
-            minSequence = sequence &+ 1
+            previous = sequence
         }
         return session
     }

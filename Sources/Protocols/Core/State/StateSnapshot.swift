@@ -149,8 +149,7 @@ extension ReplicatedState {
         writer.item { stream in
             stream.write(byte: SnapshotReader.formatVersion)
             stream.write(fixed64: 0)  // the stream's length, known at its end
-            stream.write(fields: stamp, applied)
-            stream.write(fields: clusterVersion, founders)
+            stream.write(fields: stamp, applied, clusterVersion, founders)
             if effectiveVersion.supports(.membershipChanges) {
                 stream.write(fields: members, learners)
             }
@@ -186,8 +185,7 @@ extension ReplicatedState {
             let index = LogIndex(try reader.stream.number())
             let last = checkpoints.last?.index ?? .zero
             guard index > last, index <= applied.index else { throw .malformed }
-            checkpoints.append(
-                CheckpointPayload(index: index, digest: try reader.stream.fixed64()))
+            checkpoints.append(CheckpointPayload(index: index, digest: try reader.stream.fixed64()))
         }
         try sessions.readNodes(from: &reader)
         if effectiveVersion.supports(.slices) { sessions.closing = try reader.stream.read() }

@@ -3,8 +3,7 @@ public enum RecordedItem: Equatable, Sendable {
     /// The first record: the node's configuration and start time.
     case configuration(NodeConfiguration, now: Instant)
     /// The durable state. This many chunks and entries follow.
-    case durable(
-        HardState, mayLackTail: Bool, snapshot: SnapshotPoint?, chunks: Int, entries: Int)
+    case durable(HardState, mayLackTail: Bool, snapshot: SnapshotPoint?, chunks: Int, entries: Int)
     /// The next chunk of the snapshot.
     case snapshotChunk([UInt8])
     /// The next entry.
@@ -143,11 +142,7 @@ public struct RecordingReader: Sendable {
             return .configuration(configuration, now: last)
         case .durable: return try durable()
         case .snapshotChunk: return .snapshotChunk(try records.byteString())
-        case .entry:
-            return .entry(
-                Entry(
-                    index: try records.read(), term: try records.read(), stamp: try records.read(),
-                    kind: try records.read(), payload: try records.read()))
+        case .entry: return .entry(try records.read(Entry.init(index:term:stamp:kind:payload:)))
         case .started: return .started(digest: try records.fixed64())
         case .dataBlock: return .dataBlock(try records.read())
         case .event:
