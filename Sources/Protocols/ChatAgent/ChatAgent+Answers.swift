@@ -141,14 +141,14 @@ extension ChatAgent {
             {
                 fanOut.endMembership(of: connection, in: id)
             }
-            node.emit(.chat(connection, .left(room: id, user: user)))
+            node.reply(connection, .left(room: id, user: user))
         case (.createRoom, .success(.roomCreated(let id))):
             guard let room = node.state.room(id), let summary = node.state.summary(of: id) else {
                 return fail(pending, .roomNotFound, &node)
             }
             let reply = ChatReply.roomCreated(
                 summary, createdAt: room.createdAt, members: node.state.members(of: id))
-            node.emit(.chat(connection, reply))
+            node.reply(connection, reply)
         case (_, .failure(let refusal)): fail(pending, RequestError(refusal), &node)
         case (_, .success(let answer)):
             preconditionFailure("\(answer) is not an answer to \(pending.command)")
@@ -185,12 +185,12 @@ extension ChatAgent {
             let other = node.state.rooms.room(
                 named: creation.name, visibleTo: RoomRequester(creation.creator))
             let reply = ChatReply.createFailed(error, room: error == .nameTaken ? other : nil)
-            node.emit(.chat(connection, reply))
+            node.reply(connection, reply)
         case .join(let room, _, _, _):
             let away = error == .unavailable ? away ?? federation.awayHost(of: room, node) : nil
-            node.emit(.chat(connection, .joinFailed(room: room, error, away: away)))
+            node.reply(connection, .joinFailed(room: room, error, away: away))
         case .leave(let room, _, _, _):
-            node.emit(.chat(connection, .leaveFailed(room: room, error)))
+            node.reply(connection, .leaveFailed(room: room, error))
         case .deleteRoom(let deletion):
             replyDeletionEnded(
                 of: deletion.transaction, to: connection,

@@ -18,7 +18,7 @@ extension ChatAgent {
     func replyDeletionBegun(_ deletion: RoomDeletion, _ node: inout AgentContext) {
         let reply = ChatReply.deletionBegun(
             room: deletion.room, transaction: deletion.transaction, initiator: nil)
-        node.emit(.chat(deletion.connection, reply))
+        node.reply(deletion.connection, reply)
     }
 
     /// Tells the requester how its deletion ended, unless it has already been told.
@@ -26,7 +26,7 @@ extension ChatAgent {
         of transaction: UniqueID, to connection: ConnectionID, _ end: ChatReply,
         _ node: inout AgentContext
     ) {
-        if fanOut.stopAwaitingEnd(of: transaction, connection) { node.emit(.chat(connection, end)) }
+        if fanOut.stopAwaitingEnd(of: transaction, connection) { node.reply(connection, end) }
     }
 
     /// Records the decision on a deletion, and replies if the requester is a local client.

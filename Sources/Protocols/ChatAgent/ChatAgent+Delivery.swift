@@ -37,7 +37,7 @@ extension ChatAgent {
         // every member is notified of each join.
         node.recordAnswer(bytes: 50 * confirmation.members.count)
         node.charge(confirmation.members.count / 32, to: connection)
-        node.emit(.chat(connection, reply(confirmation)))
+        node.reply(connection, reply(confirmation))
         fanOut.subscribe(connection, to: id, from: from, revision: revision, node.now)
         sendHistory(&node)
     }
@@ -93,7 +93,7 @@ extension ChatAgent {
             bytes += message.payloadBytes
             next = message.sequence + 1
             fanOut.budget -= 1 + message.payloadBytes >> 11
-            node.emit(.chat(cursor.connection, .newMessage(room: cursor.room, message)))
+            node.reply(cursor.connection, .newMessage(room: cursor.room, message))
         }
         if next > history.lastSequence, fanOut.lacksChanges(cursor, upTo: history.revision) {
             let count = maxCount - Int(next - cursor.next)
@@ -137,7 +137,7 @@ extension ChatAgent {
             bytes -= message.payloadBytes
             cursor.revision = message.revision
             fanOut.budget -= 1
-            node.emit(.chat(cursor.connection, .messageChanged(room: cursor.room, message)))
+            node.reply(cursor.connection, .messageChanged(room: cursor.room, message))
         }
         // The remaining revisions belong to messages that the history has dropped.
         if changed.count < count { cursor.revision = history.revision }

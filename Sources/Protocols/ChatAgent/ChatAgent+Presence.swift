@@ -47,7 +47,7 @@ extension ChatAgent {
             let reply = ChatReply.memberLeft(
                 room: ended.room, user: ended.user,
                 memberCount: node.state.room(ended.room)?.memberCount ?? 0, reason: reason, at: at)
-            node.emit(.chat(connection, reply))
+            node.reply(connection, reply)
         }
     }
 

@@ -35,16 +35,16 @@ extension ChatAgent {
             fanOut.followers.setListening(
                 true, as: TextKey(user), connection, withPositions: request != .listen(user: user))
             inboxes.setListening(false, as: TextKey(user), connection)
-            node.emit(.chat(connection, .listening(user: user)))
+            node.reply(connection, .listening(user: user))
         case .listenWithInbox(let user, let withPositions):
             fanOut.followers.setListening(
                 true, as: TextKey(user), connection, withPositions: withPositions)
-            node.emit(.chat(connection, .listening(user: user)))
+            node.reply(connection, .listening(user: user))
             listenForInbox(of: user, connection, &node)
         case .unlisten(let user):
             inboxes.setListening(false, as: TextKey(user), connection)
             fanOut.followers.setListening(false, as: TextKey(user), connection)
-            node.emit(.chat(connection, .stoppedListening(user: user)))
+            node.reply(connection, .stoppedListening(user: user))
         case .call: preconditionFailure("a call from another cluster is not a client request")
         }
     }

@@ -106,7 +106,7 @@ extension ChatAgent {
         _ room: UniqueID, for connection: ConnectionID, _ node: inout AgentContext
     ) {
         if fanOut.isWatching(connection, room) { fanOut.endWatch(of: connection, in: room) }
-        node.emit(.chat(connection, .unwatched(room: room)))
+        node.reply(connection, .unwatched(room: room))
     }
 
     // MARK: Changes of the room itself
@@ -150,7 +150,7 @@ extension ChatAgent {
         for member in connections where member.session == node.session {
             // A connection that stays in the room is notified along with the other members.
             if endDelivery(to: event.user, via: member.connection, in: room, &node) {
-                node.emit(.chat(member.connection, ChatReply(event, in: room)))
+                node.reply(member.connection, ChatReply(event, in: room))
             }
         }
     }
@@ -175,7 +175,7 @@ extension ChatAgent {
                     let reply = ChatReply.memberLeft(
                         room: id, user: ended.user, memberCount: room.memberCount, reason: .removed,
                         at: node.wallTime)
-                    node.emit(.chat(connection, reply))
+                    node.reply(connection, reply)
                 }
             }
         }
@@ -191,7 +191,7 @@ extension ChatAgent {
                 watcher.role != .moderator, watcher.user.map(isRemoved) ?? true
             else { continue }
             fanOut.endWatch(of: connection, in: room)
-            node.emit(.chat(connection, .watchEnded(room: room)))
+            node.reply(connection, .watchEnded(room: room))
         }
     }
 

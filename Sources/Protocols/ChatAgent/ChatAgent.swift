@@ -240,9 +240,9 @@ public struct ChatAgent: Equatable, Sendable {
     }
 }
 
-extension NodeEffect {
-    static func chat(_ connection: ConnectionID, _ reply: ChatReply) -> NodeEffect {
-        .reply(connection, .chat(reply))
+extension AgentContext {
+    mutating func reply(_ connection: ConnectionID, _ reply: ChatReply) {
+        emit(.reply(connection, .chat(reply)))
     }
 }
 

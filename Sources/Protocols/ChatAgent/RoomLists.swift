@@ -46,7 +46,7 @@ extension ChatAgent {
             let filter = RoomFilter(request.query, of: request.connection, node)
             let page = RoomPage(request.query, filter, foreign: lists.foreign, node)
             node.adjustPendingLists(-1, of: request.connection)
-            node.emit(.chat(request.connection, reply(with: page, to: request)))
+            node.reply(request.connection, reply(with: page, to: request))
         }
         forgetForeignRooms()
     }
@@ -101,7 +101,7 @@ extension ChatAgent {
         for page in pages {
             for receiver in page.receivers { node.adjustPendingLists(-1, of: receiver) }
             if page.receivers.count == 1 {
-                node.emit(.chat(page.receivers[0], page.reply))
+                node.reply(page.receivers[0], page.reply)
             } else {
                 page.reply.deliver(to: page.receivers, &node)
             }

@@ -12,14 +12,13 @@ extension Federation {
         _ pendingCount: Int, _ node: inout AgentContext
     ) {
         if case .heartbeat = call {
-            return node.emit(.chat(connection, .answer(heartbeat(context, node))))
+            return node.reply(connection, .answer(heartbeat(context, node)))
         }
         if let from = call.caller, !node.configuration.federation.peers.contains(from) {
-            return node.emit(
-                .chat(connection, .answer(answer(call, fromUnknownCluster: from, node))))
+            return node.reply(connection, .answer(answer(call, fromUnknownCluster: from, node)))
         }
         if let (refusal, text) = refusal(of: call, pendingCount, node) {
-            return node.emit(.chat(connection, .answer(.refused(refusal, text))))
+            return node.reply(connection, .answer(.refused(refusal, text)))
         }
         if let caller = call.caller ?? context.caller { probeIfAway(caller, &node) }
         if let operation = operation(for: call, context, &node) {
@@ -196,7 +195,7 @@ extension Federation {
         guard let caller = reads.removeValue(forKey: number), node.clients.isOpen(caller) else {
             return
         }
-        node.emit(.chat(caller, .answer(.hostedRooms(hostedRooms(node)))))
+        node.reply(caller, .answer(.hostedRooms(hostedRooms(node))))
     }
 
     /// No leader confirmed that the list of rooms is current.
@@ -210,7 +209,7 @@ extension Federation {
     private func refuse(
         _ caller: ConnectionID, _ refusal: FederationRefusal, _ node: inout AgentContext
     ) {
-        node.emit(.chat(caller, .answer(.refused(refusal, "The node has no leader just now"))))
+        node.reply(caller, .answer(.refused(refusal, "The node has no leader just now")))
     }
 
     private func reply(
@@ -218,7 +217,7 @@ extension Federation {
         _ node: inout AgentContext
     ) {
         guard let caller = pending.caller else { return }
-        node.emit(.chat(caller, .answer(answer(to: pending, result, node))))
+        node.reply(caller, .answer(answer(to: pending, result, node)))
     }
 
     /// The outbox item that a legacy system must receive before the answer to its call.
@@ -264,7 +263,7 @@ extension Federation {
             if isLoading, let caller = held.pending.caller {
                 let reply = ChatReply.answer(
                     .refused(.unknown, "The history cannot be read just now"))
-                node.emit(.chat(caller, reply))
+                node.reply(caller, reply)
             } else {
                 reply(to: held.pending, held.result, &node)
             }
