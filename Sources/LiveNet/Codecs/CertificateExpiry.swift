@@ -24,9 +24,8 @@ package struct CertificateExpiry: CustomStringConvertible {
     package var isPast: Bool { secondsLeft < 0 }
 
     package var description: String {
-        var text: [UInt8] = []
-        CivilTime(WallTime(milliseconds: Int64(time) * 1_000)).append(to: &text)
-        let minute = String(decoding: text.prefix(16), as: UTF8.self).replacing("T", with: " ")
+        let text = CivilTime(WallTime(milliseconds: Int64(time) * 1_000)).text
+        let minute = text.prefix(16).replacing("T", with: " ")
         return "\(isPast ? "expired" : "expires") on \(minute) UTC"
     }
 }

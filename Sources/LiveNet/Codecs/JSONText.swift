@@ -20,12 +20,14 @@ extension [UInt8] {
     }
 
     /// Appends a JSON array; `body` writes each element.
-    public mutating func list<Member>(_ members: [Member], _ body: (inout [UInt8], Member) -> Void)
-    {
+    @inlinable
+    public mutating func list<Item>(
+        _ items: some Sequence<Item>, _ body: (inout Self, Item) -> Void
+    ) {
         append(0x5B)
-        for position in members.indices {
+        for (position, item) in items.enumerated() {
             if position > 0 { append(0x2C) }
-            body(&self, members[position])
+            body(&self, item)
         }
         append(0x5D)
     }
@@ -33,6 +35,14 @@ extension [UInt8] {
 
 extension String {
     package var unlessEmpty: String? { isEmpty ? nil : self }
+
+    package init(nulTerminated buffer: [CChar]) {
+        self.init(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    }
+
+    package func zeroPadded(to width: Int) -> String {
+        String(repeating: "0", count: Swift.max(0, width - utf8.count)) + self
+    }
 }
 
 extension UniqueID: JSONValue {

@@ -27,8 +27,7 @@ public enum PastedText {
         guard !token.hasPrefix("-----BEGIN") else { throw refusal("it is a key or a certificate") }
         let punctuation = isJWT ? "-._" : "-._~+/="
         let isAllowed = { (scalar: Unicode.Scalar) in
-            scalar.isASCII
-                && (isAlphanumeric(scalar) || punctuation.unicodeScalars.contains(scalar))
+            isAlphanumeric(scalar) || punctuation.unicodeScalars.contains(scalar)
         }
         if let other = token.unicodeScalars.first(where: { !isAllowed($0) }) {
             throw refusal(
@@ -107,11 +106,11 @@ public enum PastedText {
     /// Formats a character for an error message: `'='`, or `U+200B`.
     public static func name(of scalar: Unicode.Scalar) -> String {
         if (0x21...0x7E).contains(scalar.value) { return "'\(scalar)'" }
-        let digits = String(scalar.value, radix: 16, uppercase: true)
-        return "U+" + String(repeating: "0", count: max(0, 4 - digits.count)) + digits
+        return "U+" + String(scalar.value, radix: 16, uppercase: true).zeroPadded(to: 4)
     }
 
-    private static func isAlphanumeric(_ scalar: Unicode.Scalar) -> Bool {
-        scalar.properties.isAlphabetic || ("0"..."9").contains(scalar)
+    /// True for an ASCII letter or digit.
+    package static func isAlphanumeric(_ scalar: Unicode.Scalar) -> Bool {
+        scalar.isASCII && (scalar.properties.isAlphabetic || ("0"..."9").contains(scalar))
     }
 }

@@ -22,9 +22,7 @@ public struct TLSError: Error, Equatable, CustomStringConvertible {
         let code = ERR_get_error()
         ERR_error_string_n(code, &text, text.count)
         ERR_clear_error()
-        let end = text.firstIndex(of: 0) ?? 0
-        let reason = String(decoding: text[..<end].map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        description = code == 0 ? message : "\(message): \(reason)"
+        description = code == 0 ? message : "\(message): \(String(nulTerminated: text))"
         part = .connection
     }
 
@@ -48,6 +46,7 @@ public final class TLSContext {
         else { preconditionFailure("libssl does not support TLS 1.3") }
         self.raw = raw
         parley_release_buffers(raw)
+        if !isServer { SSL_CTX_set_verify(raw, SSL_VERIFY_PEER, nil) }
     }
 
     deinit { SSL_CTX_free(raw) }
@@ -107,7 +106,6 @@ public final class TLSContext {
         ERR_clear_error()
         defer { ERR_clear_error() }
         let context = TLSContext(isServer: false)
-        SSL_CTX_set_verify(context.raw, SSL_VERIFY_PEER, nil)
         let certificates = try PEMFile(authorities, .connection).certificates()
         defer { for one in certificates { X509_free(one) } }
         let store = SSL_CTX_get_cert_store(context.raw)
@@ -123,7 +121,6 @@ public final class TLSContext {
         ERR_clear_error()
         defer { ERR_clear_error() }
         let context = TLSContext(isServer: false)
-        SSL_CTX_set_verify(context.raw, SSL_VERIFY_PEER, nil)
         if let file {
             guard SSL_CTX_load_verify_locations(context.raw, file, nil) == 1 else {
                 throw TLSError("cannot read the CA certificates in \(file)")
@@ -148,6 +145,15 @@ public final class TLSContext {
         X509_VERIFY_PARAM_set_flags(parameters, UInt(X509_V_FLAG_X509_STRICT))
         X509_VERIFY_PARAM_set_hostflags(parameters, UInt32(X509_CHECK_FLAG_NEVER_CHECK_SUBJECT))
         SSL_CTX_set_security_level(raw, 2)
+    }
+}
+
+/// Lets OpenSSL read the bytes in place.
+package func withBIO<Value>(_ bytes: [UInt8], _ body: (OpaquePointer?) -> Value) -> Value {
+    bytes.withUnsafeBytes {
+        let source = BIO_new_mem_buf($0.baseAddress, Int32($0.count))
+        defer { BIO_free(source) }
+        return body(source)
     }
 }
 
@@ -184,7 +190,7 @@ private struct PEMFile {
     /// All certificates, at least one; the caller frees them.
     func certificates() throws(TLSError) -> [OpaquePointer] {
         var all: [OpaquePointer] = []
-        let reachedEnd = read { source in
+        let reachedEnd = withBIO(bytes) { source in
             while let one = PEM_read_bio_X509_AUX(source, nil, Self.noPassphrase, nil) {
                 all.append(one)
             }
@@ -207,7 +213,7 @@ private struct PEMFile {
 
     /// The key; the caller frees it.
     func key() throws(TLSError) -> OpaquePointer {
-        if let key = read({ PEM_read_bio_PrivateKey($0, nil, Self.noPassphrase, nil) }) {
+        if let key = withBIO(bytes, { PEM_read_bio_PrivateKey($0, nil, Self.noPassphrase, nil) }) {
             return key
         }
         throw TLSError(
@@ -218,14 +224,6 @@ private struct PEMFile {
                 : has("PRIVATE KEY")
                     ? "is damaged: the key in it cannot be read"
                     : "holds no key in PEM, which begins with -----BEGIN PRIVATE KEY-----")
-    }
-
-    private func read<Value>(_ body: (OpaquePointer?) -> Value) -> Value {
-        bytes.withUnsafeBytes {
-            let source = BIO_new_mem_buf($0.baseAddress, Int32($0.count))
-            defer { BIO_free(source) }
-            return body(source)
-        }
     }
 
     private func has(_ text: String) -> Bool {

@@ -43,9 +43,7 @@ extension ClientLoop {
         } catch {
             guard case .keysUnavailable = error else { throw .unauthenticated("\(error)") }
             // The token may be valid, and another node may have its key.
-            var problem = HTTPProblem(.unavailable)
-            problem.detail = "\(error)"
-            throw problem
+            throw HTTPProblem(.unavailable).explained(by: "\(error)")
         }
         guard !view.revocations.isRevoked(access) else {
             throw .unauthenticated("The tokens of \(access.caller) were revoked.")

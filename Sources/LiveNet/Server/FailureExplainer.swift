@@ -20,8 +20,7 @@ struct FailureExplainer {
         switch request {
         // These are frequent, and their late errors have only one cause.
         case .chat(.send), .chat(.sendMessage), .chat(.sendMessageWithData),
-            .chat(.sendAndMarkRead),
-            .chat(.signal):
+            .chat(.sendAndMarkRead), .chat(.signal):
             break
         case .chat: pending[connection] = request
         case .service(let message, _)

@@ -23,11 +23,8 @@ extension LiveNode {
         let isRefused = settings.access == .closed
         logRefusal(by: access?.caller, from: address, needs: needs, isRefused: isRefused)
         guard isRefused else { return nil }
-        var problem = HTTPProblem(error)
-        if error == .forbidden {
-            problem.detail = "This needs a token with `\(needs)`; nothing was done."
-        }
-        return problem
+        let cause = "This needs a token with `\(needs)`; nothing was done."
+        return HTTPProblem(error).explained(by: error == .forbidden ? cause : nil)
     }
 
     /// Logs a request that its token does not allow. In `watch` mode this shows operators whom

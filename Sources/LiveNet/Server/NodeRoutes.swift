@@ -21,8 +21,11 @@ enum NodeRoutes {
         "cluster.get", "/cluster", "The node's view of the cluster", .ok("the view", view))
     static let metrics = read(
         "node.metrics", "/metrics", "Metrics",
-        .ok("one member for each metric; with `Accept: text/plain`, the Prometheus format", [:])
-            .with("text/plain"))
+        .ok(
+            "one member for each metric; with `Accept: text/plain`, the Prometheus format",
+            Shape<Void> { _ in }
+        )
+        .with("text/plain"))
     static let description = read(
         "node.openapi", "/openapi.yaml", "This description",
         HTTPResponseSpec(200, "the description").with("application/yaml"))
@@ -160,10 +163,10 @@ enum NodeRoutes {
             $0.timeZones.fingerprints
         }
         $0.member("cluster_id", "The ID of the cluster, once it is founded.") {
-            $0.node.cluster.map { hex($0.rawValue) }
+            $0.node.cluster.map { String($0.rawValue, radix: 16).zeroPadded(to: 16) }
         }
         $0.member("state_digest", "Equal on all nodes that have the same `applied_index`.") {
-            hex($0.node.state.rollingDigest)
+            String($0.node.state.rollingDigest, radix: 16).zeroPadded(to: 16)
         }
         $0.member("ready", "It is ready to serve.") { $0.node.isReady }
         $0.member("access", "Its setting `ACCESS`.") { "\($0.settings.access)" }
@@ -180,10 +183,5 @@ enum NodeRoutes {
     private static let zone = Shape<(name: String, rules: String?)> {
         $0.member("name", "The name of a zone.") { $0.name }
         $0.member("rules", "A fingerprint of this node's rules for it.") { $0.rules }
-    }
-
-    private static func hex(_ value: UInt64) -> String {
-        let digits = String(value, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
     }
 }

@@ -61,15 +61,15 @@ final class RecordingFiles {
             older[older.count - 1].names.append(name)
             older[older.count - 1].bytes += size
         }
-        stem = "\(node)-" + Self.padded(serial + 1, 6)
+        stem = "\(node)-" + String(serial + 1).zeroPadded(to: 6)
         while older.count >= Self.maxRecordings { removeOldest() }
         if let failure = openPart() { throw SettingError(failure) }
     }
 
-    deinit { if descriptor >= 0 { Glibc.close(descriptor) } }
+    deinit { close() }
 
     /// The path of the part being written.
-    var path: String { "\(directory)/\(stem)-\(Self.padded(Int(part), 4)).rec" }
+    var path: String { "\(directory)/\(stem)-\(String(part).zeroPadded(to: 4)).rec" }
 
     /// Seals a block and appends it.
     func seal(_ block: [UInt8]) -> Outcome {
@@ -129,11 +129,6 @@ final class RecordingFiles {
 
     private func removeOldest() {
         for name in older.removeFirst().names { unlink("\(directory)/\(name)") }
-    }
-
-    private static func padded(_ number: Int, _ width: Int) -> String {
-        let digits = String(number)
-        return String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
     }
 
     /// The node's files in the directory, sorted by recording, then by part.

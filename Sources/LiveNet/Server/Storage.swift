@@ -177,13 +177,9 @@ public final class Storage {
     /// Identifies the machine's current boot by the kernel's random boot ID; nil if that cannot be
     /// read.
     static func machineBoot() -> MachineBoot? {
-        guard let file = fopen("/proc/sys/kernel/random/boot_id", "r") else { return nil }
-        defer { fclose(file) }
-        var line = [CChar](repeating: 0, count: 64)
-        guard fgets(&line, 64, file) != nil else { return nil }
-        let digits = line.prefix { $0 > 32 }.filter { $0 != 45 }.prefix(16)
-        let text = String(decoding: digits.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        return UInt64(text, radix: 16).map { MachineBoot($0) }
+        guard let id = try? readText("/proc/sys/kernel/random/boot_id") else { return nil }
+        let digits = id.prefix { !$0.isWhitespace }.filter { $0 != "-" }.prefix(16)
+        return UInt64(digits, radix: 16).map { MachineBoot($0) }
     }
 
     private static func perform(

@@ -25,10 +25,7 @@ public final class Issuer: Sendable {
     /// Replaces the keys. `isCurrent` is false if some are stale because their source failed.
     public func setKeys(_ sets: [KeySet], isCurrent: Bool = true) {
         let keys = sets.flatMap(\.keys)
-        let old = state.withLock { state in
-            defer { state = (keys, isCurrent) }
-            return state.keys
-        }
+        let old = state.withLock { exchange(&$0, with: (keys, isCurrent)).keys }
         if keys != old { version.add(1, ordering: .releasing) }
     }
 

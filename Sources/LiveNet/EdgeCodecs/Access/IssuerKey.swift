@@ -59,20 +59,16 @@ final class IssuerKey: Equatable, @unchecked Sendable {
             throw pem.label.hasSuffix("PRIVATE KEY")
                 ? .secret : pem.label.hasSuffix("CERTIFICATE") ? .certificate : .missing
         }
-        let key = Array(pem.text.utf8).withUnsafeBytes {
-            let source = BIO_new_mem_buf($0.baseAddress, Int32($0.count))
-            defer { BIO_free(source) }
-            return PEM_read_bio_PUBKEY(source, nil, { _, _, _, _ in -1 }, nil)
+        let key = withBIO(Array(pem.text.utf8)) { source in
+            PEM_read_bio_PUBKEY(source, nil, { _, _, _, _ in -1 }, nil)
         }
         try self.init(owning: key, id: nil)
     }
 
     /// Takes the key from a certificate. Its signer and dates are not checked: the source is trusted.
     convenience init(certificate pem: PastedText.PEMBlock, id: String) throws(IssuerKeyError) {
-        let certificate = Array(pem.text.utf8).withUnsafeBytes {
-            let source = BIO_new_mem_buf($0.baseAddress, Int32($0.count))
-            defer { BIO_free(source) }
-            return PEM_read_bio_X509(source, nil, { _, _, _, _ in -1 }, nil)
+        let certificate = withBIO(Array(pem.text.utf8)) { source in
+            PEM_read_bio_X509(source, nil, { _, _, _, _ in -1 }, nil)
         }
         defer { X509_free(certificate) }
         try self.init(owning: certificate.flatMap { X509_get_pubkey($0) }, id: id)

@@ -15,22 +15,19 @@ struct TokenCache {
     private var bytes = 0
 
     mutating func access(in token: [UInt8]) -> Access? {
-        let token = Token(bytes: token)
-        if let access = young[token] { return access }
-        guard let access = old.removeValue(forKey: token) else { return nil }
+        if let access = young[Token(bytes: token)] { return access }
+        guard let access = old.removeValue(forKey: Token(bytes: token)) else { return nil }
         add(token, access)
         return access
     }
 
-    mutating func add(_ token: [UInt8], _ access: Access) { add(Token(bytes: token), access) }
-
-    private mutating func add(_ token: Token, _ access: Access) {
+    mutating func add(_ token: [UInt8], _ access: Access) {
         let entries = access.read.count + access.write.count
-        let size = 2 * token.bytes.count + entries * MemoryLayout<Scope>.stride + 200
+        let size = 2 * token.count + entries * MemoryLayout<Scope>.stride + 200
         if young.count == Self.limits.tokens || bytes + size > Self.limits.bytes {
             (old, young, bytes) = (young, [:], 0)
         }
-        young[token] = access
+        young[Token(bytes: token)] = access
         bytes += size
     }
 

@@ -32,7 +32,7 @@ public enum BulkEdge: ServiceEdge {
     private static let result = Shape<HTTPResponse> {
         $0.member("status", "The status that a separate request would get.") { Int($0.status.code) }
         $0.optional("headers", .map(of: .string)("`retry-after`, if the response has it.")) {
-            $0.fields["retry-after"].map { RawJSON(Array(#"{"retry-after":"\#($0)"}"#.utf8)) }
+            $0.fields["retry-after"].map { RawJSON(#"{"retry-after":"\#($0)"}"#) }
         }
         $0.member("body", "The body of the response, or null.") { $0.json }
     }
@@ -126,10 +126,9 @@ public enum BulkEdge: ServiceEdge {
         var indexes = context.indexes[...]
         let causes = context.causes
         body.reserveCapacity(results.items.reduce(16) { $0 + 128 + ($1.message?.body.count ?? 0) })
-        body.text("[")
-        for (position, operation) in operations.enumerated() {
+        body.list(operations.indices) { body, position in
             let response: HTTPResponse
-            switch (operation, results.items[position]) {
+            switch (operations[position], results.items[position]) {
             case (.failure(let problem), _):
                 response = problem.limit.map(context.refuse) ?? problem.response
             case (.success, .refused)
@@ -148,10 +147,8 @@ public enum BulkEdge: ServiceEdge {
                 if answer.indexedQuery != nil { context.index = indexes.popFirst() ?? 0 }
                 response = request.response(answer, in: context)
             }
-            if position > 0 { body.text(",") }
             result.append(response, to: &body)
         }
-        body.text("]")
     }
 
     private static let separateRequestProblem = HTTPProblem.invalid(

@@ -67,7 +67,7 @@ enum RoomFields {
                 InitialRole(
                     user: try name.parse(member.name), role: try roleType.parse(member.value))
             }
-        }.example(JSONLiteral(#"{"ben": "reader"}"#)), default: JSONLiteral("{}"),
+        }.example(RawJSON(#"{"ben": "reader"}"#)), default: RawJSON("{}"),
         "The roles of users who are not editors. A name that is not in `users` is added to them."
     ).requires(isPrivate)
     static let role = Field(

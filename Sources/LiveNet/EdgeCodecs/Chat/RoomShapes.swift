@@ -17,10 +17,7 @@ enum RoomShapes {
         $0.include(details) { $0.info.details }
         $0.include(optional: inboxEntry) { $0.inbox }
     }
-    static let rooms = Shape<(rooms: [ListedRoom], next: String?)> {
-        $0.list("rooms", of: room, "One page of rooms.") { $0.rooms }
-        $0.member("next", .next) { $0.next }
-    }
+    static let rooms = room.page("rooms", "One page of rooms.")
     /// A room in a list over WebSocket, which another cluster may host.
     static let discovered = Shape<RoomSummary> {
         $0.include(summary) { $0 }

@@ -19,13 +19,6 @@ public struct HTTPResponseSpec: Sendable {
     }
 
     /// A JSON object with status 200.
-    public static func ok(
-        _ meaning: String, _ members: Schema.Properties, headers: Schema.Properties = [:]
-    ) -> HTTPResponseSpec {
-        HTTPResponseSpec(200, meaning, .object(members), headers: headers)
-    }
-
-    /// A JSON object with status 200.
     public static func ok<Value>(
         _ meaning: String, _ shape: Shape<Value>, headers: Schema.Properties = [:]
     ) -> HTTPResponseSpec {

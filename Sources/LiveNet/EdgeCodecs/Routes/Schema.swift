@@ -36,7 +36,6 @@ public struct Schema: Sendable {
     public static let number = Schema(type: "number")
     public static let integer = Schema(type: "integer", keywords: ["format: int64"])
     public static let time = Schema(type: "string", keywords: ["format: date-time"])
-    public static let strings = array(.string)
     /// A body that is not text.
     public static let bytes = Schema(type: "string", keywords: ["format: binary"])
 
@@ -127,13 +126,4 @@ public struct Schema: Sendable {
 /// A description alone, for a member of a `Shape`.
 extension Schema: ExpressibleByStringInterpolation {
     public init(stringLiteral description: String) { self.init(description: description) }
-}
-
-/// An example or a default that is already JSON.
-struct JSONLiteral: JSONValue {
-    private let text: String
-
-    init(_ text: String) { self.text = text }
-
-    func appendJSON(to json: inout [UInt8]) { json += text.utf8 }
 }

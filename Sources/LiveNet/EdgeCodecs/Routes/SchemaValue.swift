@@ -35,6 +35,7 @@ struct RawJSON: SchemaValue {
     private let bytes: [UInt8]
 
     init(_ bytes: [UInt8]) { self.bytes = bytes }
+    init(_ text: String) { bytes = Array(text.utf8) }
 
     /// Earlier versions stored messages and values that are not JSON. Those become a string, so that
     /// they cannot break the response.

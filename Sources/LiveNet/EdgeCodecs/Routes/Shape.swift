@@ -121,12 +121,7 @@ extension Shape.Members {
         _ description: @autoclosure () -> String, _ get: (Value) -> Items
     ) {
         custom(name, .array(shape.schema, description())) { value, json in
-            json.append(UInt8(ascii: "["))
-            for (index, item) in get(value).enumerated() {
-                if index > 0 { json.append(UInt8(ascii: ",")) }
-                shape.append(item, to: &json)
-            }
-            json.append(UInt8(ascii: "]"))
+            json.list(get(value)) { shape.append($1, to: &$0) }
         }
     }
 

@@ -114,8 +114,7 @@ enum KeySource: Equatable, Sendable {
             throw SettingError("is longer than 1 MB")
         }
         guard code == CURLE_OK else {
-            let detail = message.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
-            throw SettingError("cannot be fetched: \(String(decoding: detail, as: UTF8.self))")
+            throw SettingError("cannot be fetched: \(String(nulTerminated: message))")
         }
         guard status == 200 else {
             let hint = (300..<400).contains(status) ? ": use the URL that it redirects to" : ""

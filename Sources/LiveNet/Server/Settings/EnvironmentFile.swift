@@ -146,8 +146,7 @@ public struct EnvironmentFile {
     }
 
     private static func isNameCharacter(_ scalar: Unicode.Scalar) -> Bool {
-        scalar.isASCII
-            && (scalar.properties.isAlphabetic || ("0"..."9").contains(scalar) || scalar == "_")
+        PastedText.isAlphanumeric(scalar) || scalar == "_"
     }
 
     private static func isName(_ text: Substring) -> Bool {

@@ -24,11 +24,7 @@ struct IssuerFile {
             !text.contains("-----BEGIN") || text.contains("\"keys_from\""),
             text.contains("{")
         else { return nil }
-        let json: LenientJSON
-        do { json = try LenientJSON(text) } catch {
-            throw SettingError("is not JSON: \(error)")
-        }
-        guard case .object(let all) = json else { return nil }
+        guard case .object(let all) = try LenientJSON(text) else { return nil }
         // A JWK set that also has settings is rejected below, because they would be ignored.
         let hasKeys = all.contains { ["keys", "kty", "jwks_uri"].contains($0.key) }
         let settings = Self.names + ["read_only"]

@@ -63,7 +63,7 @@ enum IssuerList {
         if text.hasPrefix("[") || text.hasPrefix("{") {
             let json: LenientJSON
             do { json = try LenientJSON(text) } catch {
-                throw SettingError(variable, text, "is not JSON: \(error)")
+                throw SettingError(variable, text, "\(error)")
             }
             text = try self.text(of: json)
         }

@@ -14,14 +14,7 @@ enum LenientJSON {
     case list([LenientJSON])
     case object([(key: String, value: LenientJSON)])
 
-    /// A syntax error and its line.
-    struct SyntaxError: Error, CustomStringConvertible {
-        let line: Int
-        let message: String
-        var description: String { "line \(line): \(message)" }
-    }
-
-    init(_ text: String) throws(SyntaxError) {
+    init(_ text: String) throws(SettingError) {
         var reader = Reader(text)
         self = try reader.value(depth: 0)
         if let rest = try reader.next() {
@@ -42,14 +35,13 @@ enum LenientJSON {
 
         init(_ text: String) { scalars = Array(text.unicodeScalars) }
 
-        func syntaxError(_ message: String) -> SyntaxError {
-            SyntaxError(
-                line: 1 + scalars[..<min(position, scalars.count)].count(where: { $0 == "\n" }),
-                message: message)
+        func syntaxError(_ message: String) -> SettingError {
+            let line = 1 + scalars[..<min(position, scalars.count)].count(where: { $0 == "\n" })
+            return SettingError("is not JSON: line \(line): \(message)")
         }
 
         /// Skips white space and comments and returns the next character; nil at the end.
-        mutating func next() throws(SyntaxError) -> Unicode.Scalar? {
+        mutating func next() throws(SettingError) -> Unicode.Scalar? {
             while position < scalars.count {
                 let two = scalars[position...].prefix(2)
                 if scalars[position].properties.isWhitespace || scalars[position] == "\u{FEFF}" {
@@ -74,13 +66,13 @@ enum LenientJSON {
             return nil
         }
 
-        mutating func value(depth: Int) throws(SyntaxError) -> LenientJSON {
+        mutating func value(depth: Int) throws(SettingError) -> LenientJSON {
             guard depth < Self.maxDepth else { throw syntaxError("nested too deeply") }
             switch try next() {
             case nil: throw syntaxError("a value is missing")
             case "{":
                 var fields: [(key: String, value: LenientJSON)] = []
-                try elements(until: "}") { (reader: inout Reader) throws(SyntaxError) in
+                try elements(until: "}") { (reader: inout Reader) throws(SettingError) in
                     let key = try reader.text()
                     guard try reader.next() == ":" else {
                         throw reader.syntaxError("a colon is missing after \"\(key)\"")
@@ -91,7 +83,7 @@ enum LenientJSON {
                 return .object(fields)
             case "[":
                 var values: [LenientJSON] = []
-                try elements(until: "]") { (reader: inout Reader) throws(SyntaxError) in
+                try elements(until: "]") { (reader: inout Reader) throws(SettingError) in
                     values.append(try reader.value(depth: depth + 1))
                 }
                 return .list(values)
@@ -101,8 +93,8 @@ enum LenientJSON {
         }
 
         private mutating func elements(
-            until end: Unicode.Scalar, _ element: (inout Reader) throws(SyntaxError) -> Void
-        ) throws(SyntaxError) {
+            until end: Unicode.Scalar, _ element: (inout Reader) throws(SettingError) -> Void
+        ) throws(SettingError) {
             position += 1
             while try next() != end {
                 try element(&self)
@@ -116,7 +108,7 @@ enum LenientJSON {
             position += 1
         }
 
-        private mutating func word() throws(SyntaxError) -> LenientJSON {
+        private mutating func word() throws(SettingError) -> LenientJSON {
             let start = position
             while position < scalars.count, !",:]}#".unicodeScalars.contains(scalars[position]),
                 !scalars[position].properties.isWhitespace
@@ -141,7 +133,7 @@ enum LenientJSON {
             }
         }
 
-        private mutating func text() throws(SyntaxError) -> String {
+        private mutating func text() throws(SettingError) -> String {
             guard let quote = try next() else { throw syntaxError("unexpected end of input") }
             guard let ends = Self.closingQuotes[quote] else {
                 throw syntaxError("a quoted string is missing before \(quote)")
@@ -161,7 +153,7 @@ enum LenientJSON {
             throw syntaxError("a quotation mark is missing at the end of the string")
         }
 
-        private mutating func escaped() throws(SyntaxError) -> [UInt16] {
+        private mutating func escaped() throws(SettingError) -> [UInt16] {
             guard position < scalars.count else { return [] }
             let scalar = scalars[position]
             position += 1

@@ -87,7 +87,8 @@ public struct NodeSettings: Sendable {
         }
         dataDirectory = source.path("DATA_DIR") ?? "data/\(node)"
         imageDirectory = source.path("SHARED_DIR") ?? dataDirectory + "/images"
-        lostTail = try Self.lostTail(source, members)
+        if members.count == 1 { lostTail = .refuse }
+        if try source.flag("ACCEPT_LOSS") { lostTail = .accept }
         try readKeys(source)
         try readAccess(source)
         try readEdges(source)
@@ -150,13 +151,6 @@ public struct NodeSettings: Sendable {
             throw SettingError("\(first.variable) does not name this node, which is \(node)")
         }
         return first.members
-    }
-
-    private static func lostTail(
-        _ source: SettingSource, _ members: [PeerAddress]
-    ) throws(SettingError) -> LostTailPolicy {
-        if try source.flag("ACCEPT_LOSS") { return .accept }
-        return members.count == 1 ? .refuse : .repairFromPeers
     }
 
     /// Where the members' key came from.

@@ -12,11 +12,7 @@ struct SettingsFile {
             SettingError("CONFIG_FILE", path, "\(reason)")
         }
         let document: LenientJSON
-        do { document = try LenientJSON(try readText(path)) } catch let fault
-            as LenientJSON.SyntaxError
-        {
-            throw refuse("is not JSON: \(fault)")
-        } catch { throw refuse(error) }
+        do { document = try LenientJSON(try readText(path)) } catch { throw refuse(error) }
         guard case .object(let fields) = document else { throw refuse("must hold one JSON object") }
         let known = Setting.all.map { (SettingValue.folded($0.variable), $0) }
         var seen: [String: String] = [:]
