@@ -211,17 +211,3 @@ private struct MessageQueue: Equatable, Sendable {
             b.blocks.lazy.joined().dropFirst(b.head))
     }
 }
-
-extension Range<Int> {
-    /// Binary search for the first index at which `isReached` is true; `upperBound` if there is
-    /// none.
-    @inline(__always)
-    func partitioningIndex(_ isReached: (Int) -> Bool) -> Int {
-        var (low, high) = (lowerBound, upperBound)
-        while low < high {
-            let middle = (low + high) >> 1
-            if isReached(middle) { high = middle } else { low = middle + 1 }
-        }
-        return low
-    }
-}

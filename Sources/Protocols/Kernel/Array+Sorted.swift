@@ -32,3 +32,17 @@ extension Array where Element: Comparable {
         }
     }
 }
+
+extension Range<Int> {
+    /// Binary search for the first index at which `isReached` is true; `upperBound` if there is
+    /// none.
+    @inlinable @inline(__always)
+    package func partitioningIndex(_ isReached: (Int) -> Bool) -> Int {
+        var (low, high) = (lowerBound, upperBound)
+        while low < high {
+            let middle = (low + high) >> 1
+            if isReached(middle) { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+}

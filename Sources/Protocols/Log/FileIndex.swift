@@ -143,12 +143,7 @@ public struct FileIndex: Equatable, Sendable {
 
     /// The number of extents that begin at or before `index`.
     private func extentCount(through index: LogIndex) -> Int {
-        var (low, high) = (0, extents.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if extents[middle].first <= index { low = middle + 1 } else { high = middle }
-        }
-        return low
+        extents.indices.partitioningIndex { extents[$0].first > index }
     }
 }
 

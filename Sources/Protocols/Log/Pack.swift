@@ -57,12 +57,7 @@ struct Pack: Equatable, Sendable {
 
     /// The position in `entries` of the one at this offset.
     func position(of offset: UInt32) -> Int {
-        var (low, high) = (0, entries.count - 1)
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].offset < offset { low = middle + 1 } else { high = middle }
-        }
-        return low
+        entries.indices.dropLast().partitioningIndex { entries[$0].offset >= offset }
     }
 
     /// Removes entries, and returns them with the holes that free their space.

@@ -81,13 +81,7 @@ struct PackedBlock: Equatable, Sendable {
     @usableFromInline
     func lowerBound(of key: UnsafeRawBufferPointer) -> Int {
         bytes.withUnsafeBytes { bytes in
-            var (low, high) = (0, count)
-            while low < high {
-                let middle = (low + high) >> 1
-                let isAfter = TextKey.compare(key, keyBytes(at: middle, in: bytes)) > 0
-                if isAfter { low = middle + 1 } else { high = middle }
-            }
-            return low
+            (0..<count).partitioningIndex { TextKey.compare(key, keyBytes(at: $0, in: bytes)) <= 0 }
         }
     }
 

@@ -70,13 +70,7 @@ public struct OutcomeWindow: Equatable, Sendable {
     }
 
     private func lowerBound(of sequence: UInt64) -> Int {
-        var low = head
-        var high = items.count
-        while low < high {
-            let middle = (low + high) >> 1
-            if items[middle].sequence < sequence { low = middle + 1 } else { high = middle }
-        }
-        return low
+        (head..<items.count).partitioningIndex { items[$0].sequence >= sequence }
     }
 
     public static func == (a: OutcomeWindow, b: OutcomeWindow) -> Bool { a.live == b.live }
