@@ -75,7 +75,7 @@ public struct MessageSubmission: Wire {
     }
 
     /// What the history stores, still without a sequence number.
-    var message: ChatMessage {
+    @inline(__always) var message: ChatMessage {
         var message = ChatMessage(id: id, sequence: 0, user: user, content: draft.content, at: at)
         if let data = draft.data { message.data = data }
         return message

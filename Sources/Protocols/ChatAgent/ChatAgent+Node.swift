@@ -16,7 +16,9 @@ extension ChatAgent: ServiceAgent {
         return true
     }
 
-    public func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo? {
+    public mutating func requestInfo(of request: ClientRequest, _ node: inout AgentContext)
+        -> RequestInfo?
+    {
         guard case .chat(let request) = request else { return nil }
         var facts = RequestInfo(validationError: request.validationError)
         switch request {
@@ -61,7 +63,7 @@ extension ChatAgent: ServiceAgent {
         return node.state.rooms.original(of: draft, by: user, in: room) == nil ? .full : .none
     }
 
-    public func resolve(
+    public mutating func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) {
@@ -87,7 +89,7 @@ extension ChatAgent: ServiceAgent {
         request = .service(resolved ?? info.messages[0], request: numbering)
     }
 
-    public func refusal(
+    public mutating func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) -> Rejection? {

@@ -28,16 +28,16 @@ public protocol ServiceAgent: Equatable, Sendable {
         _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Bool
     /// Describes a request that only this agent handles; nil for all others. Like `refusal`, it
-    /// only reads the node; `inout` avoids a copy.
-    func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo?
+    /// changes nothing; `mutating` and `inout` avoid copies.
+    mutating func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo?
     /// Completes an authorized request with what depends on this node or on the caller's token, so
     /// that applying its entry does not. Keeps `info` in agreement with it.
-    func resolve(
+    mutating func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     )
     /// Why a valid request is refused now.
-    func refusal(
+    mutating func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) -> Rejection?

@@ -14,12 +14,14 @@ extension ImageAgent: ServiceAgent {
         return true
     }
 
-    public func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo? {
+    public mutating func requestInfo(of request: ClientRequest, _ node: inout AgentContext)
+        -> RequestInfo?
+    {
         guard case .images = request else { return nil }
         return RequestInfo(since: Images.since)
     }
 
-    public func refusal(
+    public mutating func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) -> Rejection? {

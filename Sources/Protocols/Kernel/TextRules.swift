@@ -49,12 +49,9 @@ public enum TextRules {
     public static func isContent(_ content: String) -> Bool {
         var content = content
         let isPlain = content.withUTF8 { bytes in
-            var isVisible = false
-            for byte in bytes {
-                guard byte >= 0x20, byte < 0x7F else { return false }
-                if byte > 0x20 { isVisible = true }
-            }
-            return isVisible
+            // Without an early exit, the compiler checks many bytes at a time.
+            let highest = bytes.reduce(0) { max($0, $1 &- 0x20) }
+            return highest > 0 && highest < 0x7F - 0x20
         }
         return isPlain || isContentSlowPath(content)
     }

@@ -34,17 +34,18 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
         first.handleIfExempt(request, from: connection, &node)
             || rest.handleIfExempt(request, from: connection, &node)
     }
-    func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo? {
+    mutating func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo?
+    {
         first.requestInfo(of: request, &node) ?? rest.requestInfo(of: request, &node)
     }
-    func resolve(
+    mutating func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) {
         first.resolve(&request, &info, from: connection, &node)
         rest.resolve(&request, &info, from: connection, &node)
     }
-    func refusal(
+    mutating func refusal(
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) -> Rejection? {

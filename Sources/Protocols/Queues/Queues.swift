@@ -19,6 +19,7 @@ public struct Queues: Service {
     public private(set) var byWallTime = OrderedMap<Pair<WallTime, TextKey>, Nothing>()
     /// The sealed bodies and results of all queues.
     public var payloads = PayloadStore()
+    public var payloadSizes: BlockSizes { payloads.sizes }
     /// The queues that use any of its blocks.
     var sealedQueues = OrderedMap<TextKey, Nothing>()
     /// The next expiry of each queue.

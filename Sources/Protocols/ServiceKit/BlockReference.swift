@@ -66,7 +66,7 @@ package struct BlockSweep: Equatable, Sendable {
 }
 
 /// Where the content of blocks is, in bytes.
-package struct BlockSizes: Equatable, Sendable {
+public struct BlockSizes: Equatable, Sendable {
     /// In memory.
     package var resident: Int
     /// The memory that eviction saves.

@@ -2,6 +2,8 @@
 public protocol PayloadOwner {
     /// The data that a node may move to packs. Only one service can have any.
     var payloads: PayloadStore { get set }
+    /// Reads the sizes of `payloads` without copying it.
+    var payloadSizes: BlockSizes { get }
     /// The blocks of `payloads` that must be in memory for `answer`.
     func payloadBlocks(readByQuery query: ServiceMessage) -> [UInt64]
     /// The blocks of `payloads` that must be in memory for `finalize`.
@@ -19,6 +21,7 @@ extension PayloadOwner {
         get { PayloadStore() }
         set {}
     }
+    public var payloadSizes: BlockSizes { BlockSizes() }
     public func payloadBlocks(readByQuery query: ServiceMessage) -> [UInt64] { [] }
     public func payloadBlocks(readByAnswer answer: ServiceMessage) -> [UInt64] { [] }
     public static func mayOmitPayloads(from answer: ServiceMessage) -> Bool { false }

@@ -21,8 +21,9 @@ public struct NodeStorage: Equatable, Sendable {
     let configuration: StorageConfiguration
     // Inputs
     var summary: StateSummary
-    private(set) var log = LogStatus()
-    private(set) var peers = StoragePeers()
+    /// The caller updates these two before each step. As arguments, they would triple its cost.
+    package var log = LogStatus()
+    package var peers = StoragePeers()
     private(set) var now = Instant.zero
     // Outputs
     private var out = Outbox<Effect>()
@@ -60,10 +61,10 @@ public struct NodeStorage: Equatable, Sendable {
     }
 
     package mutating func step(
-        _ event: Event, _ state: inout some StoredState, log: consuming LogStatus,
-        peers: consuming StoragePeers, at now: Instant, into out: inout Outbox<Effect>
+        _ event: Event, _ state: inout some StoredState, at now: Instant,
+        into out: inout Outbox<Effect>
     ) {
-        (summary, self.log, self.peers, self.now) = (state.summary, log, peers, now)
+        (summary, self.now) = (state.summary, now)
         swap(&self.out, &out)
         switch event {
         case .run(let duty): run(duty, &state)

@@ -55,8 +55,8 @@ package struct LogStatus: Equatable, Sendable {
     package var role = Role.follower
     package var term = Term.zero
     package var leader: NodeID?
-    /// Until then, the node counts its leader as alive.
-    package var leaderLiveUntil: Instant?
+    /// When a follower last heard from that leader.
+    package var leaderContact: Instant?
     package var quorum = Quorum([])
     package var commitIndex = LogIndex.zero, durableIndex = LogIndex.zero
     package var purgeThrough = LogIndex.zero

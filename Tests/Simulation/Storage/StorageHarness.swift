@@ -121,7 +121,8 @@ struct StorageHarness {
     ) {
         var (out, check) = (Outbox<NodeStorage.Effect>(), Invariants())
         now = now + delay
-        storage.step(event, &state, log: log, peers: peers, at: now, into: &out)
+        (storage.log, storage.peers) = (log, peers)
+        storage.step(event, &state, at: now, into: &out)
         if case .run(.blocks) = event { storage.checkInvariants(&check) }
         #expect(out.effects == effects, sourceLocation: sourceLocation)
         #expect(check.failure == nil, sourceLocation: sourceLocation)

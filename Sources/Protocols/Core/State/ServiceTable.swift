@@ -279,7 +279,7 @@ public struct ServiceTable: Sendable {
         let excess = service.snapshotExcess
         snapshotExcess += excess - exchange(&summaries[index].snapshotExcess, with: excess)
         if payloadOwner ?? index == index {
-            payloadSizes = service.payloads.sizes
+            payloadSizes = service.payloadSizes
             payloadOwner = payloadSizes == BlockSizes() ? nil : index
         }
         if service.followsRooms != summaries[index].followsRooms {

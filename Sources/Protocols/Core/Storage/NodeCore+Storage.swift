@@ -11,7 +11,8 @@ extension NodeCore {
     package mutating func stepStorage(_ event: NodeStorage.Event) -> Woken {
         // An effect may cause another step, so the outbox is not reused.
         var (out, woken) = (Outbox<NodeStorage.Effect>(), Woken())
-        storage.step(event, &state, log: logStatus, peers: storagePeers, at: now, into: &out)
+        updateStorageInputs()
+        storage.step(event, &state, at: now, into: &out)
         raft.condition = storage.condition
         merge(out.marks)
         for effect in out.effects { perform(effect, &woken) }
@@ -52,33 +53,27 @@ extension NodeCore {
         }
     }
 
-    @inline(__always)
-    private var logStatus: LogStatus {
-        var log = LogStatus()
-        (log.role, log.term, log.leader, log.quorum) = (
-            raft.role, raft.term, raft.leader, raft.quorum
+    private mutating func updateStorageInputs() {
+        (storage.log.role, storage.log.term, storage.log.leader) = (
+            raft.role, raft.term, raft.leader
         )
-        if raft.role != .leader, raft.leader != nil, let contact = raft.lastLeaderContact {
-            log.leaderLiveUntil = contact + configuration.raft.electionLower
+        let contact = raft.role == .leader || raft.leader == nil ? nil : raft.lastLeaderContact
+        storage.log.leaderContact = contact
+        storage.log.quorum = raft.quorum
+        (storage.log.commitIndex, storage.log.durableIndex) = (raft.commitIndex, raft.durableIndex)
+        storage.log.purgeThrough = raft.purgeThrough
+        if storage.log.snapshot?.point != raft.snapshot?.point {
+            storage.log.snapshot = raft.snapshot
         }
-        (log.commitIndex, log.durableIndex) = (raft.commitIndex, raft.durableIndex)
-        (log.purgeThrough, log.canTakeSnapshot) = (raft.purgeThrough, raft.canTakeSnapshot)
-        log.isSendingSnapshot = raft.progress.values.contains {
+        storage.log.canTakeSnapshot = raft.canTakeSnapshot
+        storage.log.isSendingSnapshot = raft.progress.values.contains {
             if case .snapshot = $0.state { true } else { false }
         }
-        (log.snapshot, log.incoming) = (raft.snapshot, raft.incoming?.progress)
-        (log.isRestoring, log.isCaughtUp) = (!restoration.isEmpty, session != nil)
-        return log
-    }
-
-    @inline(__always)
-    private var storagePeers: StoragePeers {
-        var peers = StoragePeers()
-        (peers.voters, peers.learners, peers.logged) = (
-            state.members, state.learners, raft.latestMembers
-        )
-        (peers.connected, peers.versions) = (peering.accepted, peering.linkedVersions)
-        return peers
+        storage.log.incoming = raft.incoming?.progress
+        (storage.log.isRestoring, storage.log.isCaughtUp) = (!restoration.isEmpty, session != nil)
+        (storage.peers.voters, storage.peers.learners) = (state.members, state.learners)
+        (storage.peers.logged, storage.peers.connected) = (raft.latestMembers, peering.accepted)
+        storage.peers.versions = peering.linkedVersions
     }
 
     // MARK: Reports

@@ -47,7 +47,9 @@ extension NodeStorage {
     @inline(__always)
     public var isFetchingBlocks: Bool { fetching.lacksBlocks }
 
-    private var followsLiveLeader: Bool { now < log.leaderLiveUntil ?? now }
+    private var followsLiveLeader: Bool {
+        log.leaderContact.map { now - $0 < configuration.electionLower } ?? false
+    }
 
     /// This goes by the programs, because a node that lags does not know the cluster's version.
     func supportsRejoin(_ peer: NodeID) -> Bool {
