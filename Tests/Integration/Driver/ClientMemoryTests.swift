@@ -216,7 +216,8 @@ extension Live {
             let long = String(repeating: "a", count: 33_000)
             let faults = [
                 ("", "Content-Length: 9000000\r\n", 413), ("", "X: \(long)\r\n", 431),
-                ("?\(long)", "", 414), ("", "Expect: more\r\n", 417),
+                // One loopback segment, or the node may refuse it before its Origin has arrived.
+                ("?\(long.prefix(25_000))", "", 414), ("", "Expect: more\r\n", 417),
             ]
             let routes: [(String, String, String?)] = [
                 ("/queue/q", "http://localhost:3000", "*"), ("/images", "http://evil.example", "*"),
