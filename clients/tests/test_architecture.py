@@ -15,7 +15,7 @@ TYPE = r"\b(?:struct|class|enum|protocol|extension|typealias) ([\w.]+)"
 @cache
 def members() -> dict[str, set[str]]:
     """The names that each top-level type declares, including those in its nested types."""
-    found = defaultdict(set)
+    found: dict[str, set[str]] = defaultdict(set)
     for file in FILES:
         code = re.sub(r"//.*", "", file.read_text())
         for block in re.split(r"\n(?=[@\w])", code):
@@ -51,11 +51,11 @@ def missing(text: str) -> list[str]:
 
 
 @pytest.mark.parametrize("page", ["Architecture.md", "Storage.md"])
-def test_a_page_names_only_what_exists(page):
+def test_a_page_names_only_what_exists(page: str) -> None:
     assert missing((ROOT / "docs/internals" / page).read_text()) == []
 
 
-def test_a_name_that_is_gone_or_belongs_to_another_type_is_found():
+def test_a_name_that_is_gone_or_belongs_to_another_type_is_found() -> None:
     gone = ["NodeCore.loadBlocks", "finishBlockWork", "NodeCore+BlockRepair.swift", "NodeBlocks"]
     names = ["NodeStorage.loadBlocks", "BlockRepair.swift", *gone]
     assert missing(" ".join(f"`{name}`" for name in names)) == gone
