@@ -15,17 +15,7 @@ public struct ByteWriter: Equatable, Sendable {
     /// Writes a varint.
     public mutating func write(_ number: UInt64) {
         guard number >= 0x80 else { return bytes.append(UInt8(truncatingIfNeeded: number)) }
-        // Append all bytes at once: an append costs more than the arithmetic.
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 10) { digits in
-            var (rest, count) = (number, 0)
-            while rest >= 0x80 {
-                digits[count] = UInt8(truncatingIfNeeded: rest) | 0x80
-                rest >>= 7
-                count += 1
-            }
-            digits[count] = UInt8(truncatingIfNeeded: rest)
-            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: digits[...count]))
-        }
+        bytes.append(atMost: Self.length(of: number)) { $0.put(varint: number) }
     }
 
     /// Writes a count, which must not be negative.
@@ -40,37 +30,39 @@ public struct ByteWriter: Equatable, Sendable {
     public mutating func write(_ flag: Bool) { bytes.append(flag ? 1 : 0) }
 
     public mutating func write(fixed32 number: UInt32) {
-        append(raw: number.littleEndian)
+        bytes.append(atMost: 4) { $0.put(fixed: number) }
     }
 
     public mutating func write(fixed64 number: UInt64) {
-        append(raw: number.littleEndian)
+        bytes.append(atMost: 8) { $0.put(fixed: number) }
     }
 
     /// Writes a length-prefixed byte string.
-    public mutating func write(_ string: [UInt8]) {
-        write(count: string.count)
-        bytes.append(contentsOf: string)
-    }
+    public mutating func write(_ string: [UInt8]) { string.withUnsafeBytes { write(prefixed: $0) } }
 
     /// Writes length-prefixed UTF-8.
-    public mutating func write(_ string: String) {
-        var string = string
-        string.withUTF8 { utf8 in
-            write(count: utf8.count)
-            bytes.append(contentsOf: utf8)
-        }
-    }
+    public mutating func write(_ string: String) { string.withBytes { write(prefixed: $0) } }
 
     public mutating func write(_ id: UniqueID) {
-        append(raw: (id.high.littleEndian, id.low.littleEndian))
+        bytes.append(atMost: 16) {
+            $0.put(fixed: id.high)
+            $0.put(fixed: id.low)
+        }
     }
 
-    @inline(__always)
-    private mutating func append(raw value: some BitwiseCopyable) {
-        withUnsafeBytes(of: value) {
-            bytes.append(contentsOf: $0.assumingMemoryBound(to: UInt8.self))
+    package mutating func write(prefixed string: UnsafeRawBufferPointer) {
+        let count = UInt64(string.count)
+        bytes.append(atMost: Self.length(of: count) + string.count) {
+            $0.put(varint: count)
+            $0.put(string)
         }
+    }
+
+    /// The bytes of a varint. Reserving more could double an array that was sized exactly.
+    @inlinable
+    package static func length(of number: UInt64) -> Int {
+        // One byte per seven bits; 9 / 64 is close enough to 1 / 7.
+        ((64 &- number.leadingZeroBitCount) &* 9 &+ 64) >> 6
     }
 }
 
@@ -189,14 +181,28 @@ public struct ByteReader: Sendable {
     public mutating func string(length: Int) throws(DecodeError) -> String {
         guard length <= remaining else { throw .truncated }
         defer { offset += length }
-        let text: String? = bytes.withUnsafeBytes { bytes in
-            let bytes = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + length])
-            var validator = UTF8Validator()
-            guard validator.accept(bytes), validator.isAtBoundary else { return nil }
-            return String(decoding: bytes, as: UTF8.self)
+        // `String(validating:)` is not specialized, and takes 700 instructions more.
+        let text = bytes.withBytes(in: offset..<offset + length) {
+            UTF8Validator.isValid($0) ? String(decoding: $0, as: UTF8.self) : nil
         }
         guard let text else { throw .malformed }
         return text
+    }
+
+    /// Skips a length-prefixed byte string of at most `limit` bytes, and returns its range in
+    /// `bytes`.
+    @inlinable
+    package mutating func range(limit: Int = .max) throws(DecodeError) -> Range<Int> {
+        let length = try count(limit: limit)
+        try skip(length)
+        return offset - length..<offset
+    }
+
+    /// Like `range(limit:)`, for a string. Invalid UTF-8 is malformed.
+    package mutating func textRange(limit: Int = .max) throws(DecodeError) -> Range<Int> {
+        let range = try range(limit: limit)
+        guard bytes.withBytes(in: range, UTF8Validator.isValid) else { throw .malformed }
+        return range
     }
 
     public mutating func uniqueID() throws(DecodeError) -> UniqueID {

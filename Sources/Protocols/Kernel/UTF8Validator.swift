@@ -3,8 +3,12 @@
 /// Overlong encodings, surrogates and values above U+10FFFF are invalid (RFC 3629, 4).
 public struct UTF8Validator: Equatable, Sendable {
     public static func isValid(_ bytes: [UInt8]) -> Bool {
+        bytes.withUnsafeBytes(isValid)
+    }
+
+    package static func isValid(_ bytes: UnsafeRawBufferPointer) -> Bool {
         var validator = UTF8Validator()
-        return bytes.withUnsafeBytes { validator.accept($0) } && validator.isAtBoundary
+        return validator.accept(bytes) && validator.isAtBoundary
     }
 
     /// Continuation bytes that the current character still needs.

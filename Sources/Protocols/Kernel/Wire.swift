@@ -207,11 +207,11 @@ extension Optional: Wire where Wrapped: Wire {
 extension Array: Writable where Element: Writable {
     /// Writes the count, then the elements.
     public func write(to writer: inout ByteWriter) {
-        writer.write(count: count)
         if Element.self == UInt8.self {
             // Fast path: append all bytes at once.
-            writer.bytes.append(contentsOf: unsafeBitCast(self, to: [UInt8].self))
+            writer.write(unsafeBitCast(self, to: [UInt8].self))
         } else {
+            writer.write(count: count)
             for element in self { element.write(to: &writer) }
         }
     }

@@ -49,7 +49,9 @@ enum TidyRules {
                     banned.contains(word.text)
                     || word.text == "random" && word.after == "("
                     || word.text == "now" && isClock(word)
-                guard isBanned else { return nil }
+                // `Box` hides its class behind value semantics.
+                let isBox = word.text == "class" && source.path.hasSuffix("Kernel/Box.swift")
+                guard isBanned, !isBox else { return nil }
                 return TidyFinding(path: source.path, line: line + 1, text: "uses \(word.text)")
             }
         }
