@@ -3,7 +3,6 @@
 /// Most requests are refused in the step in which they arrive. Those about rooms may also fail
 /// later, so each connection's latest one is kept until the next reply.
 struct FailureExplainer {
-    private var current: (connection: ConnectionID, request: ClientRequest)?
     private var pending: [ConnectionID: ClientRequest] = [:]
     /// For each connection's next reply, by position.
     private var limits: [ConnectionID: [Int: Limit]] = [:]
@@ -11,12 +10,10 @@ struct FailureExplainer {
 
     /// Call it before each step.
     mutating func observe(_ event: NodeEvent) {
-        current = nil
         if case .disconnected(let connection) = event {
             (pending[connection], limits[connection]) = (nil, nil)
         }
         guard case .request(let connection, let request) = event else { return }
-        current = (connection, request)
         switch request {
         // These are frequent, and their late errors have only one cause.
         case .chat(.send), .chat(.sendMessage), .chat(.sendMessageWithData),
@@ -24,12 +21,11 @@ struct FailureExplainer {
             break
         case .chat: pending[connection] = request
         case .service(let message, _)
-        where [Chat.number, BatchEdge.service, Bulk.service].contains(message.service)
+        where message.service == Chat.number || message.service == BatchEdge.service
+            || message.service == Bulk.service
             || message.service == Images.number && !message.isQuery:
             pending[connection] = request
         case .images(.append): pending[connection] = request
-        // A piece does not name its image, so the upload's first request explains its error.
-        case .images(.piece): current = nil
         default: break
         }
     }
@@ -40,9 +36,12 @@ struct FailureExplainer {
     }
 
     /// The causes of the errors in a reply, by their position in its bulk; 0 for other requests.
+    /// `event` is that of the current step.
     mutating func causes(
-        of reply: ServerMessage, to connection: ConnectionID, _ node: inout Node
+        of reply: ServerMessage, to connection: ConnectionID, during event: NodeEvent,
+        _ node: inout Node
     ) -> [Int: FailureCause] {
+        if pending.isEmpty, limits.isEmpty, reply.reportedError == nil { return [:] }
         // Events of rooms are replies too, and may precede the answer.
         if case .chat(.newMessage) = reply { return [:] }
         if case .images = reply, reply.reportedError == nil { return [:] }
@@ -65,7 +64,13 @@ struct FailureExplainer {
                 causes[position] = cause(error, .service(operation, request: nil), at: position)
             }
         } else if let error = reply.reportedError {
-            let request = current?.connection == connection ? current?.request : earlier
+            let request: ClientRequest? =
+                switch event {
+                // A piece does not name its image, so the upload's first request explains its error.
+                case .request(_, .images(.piece)): earlier
+                case .request(connection, let current): current
+                default: earlier
+                }
             causes[0] = cause(error, request?.failure(error) == reply ? request : nil, at: 0)
         }
         return causes

@@ -325,14 +325,17 @@ public final class LiveNode: PeerLinkOwner {
         node.step(event, at: now, into: &outbox)
         if let recorder, recorder.stepped(outbox.effects) { recorder.endBlock(node) }
         counters.count(outbox.marks)
-        var performed = 0
-        for hit in node.limitHits {
-            for position in performed..<hit.effectCount { perform(outbox.effects[position]) }
-            performed = hit.effectCount
-            explainer.record(hit, at: now)
+        if outbox.effects.isEmpty, node.limitHits.isEmpty { return outbox.removeAll() }
+        let isLocal = outbox.marks.contains(.readAlone)
+        var (hits, performed) = (node.limitHits[...], 0)
+        outbox.drain { effect in
+            while hits.first?.effectCount == performed {
+                explainer.record(hits.removeFirst(), at: now)
+            }
+            performed += 1
+            perform(effect, during: event, isLocal: isLocal)
         }
-        for position in performed..<outbox.effects.count { perform(outbox.effects[position]) }
-        outbox.removeAll()
+        for hit in hits { explainer.record(hit, at: now) }
     }
 
     private func recordWriteLatency(_ token: PersistToken) {
@@ -383,8 +386,9 @@ public final class LiveNode: PeerLinkOwner {
         loop.setDeadline(earliest)
     }
 
-    private func perform(_ effect: NodeEffect) {
-        switch effect {
+    /// `isLocal` means that the step has answered a read without asking the leader.
+    private func perform(_ effect: consuming NodeEffect, during event: NodeEvent, isLocal: Bool) {
+        switch consume effect {
         case .send(let peer, let message): send(message, to: peer)
         case .persist(let write, let token):
             pendingWrites.append((token, loop.now))
@@ -392,7 +396,7 @@ public final class LiveNode: PeerLinkOwner {
         case .saveSnapshot(let snapshot, let token): storage.saveSnapshot(snapshot, token)
         case .compactLog(let index): storage.compact(through: index)
         case .storage(let request): storage.perform(request)
-        case .reply(let id, let message): reply(id, message)
+        case .reply(let id, let message): reply(id, message, during: event, isLocal: isLocal)
         case .deliver(let receivers, let message):
             counters.deliveries += UInt64(receivers.count)
             clients.deliver(message, to: receivers).forEach(dropSlowClient)
@@ -406,19 +410,23 @@ public final class LiveNode: PeerLinkOwner {
         }
     }
 
-    private func reply(_ id: ConnectionID, _ message: ServerMessage) {
+    private func reply(
+        _ id: ConnectionID, _ message: consuming ServerMessage, during event: NodeEvent,
+        isLocal: Bool
+    ) {
         report(message)
-        var info = AnswerInfo(isLocal: outbox.marks.contains(.readAlone))
+        var info = AnswerInfo(isLocal: isLocal)
         if case .answered(let answer) = message, let query = answer.indexedQuery {
             info.index = withNode { $0.state.fingerprint(of: query) }
         } else if case .answered(let answer) = message, answer.service == Bulk.service {
             info.indexes = withNode { answer.indexedQueries.map($0.state.fingerprint) }
         }
-        info.causes = explainer.causes(of: message, to: id, &node)
+        info.causes = explainer.causes(of: message, to: id, during: event, &node)
+        let isHistory = message.isHistory
         guard clients.reply(id, message, info) else { return dropSlowClient(id) }
         // Hold back the next history batch until the loop has reported the client's backlog for
         // this one.
-        if message.isHistory, deferredEvents.last != .backlog(id, bytes: 1) {
+        if isHistory, deferredEvents.last != .backlog(id, bytes: 1) {
             step(.backlog(id, bytes: 1))
         }
     }

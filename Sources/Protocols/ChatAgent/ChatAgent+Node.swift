@@ -16,39 +16,38 @@ extension ChatAgent: ServiceAgent {
         return true
     }
 
-    public mutating func requestInfo(of request: ClientRequest, _ node: inout AgentContext)
-        -> RequestInfo?
-    {
-        guard case .chat(let request) = request else { return nil }
-        var facts = RequestInfo(validationError: request.validationError)
+    public mutating func describe(
+        _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext
+    ) {
+        guard case .chat(let request) = request else { return }
+        info.validationError = request.validationError
         switch request {
         // The cost of a list grows with the number of rooms.
         case .listRooms, .discoverRooms, .findRooms:
             let query = request.roomQuery
             let limit = query?.name == nil ? Int(clamping: query?.limit ?? .max) : 1
-            facts.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
-        case .createRoom: facts.growth = .full
+            info.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
+        case .createRoom: info.growth = .full
         case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
             guard let message = request.message else { break }
-            facts.growth = growth(of: message.draft, by: message.user, in: message.room, node)
-            facts.size += message.draft.payloadBytes
-            facts.since = message.draft.feature.version
-        case .listenWithPositions: facts.since = ClusterFeature.readEvents.version
-        case .listenWithInbox: facts.since = ClusterFeature.liveInboxes.version
-        case .joinRoom, .joinWithUpdates: facts.growth = .small
+            info.growth = growth(of: message.draft, by: message.user, in: message.room, node)
+            info.size += message.draft.payloadBytes
+            info.since = message.draft.feature.version
+        case .listenWithPositions: info.since = ClusterFeature.readEvents.version
+        case .listenWithInbox: info.since = ClusterFeature.liveInboxes.version
+        case .joinRoom, .joinWithUpdates: info.growth = .small
         case .createPrivateRoom(_, _, _, let users):
-            (facts.growth, facts.since) = (.full, RoomCommand.since)
-            facts.size += users.reduce(0) { $0 + 100 + $1.utf8.count }
+            (info.growth, info.since) = (.full, RoomCommand.since)
+            info.size += users.reduce(0) { $0 + 100 + $1.utf8.count }
         case .createRoomWithRoles(_, _, _, let users, let roles):
-            (facts.growth, facts.since) = (.full, InitialRole.since)
-            facts.size += (users + roles.map(\.user)).reduce(0) { $0 + 100 + $1.utf8.count }
-        case .editMessage, .markRead: (facts.growth, facts.since) = (.full, RoomCommand.since)
-        case .deleteMessage, .signal, .postSignal: facts.since = RoomCommand.since
+            (info.growth, info.since) = (.full, InitialRole.since)
+            info.size += (users + roles.map(\.user)).reduce(0) { $0 + 100 + $1.utf8.count }
+        case .editMessage, .markRead: (info.growth, info.since) = (.full, RoomCommand.since)
+        case .deleteMessage, .signal, .postSignal: info.since = RoomCommand.since
         case .leaveRoom, .deleteRoom, .call, .watchRoom, .unwatchRoom, .getHistory, .listen,
             .unlisten:
             break
         }
-        return facts
     }
 
     /// A retry needs no space. Looking for its original pays only if the state is nearly full.
@@ -93,7 +92,9 @@ extension ChatAgent: ServiceAgent {
         of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
     ) -> Rejection? {
-        if case .chat(let request) = request { return refusal(of: request, from: connection, node) }
+        if case .chat(let request) = request {
+            return refusal(of: request, from: connection, &node)
+        }
         for message in info.messages where message.service == Chat.number {
             guard let command = message.roomCommand,
                 let error = refusal(
@@ -121,9 +122,10 @@ extension ChatAgent: ServiceAgent {
     }
 
     public mutating func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
+        _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ node: inout AgentContext
     ) {
-        if case .chat(let request) = request { onRequest(request, from: connection, &node) }
+        if case .chat(let request) = request { onRequest(request, &info, from: connection, &node) }
     }
 
     public var waitingCount: Int { federation.waitingCount + lists.count }

@@ -2,7 +2,8 @@
 extension ChatAgent {
     /// Handles a request that has passed admission.
     mutating func onRequest(
-        _ request: ChatRequest, from connection: ConnectionID, _ node: inout AgentContext
+        _ request: ChatRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ node: inout AgentContext
     ) {
         let at = node.wallTime
         switch request {
@@ -26,7 +27,7 @@ extension ChatAgent {
         case .deleteRoom(let room, let user): delete(room, as: user, for: connection, &node)
         case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead, .createPrivateRoom,
             .createRoomWithRoles, .editMessage, .deleteMessage, .markRead:
-            submitAsClient(request, for: connection, &node)
+            submitAsClient(request, &info, for: connection, &node)
         case .watchRoom, .getHistory: catchUp(before: request, for: connection, &node)
         case .unwatchRoom(let room): unwatch(room, for: connection, &node)
         case .signal(let signal), .postSignal(let signal):
@@ -51,10 +52,9 @@ extension ChatAgent {
 
     /// Submits a message or a `RoomCommand`, which the node then treats like one from HTTP.
     private mutating func submitAsClient(
-        _ request: ChatRequest, for connection: ConnectionID, _ node: inout AgentContext
+        _ request: ChatRequest, _ info: inout RequestInfo, for connection: ConnectionID,
+        _ node: inout AgentContext
     ) {
-        var info = RequestInfo(caller: node.caller(of: connection))
-        let operation: Operation
         if let message = request.message {
             if message.draft.isPlain, let host = federation.host(of: message.room, node) {
                 return federation.forward(message, to: host, for: connection, &node)
@@ -63,19 +63,20 @@ extension ChatAgent {
                 room: message.room, user: message.user, connection: connection,
                 id: UniqueID(drawing: &node.prng), draft: message.draft, at: node.wallTime)
             // Only messages share an entry: the other answers describe the state right after them.
-            (operation, info.claims) = (.chat(.send(submission)), EntryClaims())
+            info.claims = EntryClaims()
             reserveWork(bytes: message.draft.payloadBytes, in: message.room, &info, &node)
+            node.submit(
+                .chat(.send(submission)), info, for: connection,
+                replyForm: .message(message.reference))
         } else if let (key, command) = request.roomCommand {
             let message = ServiceMessage.room(
                 key, command.resolved(for: key, from: connection, &node))
-            operation = .service(message)
             if case .create = command.action { info.createsRoom = true }
-            info.changedBlocks = node.changedBlocks(of: .chat(request))
             reserveWork(for: message, &info, &node)
+            node.submit(.service(message), info, for: connection, replyForm: .chat(request))
         } else {
             preconditionFailure("\(request) is not a client's command")
         }
-        node.submit(operation, info, for: request, of: connection)
     }
 
     private mutating func join(
@@ -105,8 +106,8 @@ extension ChatAgent {
     ///
     /// Room and member limits are checked here rather than when the entry is applied, because nodes
     /// may be configured with different limits but must apply the log identically.
-    func refusal(
-        of request: ChatRequest, from connection: ConnectionID, _ node: AgentContext
+    mutating func refusal(
+        of request: ChatRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Rejection? {
         switch request {
         case .joinRoom(let room, let user, _, _), .joinWithUpdates(let room, let user, _):

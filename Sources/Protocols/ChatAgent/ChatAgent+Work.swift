@@ -8,7 +8,7 @@ extension ChatAgent {
     private static let longMessageBytes = 1_024
 
     /// Reserves what a command will cause, as far as this node can tell.
-    func reserveWork(
+    mutating func reserveWork(
         for message: ServiceMessage, _ info: inout RequestInfo, _ node: inout AgentContext
     ) {
         guard node.chargesCallers else { return }
@@ -17,7 +17,7 @@ extension ChatAgent {
             &info, &node)
     }
 
-    func reserveWork(
+    mutating func reserveWork(
         bytes: Int, in room: UniqueID?, _ info: inout RequestInfo, _ node: inout AgentContext
     ) {
         guard node.chargesCallers else { return }

@@ -37,7 +37,6 @@ public struct ChatAgent: Equatable, Sendable {
     var idleCheckedAt: Instant
     /// When the node last proposed new history limits.
     private var limitsProposedAt: Instant?
-    private let passing = PassedByAddress()
 
     private static let lateLeaveLimit = 1_024
 

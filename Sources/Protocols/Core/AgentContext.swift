@@ -61,9 +61,9 @@ public struct AgentContext {
     { core.submit(operation, info) }
     /// The node answers the client itself, so the agent needs no record of the command.
     package mutating func submit(
-        _ operation: Operation, _ info: RequestInfo, for request: ChatRequest,
-        of client: ConnectionID
-    ) { core.submit(operation, for: client, info, replyForm: .chat(request)) }
+        _ operation: Operation, _ info: RequestInfo, for client: ConnectionID,
+        replyForm: PendingCommand.ReplyForm
+    ) { core.submit(operation, for: client, info, replyForm: replyForm) }
     /// The agent continues once the state is up to date, and the blocks of `query` are loaded.
     package mutating func submitRead(
         loading query: ServiceMessage? = nil, by caller: TextKey? = nil
@@ -78,9 +78,6 @@ public struct AgentContext {
     ) -> Bool { core.awaits(needed, for: waiter, caller: caller) }
     package func isWaitingForBlocks(_ waiter: BlockWaiter) -> Bool {
         core.storage.isWaiting(waiter)
-    }
-    package mutating func changedBlocks(of request: ClientRequest) -> [BlockName] {
-        core.state.changedBlocks(of: request)
     }
     package mutating func isDamaged(payloadBlock number: UInt64) -> Bool {
         core.storage.damagedBlockCount > 0

@@ -45,7 +45,7 @@ package struct Maintenance: Equatable, Sendable {
         nextPeriodAt = now
     }
 
-    package var isDraining: Bool { drain != nil }
+    package var isDraining: Bool { drain.isSome }
 
     mutating func renewed(_ now: Instant) { renewedAt = now }
     package mutating func scheduleResume(_ time: Instant) { resumeAt = min(resumeAt ?? time, time) }

@@ -80,20 +80,24 @@ extension Requests {
     /// The indexes, the timeouts, and the totals by which admission decides.
     fileprivate func checkInvariants(_ check: inout Invariants, wakeAt: Instant) {
         var (loads, bytes, rewriteBytes, endingWaits) = (CallerLoads(), 0, 0, 0)
+        var (oldest, inSession) = (UInt64?.none, 0)
         for (number, command) in commands {
             check(
                 "a command times out on time",
                 number <= noTimeoutThrough || wakeAt <= command.deadline)
             check(
                 "an outcome finds its command",
-                command.numbering.map { numbers[$0.ticket] == number }
-                    ?? sessionCommands.contains(number))
+                command.numbering.map { numbers[$0.ticket] == number } ?? true)
+            if command.numbering == nil {
+                (oldest, inSession) = (oldest ?? number, inSession + 1)
+            }
             let size = command.operation.estimatedSize
             loads.change(command.caller, pending: 1, pendingBytes: size, pendingWork: command.work)
             bytes += size
             rewriteBytes += command.rewriteBytes
             if command.endsWait { endingWaits += 1 }
         }
+        check("only known outcomes are acknowledged", oldestInSession == oldest)
         for (_, read) in reads {
             check("a read times out on time", wakeAt <= read.deadline)
             loads.change(read.caller, pending: 1, pendingWork: read.work)
@@ -111,7 +115,7 @@ extension Requests {
         }
         check(
             "an ended request is in no index",
-            numbers.count + sessionCommands.count == commands.count
+            numbers.count + inSession == commands.count
                 && waiting.deadlines.count == waiting.count
                 && waiting.clients.count == waiting.count)
         check(

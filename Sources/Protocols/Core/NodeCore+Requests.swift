@@ -27,8 +27,9 @@ extension NodeCore {
     /// Proposes a command, or postpones it while there is no leader or no session. `rest` is what
     /// an earlier entry has left of it, and gets an entry of its own.
     package mutating func propose(_ number: UInt64, as rest: Operation? = nil) {
-        guard let pending = requests.commands[number] else { return }
+        guard requests.commands.contains(number) else { return }
         guard raft.leader != nil, let session else { return requests.postpone(number) }
+        let pending = requests.commands[existing: number]
         guard !awaitsBlocks(for: pending, number: number) else { return }
         if let numbering = pending.numbering {
             // The client's session may not be applied here yet. A client must not use a node's
@@ -37,8 +38,7 @@ extension NodeCore {
             guard state.session(numbering.session)?.node == nil,
                 mayUse(numbering.session, as: pending.caller)
             else {
-                _ = requests.removeCommand(number)
-                fail(pending, .sessionExpired)
+                fail(requests.removeCommand(number), .sessionExpired)
                 return
             }
         } else {
@@ -59,7 +59,7 @@ extension NodeCore {
             operation: rest ?? pending.operation,
             caller: state.effectiveVersion.supports(.callers) ? pending.caller?.text : nil)
         requests.proposed(number, at: now)
-        propose(command, claims: rest == nil ? pending.claims : nil)
+        propose(command, claims: rest.isSome ? nil : pending.claims)
     }
 
     /// False for most outcomes, because they belong to the requests of other nodes.
@@ -165,8 +165,11 @@ extension NodeCore {
         _ pending: PendingCommand, _ outcome: Outcome, to connection: ConnectionID
     ) {
         guard clients.touch(connection, now) else { return }
-        if case .chat(let request) = pending.replyForm {
-            return emit(.reply(connection, request.reply(to: outcome)))
+        switch pending.replyForm {
+        case .message(let message):
+            return emit(.reply(connection, .chat(message.reply(to: outcome))))
+        case .chat(let request): return emit(.reply(connection, request.reply(to: outcome)))
+        case .service: break
         }
         switch (pending.operation, outcome) {
         case (_, .refused(let refusal)): fail(pending, RequestError(refusal))
@@ -187,12 +190,11 @@ extension NodeCore {
     /// Tells the client of a command that it failed, or that its outcome is unknown.
     package mutating func fail(_ pending: PendingCommand, _ error: RequestError) {
         guard let connection = pending.client, clients.isOpen(connection) else { return }
-        if case .chat(let request) = pending.replyForm {
-            emit(.reply(connection, request.failure(error)))
-        } else if case .service(let command) = pending.operation {
-            refuse(command, error, to: connection)
-        } else {
-            emit(.reply(connection, .failed(error)))
+        switch (pending.replyForm, pending.operation) {
+        case (.message(let message), _): emit(.reply(connection, .chat(message.failure(error))))
+        case (.chat(let request), _): emit(.reply(connection, request.failure(error)))
+        case (.service, .service(let command)): refuse(command, error, to: connection)
+        case (.service, _): emit(.reply(connection, .failed(error)))
         }
     }
 

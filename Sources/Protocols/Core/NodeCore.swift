@@ -25,16 +25,15 @@ public struct NodeCore: Equatable, Sendable {
     package var session: SessionID?
     package var maintenance: Maintenance
     package var storage: NodeStorage
+    /// The `blocks` duty has left nothing to do, and neither storage nor Raft has stepped since.
+    package internal(set) var isStorageSettled = false
     /// The commands that wait for their blocks, and all later ones, which keep their order.
     var preloading = OrderedMap<UInt64, Nothing>()
     var rewrites = RewriteQueue()
-    // Large values that are rarely present are stored as arrays of at most one, to keep a node
-    // small.
-
     /// The leader's snapshot that is being restored.
-    package var restoration: [Restoration] = []
+    package var restoration: Box<Restoration>?
     /// The state that a snapshot replaced, until the agents have been notified.
-    package var replacedState: [ReplicatedState] = []
+    package var replacedState: Box<ReplicatedState>?
 
     package var prng: Prng
     private var wall = WallReading()
@@ -144,6 +143,7 @@ public struct NodeCore: Equatable, Sendable {
 
     /// Steps Raft and performs its effects.
     package mutating func stepRaft(_ event: Raft.Event) {
+        isStorageSettled = false
         raft.step(event, at: now, into: &raftOut)
         performRaftEffects()
         if raft.latestMembers != validatedMembers {
@@ -168,7 +168,7 @@ public struct NodeCore: Equatable, Sendable {
             case .restore(let snapshot): restore(snapshot)
             case .storage(let request):
                 stepStorage(.raftRequest(request))
-                let kept = state.byteCount + (restoration.first?.size ?? 0)
+                let kept = state.byteCount + (restoration?.value.size ?? 0)
                 if case .writeSnapshot = request, !configuration.limits.mayRestore(beside: kept) {
                     raft.evictIncomingChunks()
                 }

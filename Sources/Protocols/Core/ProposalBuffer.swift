@@ -7,16 +7,12 @@ package struct EntryClaims: Equatable, Sendable {
 
     package init() {}
 
-    /// The claims with those of a further command of the same request; nil if that cannot share.
-    package func adding(_ command: ServiceMessage, _ traits: CommandTraits) -> EntryClaims? {
-        var sum = self
-        switch traits.sharing {
-        case .never: return nil
-        case .oncePerKey: sum.keys.append(ServiceKey(command.service, TextKey(command.key)))
-        case .always: break
+    /// Adds those of a further command of the same request.
+    package mutating func add(_ command: ServiceMessage, _ traits: CommandTraits) {
+        if traits.sharing == .oncePerKey {
+            keys.append(ServiceKey(command.service, TextKey(command.key)))
         }
-        if traits.grantsResource { sum.grants += 1 }
-        return sum
+        if traits.grantsResource { grants += 1 }
     }
 }
 
@@ -46,7 +42,7 @@ package struct ProposalBuffer: Equatable, Sendable {
 
     func hasRoom(for new: EntryClaims) -> Bool {
         writer.bytes.count < Self.maxBytes && claims.grants + new.grants <= Batch.maxGrants
-            && !new.keys.contains(where: claims.keys.contains)
+            && !new.keys.contains { claims.keys.contains($0) }
     }
 
     mutating func add(_ command: Command, _ new: EntryClaims, at now: Instant) {
@@ -68,6 +64,7 @@ package struct ProposalBuffer: Equatable, Sendable {
 
 extension NodeCore {
     /// Proposes a command, in one entry with others if it has `claims`. Commands keep their order.
+    @inline(__always)
     mutating func propose(_ command: Command, claims: EntryClaims?) {
         let limit = configuration.limits.commandsPerEntry
         guard let claims, limit > 1, state.effectiveVersion.supports(.sharedEntries),

@@ -57,11 +57,11 @@ public struct RequestInfo: Equatable, Sendable {
     /// Nil if it needs a log entry to itself.
     package var claims: EntryClaims?
 
+    package init() {}
+
     package init(
-        caller: TextKey? = nil, validationError: RequestError? = nil, since: UInt32 = 1,
-        growth: Growth = .none, size: Int = NodeCore.commandOverhead
+        caller: TextKey? = nil, growth: Growth = .none, size: Int = NodeCore.commandOverhead
     ) {
-        (self.caller, self.validationError, self.since) = (caller, validationError, since)
-        (self.growth, self.size) = (growth, size)
+        (self.caller, self.growth, self.size) = (caller, growth, size)
     }
 }

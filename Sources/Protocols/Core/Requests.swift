@@ -3,6 +3,7 @@ public struct PendingCommand: Equatable, Sendable {
     /// How the client expects its outcome: as a service's answer, or as the reply to a chat request.
     package enum ReplyForm: Equatable, Sendable {
         case service
+        case message(MemberMessage.Reference)
         indirect case chat(ChatRequest)
     }
 
@@ -34,6 +35,8 @@ public struct PendingCommand: Equatable, Sendable {
     package var proposedAt: Instant?
     /// It was proposed at least once, so it may have been committed.
     package var mayHaveHappened = false
+
+    mutating func markProposed(at now: Instant) { (proposedAt, mayHaveHappened) = (now, true) }
 }
 
 /// A linearizable read that waits for its read index to be confirmed and applied.
@@ -95,7 +98,7 @@ package struct LateAnswer: Equatable, Sendable {
 /// Each gets a number that increases during one boot. This is also its sequence number in the
 /// node's session, unless the client numbers its requests itself.
 package struct Requests: Equatable, Sendable {
-    package private(set) var commands: OrderedMap<UInt64, PendingCommand> = OrderedMap()
+    package private(set) var commands = PendingCommands()
     package private(set) var reads: OrderedMap<UInt64, PendingRead> = OrderedMap()
     /// Commands that their services answer later.
     package private(set) var waiting = WaitingCommands()
@@ -109,8 +112,8 @@ package struct Requests: Equatable, Sendable {
     /// end at once, other clients must not be refused.
     package private(set) var endingWaits = 0
     private(set) var numbers: OrderedMap<Ticket, UInt64> = OrderedMap()
-    /// The commands that are numbered in the node's own session, ascending.
-    private(set) var sessionCommands = OrderedMap<UInt64, Nothing>()
+    /// The oldest command that is numbered in the node's own session.
+    private(set) var oldestInSession: UInt64?
     private var lastNumber: UInt64 = 0
     /// Commands up to this number never time out.
     private(set) var noTimeoutThrough: UInt64 = 0
@@ -120,13 +123,12 @@ package struct Requests: Equatable, Sendable {
     private(set) var heldBack = OrderedMap<UInt64, Nothing>()
     /// Reads that may be answered once an index is applied.
     private var confirmed = TimerHeap<LogIndex, UInt64>()
-    private let passing = PassedByAddress()
 
     /// The number of unanswered requests, excluding `waiting`.
     package var count: Int { commands.count + reads.count }
 
     /// The number below which every outcome in the node's own session is known.
-    var acknowledgedBelow: UInt64 { sessionCommands.first?.key ?? lastNumber + 1 }
+    @inline(__always) var acknowledgedBelow: UInt64 { oldestInSession ?? lastNumber + 1 }
 
     /// Holds a command back and returns false if it is `limit` or more ahead of the oldest one
     /// without an outcome. The session keeps only `limit` outcomes, and would evict one that is
@@ -162,38 +164,31 @@ package struct Requests: Equatable, Sendable {
 
     @inline(__always)
     private var commandDeadline: Instant? {
-        guard noTimeoutThrough > 0, commands.keyAtMost(noTimeoutThrough) != nil else {
-            return commands.readFirst { $0.deadline }
-        }
-        return oldestWithTimeout?.value.deadline
+        guard let oldest = commands.number(after: noTimeoutThrough) else { return nil }
+        return commands[existing: oldest].deadline
     }
 
     /// The oldest command that has timed out.
     package func overdueCommand(_ now: Instant) -> UInt64? {
-        oldestWithTimeout.flatMap { $0.value.deadline <= now ? $0.key : nil }
+        commandDeadline ?? .distantFuture <= now ? commands.number(after: noTimeoutThrough) : nil
     }
 
-    private var oldestWithTimeout: (key: UInt64, value: PendingCommand)? {
-        var candidates = commands.elements(from: noTimeoutThrough + 1)
-        return candidates.next()
-    }
-
-    mutating func add(_ command: PendingCommand) -> UInt64 {
+    @inline(__always)
+    mutating func add(_ command: consuming PendingCommand) -> UInt64 {
         lastNumber += 1
-        commands[lastNumber] = command
         if command.endsWait { endingWaits += 1 }
         rewriteBytes += command.rewriteBytes
-        bytes += command.operation.estimatedSize
-        loads.change(
-            command.caller, pending: 1, pendingBytes: command.operation.estimatedSize,
-            pendingWork: command.work)
+        let size = command.operation.estimatedSize
+        bytes += size
+        loads.change(command.caller, pending: 1, pendingBytes: size, pendingWork: command.work)
         if let ticket = command.numbering?.ticket {
             // A retry, possibly over another connection. The newest request gets the answer.
             if let older = numbers[ticket] { _ = removeCommand(older) }
             numbers[ticket] = lastNumber
         } else {
-            sessionCommands[lastNumber] = Nothing()
+            oldestInSession = oldestInSession ?? lastNumber
         }
+        commands.append(command, number: lastNumber)
         return lastNumber
     }
 
@@ -210,25 +205,34 @@ package struct Requests: Equatable, Sendable {
     }
 
     /// The request number of the command with this ticket.
-    package func number(of ticket: Ticket, nodeSession: SessionID?) -> UInt64? {
+    package mutating func number(of ticket: Ticket, nodeSession: SessionID?) -> UInt64? {
         ticket.session == nodeSession ? ticket.sequence : numbers[ticket]
     }
 
-    package mutating func removeCommand(_ number: UInt64) -> PendingCommand? {
-        guard let command = commands.removeValue(forKey: number) else { return nil }
+    /// The command must be pending.
+    package mutating func removeCommand(_ number: UInt64) -> PendingCommand {
+        let command = commands.remove(existing: number)
         proposalRetries.remove(number)
-        heldBack.removeValue(forKey: number)
-        sessionCommands.removeValue(forKey: number)
+        if !heldBack.isEmpty { heldBack.removeValue(forKey: number) }
+        if number == oldestInSession { oldestInSession = sessionCommand(after: number) }
         if command.endsWait { endingWaits -= 1 }
         rewriteBytes -= command.rewriteBytes
-        bytes -= command.operation.estimatedSize
-        loads.change(
-            command.caller, pending: -1, pendingBytes: -command.operation.estimatedSize,
-            pendingWork: -command.work)
+        let size = command.operation.estimatedSize
+        bytes -= size
+        loads.change(command.caller, pending: -1, pendingBytes: -size, pendingWork: -command.work)
         if let ticket = command.numbering?.ticket, numbers[ticket] == number {
             numbers[ticket] = nil
         }
         return command
+    }
+
+    @inline(__always)
+    private func sessionCommand(after number: UInt64) -> UInt64? {
+        var next = commands.number(after: number)
+        while !numbers.isEmpty, let found = next, commands[existing: found].numbering.isSome {
+            next = commands.number(after: found)
+        }
+        return next
     }
 
     package mutating func removeRead(_ number: UInt64) -> PendingRead? {
@@ -276,10 +280,7 @@ package struct Requests: Equatable, Sendable {
 
     mutating func proposed(_ number: UInt64, at now: Instant) {
         proposalRetries.attempted(number, at: now)
-        commands.update(number) {
-            $0.proposedAt = now
-            $0.mayHaveHappened = true
-        }
+        commands[existing: number].markProposed(at: now)
     }
 
     mutating func readIndexRequested(_ number: UInt64, at now: Instant) {
@@ -298,7 +299,7 @@ package struct Requests: Equatable, Sendable {
     mutating func commandsToPropose(before: Instant) -> [UInt64] {
         let commands = commands
         return proposalRetries.takeDue(before: before) { number, time in
-            commands.read(number) { $0.proposedAt == time } ?? false
+            commands.contains(number) && commands[existing: number].proposedAt == time
         }
     }
 
@@ -323,7 +324,7 @@ package struct Requests: Equatable, Sendable {
     /// Schedules every proposed command to be proposed again.
     package mutating func resetProposals() {
         for number in proposedCommands {
-            commands.update(number) { $0.proposedAt = nil }
+            commands[existing: number].proposedAt = nil
             proposalRetries.add(number)
         }
     }

@@ -17,10 +17,10 @@ struct RetryQueue: Equatable, Sendable {
     private var head = 0
 
     mutating func add(_ number: UInt64) { due[number] = Nothing() }
-    mutating func remove(_ number: UInt64) { due.removeValue(forKey: number) }
+    mutating func remove(_ number: UInt64) { if !due.isEmpty { due.removeValue(forKey: number) } }
 
     mutating func attempted(_ number: UInt64, at now: Instant) {
-        due.removeValue(forKey: number)
+        remove(number)
         attempts.append(Attempt(number: number, at: now))
     }
 

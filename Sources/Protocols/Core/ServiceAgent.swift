@@ -27,9 +27,10 @@ public protocol ServiceAgent: Equatable, Sendable {
     mutating func handleIfExempt(
         _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Bool
-    /// Describes a request that only this agent handles; nil for all others. Like `refusal`, it
-    /// changes nothing; `mutating` and `inout` avoid copies.
-    mutating func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo?
+    /// Describes a request that only this agent handles. Like `refusal`, it changes neither
+    /// the agent nor the node; `mutating` and `inout` avoid copies.
+    mutating func describe(
+        _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext)
     /// Completes an authorized request with what depends on this node or on the caller's token, so
     /// that applying its entry does not. Keeps `info` in agreement with it.
     mutating func resolve(
@@ -43,7 +44,8 @@ public protocol ServiceAgent: Equatable, Sendable {
     ) -> Rejection?
     /// Handles an accepted request that only this agent understands.
     mutating func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext)
+        _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ node: inout AgentContext)
 
     // MARK: Results of commands
 
@@ -83,9 +85,9 @@ extension ServiceAgent {
     public func handleIfExempt(
         _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
     ) -> Bool { false }
-    public func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo? {
-        nil
-    }
+    public func describe(
+        _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext
+    ) {}
     public func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
         _ node: inout AgentContext
@@ -95,7 +97,8 @@ extension ServiceAgent {
         _ node: inout AgentContext
     ) -> Rejection? { nil }
     public func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
+        _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ node: inout AgentContext
     ) {}
 
     public func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout AgentContext) {}

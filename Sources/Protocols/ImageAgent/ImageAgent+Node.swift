@@ -14,11 +14,10 @@ extension ImageAgent: ServiceAgent {
         return true
     }
 
-    public mutating func requestInfo(of request: ClientRequest, _ node: inout AgentContext)
-        -> RequestInfo?
-    {
-        guard case .images = request else { return nil }
-        return RequestInfo(since: Images.since)
+    public mutating func describe(
+        _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext
+    ) {
+        if case .images = request { info.since = Images.since }
     }
 
     public mutating func refusal(
@@ -26,7 +25,7 @@ extension ImageAgent: ServiceAgent {
         _ node: inout AgentContext
     ) -> Rejection? {
         var length: UInt64?
-        for message in info.messages {
+        for message in info.messages where message.service == Images.number {
             guard let new = message.command(to: Images.self)?.newImage else { continue }
             if new.length > node.clients.access(of: connection)?.maxUploadSize ?? .max,
                 node.configuration.access == .closed
@@ -48,7 +47,8 @@ extension ImageAgent: ServiceAgent {
     }
 
     public mutating func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
+        _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ node: inout AgentContext
     ) {
         if case .images(let request) = request { onRequest(request, from: connection, &node) }
     }

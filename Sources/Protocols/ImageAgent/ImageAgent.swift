@@ -156,7 +156,6 @@ public struct ImageAgent: Equatable, Sendable {
     var orphanedFiles: [String] = []
     /// Images that the log records for this node, but whose file is missing.
     var lostFiles: [String] = []
-    private let passing = PassedByAddress()
 
     /// The maximum number of pieces that one upload keeps in memory.
     static let maxBufferedPieces = 4

@@ -6,4 +6,12 @@ extension Array {
         if count > 1 { withUnsafeMutableBufferPointer { $0.reverse() } }
         while !isEmpty { body(removeLast()) }
     }
+
+    /// Moves an element out in constant time. The last one takes its place.
+    @inlinable @inline(__always)
+    package mutating func swapRemove(at index: Int) -> Element {
+        precondition(indices.contains(index))
+        withUnsafeMutableBufferPointer { $0.swapAt(index, $0.count - 1) }
+        return removeLast()
+    }
 }

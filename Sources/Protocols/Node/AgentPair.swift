@@ -34,9 +34,11 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
         first.handleIfExempt(request, from: connection, &node)
             || rest.handleIfExempt(request, from: connection, &node)
     }
-    mutating func requestInfo(of request: ClientRequest, _ node: inout AgentContext) -> RequestInfo?
-    {
-        first.requestInfo(of: request, &node) ?? rest.requestInfo(of: request, &node)
+    mutating func describe(
+        _ request: ClientRequest, in info: inout RequestInfo, _ node: inout AgentContext
+    ) {
+        first.describe(request, in: &info, &node)
+        rest.describe(request, in: &info, &node)
     }
     mutating func resolve(
         _ request: inout ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
@@ -53,10 +55,11 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
             ?? rest.refusal(of: request, info, from: connection, &node)
     }
     mutating func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, _ node: inout AgentContext
+        _ request: ClientRequest, _ info: inout RequestInfo, from connection: ConnectionID,
+        _ node: inout AgentContext
     ) {
-        first.onRequest(request, from: connection, &node)
-        rest.onRequest(request, from: connection, &node)
+        first.onRequest(request, &info, from: connection, &node)
+        rest.onRequest(request, &info, from: connection, &node)
     }
 
     // MARK: Results of commands

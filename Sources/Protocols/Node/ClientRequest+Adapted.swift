@@ -1,10 +1,10 @@
 extension ClientRequest {
-    /// The request as this node writes it to the log. Adapting is idempotent.
+    /// Turns the request into what this node writes to the log. Adapting is idempotent.
     ///
     /// A cluster version without refunds gets a plain `giveBack`. On a closed node, the command for
     /// a new image carries the node's quota, so that uploads started at several nodes at once
     /// cannot exceed it together. So it does on any node if the disks allow less than the quota.
-    func adapted(to node: inout AgentContext) -> ClientRequest {
+    mutating func adapt(to node: inout AgentContext) {
         let knowsOwners = node.state.effectiveVersion.supports(.callers)
         let lacksRefunds = node.clusterLacks(.refunds)
         var quota =
@@ -16,8 +16,8 @@ extension ClientRequest {
             quota = node.imageQuota
         }
         guard lacksRefunds || quota > 0, case .service(let message, let numbering) = self
-        else { return self }
-        return .service(
+        else { return }
+        self = .service(
             message.mapCommands { command in
                 if lacksRefunds, command.service == Queues.number { return command.withoutRefund }
                 guard quota > 0, let new = command.command(to: Images.self)?.newImage else {

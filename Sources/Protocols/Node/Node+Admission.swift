@@ -1,9 +1,9 @@
 /// The checks that a request, or an operation of a bulk, passes before any work is done for it.
 extension Node {
-    /// A request that is adapted to this node, and described.
+    /// A request on its way through admission.
     struct Candidate {
         var request: ClientRequest
-        var info: RequestInfo
+        var info = RequestInfo()
         /// Nil on an open node, and for the continuation of an upload.
         var requirements: ClientRequest.Requirements?
         /// Whether it is allowed depends on a room that this node may not know yet.
@@ -19,31 +19,31 @@ extension Node {
         case handled
     }
 
-    mutating func prepare(_ request: ClientRequest, from connection: ConnectionID, isCaughtUp: Bool)
-        -> Candidate
-    {
-        let request = core.withContext { request.adapted(to: &$0) }
-        var info = requestInfo(of: request)
-        info.changedBlocks = core.state.changedBlocks(of: request)
-        guard core.configuration.access != .open else {
-            return Candidate(request: request, info: info)
-        }
+    /// Adapts a request to this node, and describes it.
+    mutating func prepare(
+        _ candidate: inout Candidate, from connection: ConnectionID, isCaughtUp: Bool
+    ) {
+        core.withContext { candidate.request.adapt(to: &$0) }
+        describe(candidate.request, in: &candidate.info)
+        candidate.info.changedBlocks = core.state.changedBlocks(of: candidate.request)
+        guard core.configuration.access != .open else { return }
         let access = core.clients.access(of: connection)
-        info.caller = access?.callerKey
-        if let caller = info.caller {
-            // This is spent even if the request is refused.
-            core.charge(
-                info.messages.count * Work.operation + (info.cost - 1) * Work.page, to: connection)
-            info.idempotencyKey = info.idempotencyKey.map {
-                IdempotencyKeys.scope($0, to: caller.text)
-            }
-        }
-        guard !request.isContinuation else { return Candidate(request: request, info: info) }
-        let requirements = request.requirements(
-            info, core.state, for: access, isCaughtUp: isCaughtUp)
-        return Candidate(
-            request: request, info: info, requirements: requirements,
-            mustCatchUp: !isCaughtUp && mustCatchUp(requirements, connection))
+        if let access { attribute(&candidate.info, to: access.callerKey, connection) }
+        guard !candidate.request.isContinuation else { return }
+        let requirements = candidate.request.requirements(
+            candidate.info, core.state, for: access, isCaughtUp: isCaughtUp)
+        candidate.mustCatchUp = !isCaughtUp && mustCatchUp(requirements, connection)
+        candidate.requirements = requirements
+    }
+
+    private mutating func attribute(
+        _ info: inout RequestInfo, to caller: TextKey, _ connection: ConnectionID
+    ) {
+        info.caller = caller
+        // This is spent even if the request is refused.
+        core.charge(
+            info.messages.count * Work.operation + (info.cost - 1) * Work.page, to: connection)
+        info.idempotencyKey = info.idempotencyKey.map { IdempotencyKeys.scope($0, to: caller.text) }
     }
 
     /// Checks the caller's token and limits, and then the node's.
@@ -66,12 +66,18 @@ extension Node {
         core.withContext {
             agents.resolve(&candidate.request, &candidate.info, from: connection, &$0)
         }
-        let isHandled = core.withContext {
-            agents.handleIfExempt(candidate.request, from: connection, &$0)
+        return verdict(on: candidate.request, candidate.info, load, from: connection)
+    }
+
+    @inline(never)  // Inlined, it would copy the request.
+    private mutating func verdict(
+        on request: ClientRequest, _ info: RequestInfo, _ load: NodeLoad,
+        from connection: ConnectionID
+    ) -> Verdict {
+        if core.withContext({ agents.handleIfExempt(request, from: connection, &$0) }) {
+            return .handled
         }
-        if isHandled { return .handled }
-        return rejection(of: candidate.request, candidate.info, load, from: connection).map(
-            Verdict.refuse) ?? .admit
+        return rejection(of: request, info, load, from: connection).map(Verdict.refuse) ?? .admit
     }
 
     /// The checks that do not depend on the token.
@@ -126,19 +132,15 @@ extension Node {
         core.submitRead(.retry(request, from: connection), by: info.caller)
     }
 
-    private mutating func requestInfo(of request: ClientRequest) -> RequestInfo {
+    private mutating func describe(_ request: ClientRequest, in info: inout RequestInfo) {
         switch request {
-        case .openSession: return RequestInfo(growth: .full)
-        case .service(let message, let numbering):
-            return RequestInfo(message, numbering: numbering)
+        case .openSession: info.growth = .full
+        case .service(let message, let numbering): info.describe(message, numbering: numbering)
         case .watch(let query, _, let wait):
-            var requestInfo = RequestInfo(query)
-            requestInfo.maxWait = wait
-            if !query.isQuery || wait > Watches.maxWait {
-                requestInfo.validationError = .invalidRequest
-            }
-            return requestInfo
-        default: return core.withContext { agents.requestInfo(of: request, &$0) } ?? RequestInfo()
+            info.describe(query)
+            info.maxWait = wait
+            if !query.isQuery || wait > Watches.maxWait { info.validationError = .invalidRequest }
+        default: core.withContext { agents.describe(request, in: &info, &$0) }
         }
     }
 }

@@ -16,8 +16,8 @@ extension Node {
         var candidates: [Candidate] = []
         candidates.reserveCapacity(bulk.items.count)
         for case .message(let operation) in bulk.items {
-            let candidate = prepare(
-                .service(operation, request: nil), from: connection, isCaughtUp: isCaughtUp)
+            var candidate = Candidate(request: .service(operation, request: nil))
+            prepare(&candidate, from: connection, isCaughtUp: isCaughtUp)
             if candidate.mustCatchUp {
                 return catchUp(
                     for: .service(message, request: nil), RequestInfo(caller: total.caller),

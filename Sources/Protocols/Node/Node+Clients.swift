@@ -25,10 +25,11 @@ extension Node {
             core.mark(.accessEnded)
             return drop(connection, .noAccess)
         }
-        var candidate = prepare(request, from: connection, isCaughtUp: isCaughtUp)
+        var candidate = Candidate(request: request)
+        prepare(&candidate, from: connection, isCaughtUp: isCaughtUp)
         switch admit(&candidate, from: connection) {
         case .admit:
-            start(candidate.request, candidate.info, for: connection, isCaughtUp: isCaughtUp)
+            start(candidate.request, &candidate.info, for: connection, isCaughtUp: isCaughtUp)
         case .wait: catchUp(for: candidate.request, candidate.info, connection)
         case .handled: break
         case .refuse(let rejection):
@@ -42,8 +43,9 @@ extension Node {
         }
     }
 
+    @inline(never)  // Inlined, it would copy the request.
     private mutating func start(
-        _ request: ClientRequest, _ info: RequestInfo, for connection: ConnectionID,
+        _ request: ClientRequest, _ info: inout RequestInfo, for connection: ConnectionID,
         isCaughtUp: Bool
     ) {
         switch request {
@@ -61,13 +63,13 @@ extension Node {
         case .watch(let query, let known, let wait):
             core.watch(query, known: known, wait: wait, for: connection)
         // Agents handle all other requests.
-        default: core.withContext { agents.onRequest(request, from: connection, &$0) }
+        default: core.withContext { agents.onRequest(request, &info, from: connection, &$0) }
         }
     }
 
     /// Writes an audit log line for each administrative command.
     private mutating func logAdministration(_ info: RequestInfo, by connection: ConnectionID) {
-        for message in info.messages where Services.scope(of: message.service) == Permission.node {
+        for message in info.messages where Services.administrative.contains(message.service) {
             core.emit(
                 .note(
                     .administered(

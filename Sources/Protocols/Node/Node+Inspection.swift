@@ -130,7 +130,7 @@ extension Node {
             ("watches", core.watches.count),
             (
                 "snapshots in progress",
-                (core.storage.encoder == nil ? 0 : 1) + core.restoration.count
+                (core.storage.encoder == nil ? 0 : 1) + (core.restoration.isSome ? 1 : 0)
             ),
             ("tickets", state.sessions.tickets.waitingCount),
             ("client sessions", state.sessions.clientCount),
@@ -143,7 +143,7 @@ extension Node {
         raft.log.digest(into: &digest)
         state.digest(into: &digest)
         digest.combine(core.storage.encoder?.work ?? 0)
-        digest.combine(core.restoration.first?.decoder.work ?? 0)
+        digest.combine(core.restoration?.value.decoder.work ?? 0)
     }
 
     private func digestLocalState(into digest: inout Digest) {

@@ -120,7 +120,8 @@ extension Node {
 
     /// Abandons a command, and tells its client whether it may have been applied.
     mutating func abandon(_ number: UInt64) {
-        guard let pending = core.requests.removeCommand(number) else { return }
+        guard core.requests.commands.contains(number) else { return }
+        let pending = core.requests.removeCommand(number)
         core.fail(pending, pending.mayHaveHappened ? .outcomeUnknown : .unavailable)
         core.withContext {
             agents.onAbandoned(number, mayHaveHappened: pending.mayHaveHappened, &$0)

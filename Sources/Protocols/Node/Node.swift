@@ -56,7 +56,9 @@ public struct Node: Machine {
         if core.halted == nil { core.withContext { agents.afterStep(&$0) } }
         if isTick, core.halted == nil { core.flushProposals() }
         if isTick, core.halted == nil { core.runStorage(.retries) }
-        if core.halted == nil { core.runStorage(.blocks(isTick: isTick)) }
+        // Most requests only read the state or join the next entry, which is no news for storage.
+        let isSettled = if case .request = event { core.isStorageSettled } else { false }
+        if !isSettled, core.halted == nil { core.runStorage(.blocks(isTick: isTick)) }
         core.end(&out)
         updateDeadline()
     }
@@ -163,7 +165,7 @@ public struct Node: Machine {
     /// Applies a bounded number of committed entries.
     private mutating func applyCommitted() {
         // Entries after a snapshot wait until it is restored.
-        guard core.restoration.isEmpty, core.state.applied.index < core.raft.commitIndex else {
+        guard !core.restoration.isSome, core.state.applied.index < core.raft.commitIndex else {
             return
         }
         var budget = core.configuration.limits.applyBatch
@@ -270,9 +272,9 @@ public struct Node: Machine {
         // has the real outcome, not the later copy.
         let outcome = core.state.sessions.tickets.outcome(of: ticket) ?? reported
         let number = core.requests.number(of: ticket, nodeSession: core.session)
-        let isResubmitted = number.map { core.requests.commands.contains($0) } ?? false
+        let isPending = number.map { core.requests.commands.contains($0) } ?? false
         let isWaiting = core.requests.waiting.contains(ticket)
-        if isWaiting, !isResubmitted {
+        if isWaiting, !isPending {
             guard outcome != .waiting, let pending = core.requests.removeWaiting(ticket) else {
                 return
             }
@@ -285,12 +287,13 @@ public struct Node: Machine {
         // The client may have retried over another connection. The newest request gets the answer.
         if isWaiting { _ = core.requests.removeWaiting(ticket) }
         if let number, core.continueBulk(number, after: outcome) { return }
-        guard let number, let pending = core.requests.removeCommand(number) else {
+        guard let number, isPending else {
             if ticket.session == core.session {
                 core.withContext { agents.chat.onLateOutcome(of: ticket.sequence, outcome, &$0) }
             }
             return
         }
+        let pending = core.requests.removeCommand(number)
         core.calibrateClock(by: pending)
         if outcome == .waiting { return core.wait(ticket, pending) }
         guard let client = pending.client else {
@@ -310,6 +313,7 @@ public struct Node: Machine {
     /// Answers the reads whose index is applied.
     private mutating func answerReads() {
         while !core.isReplyBudgetSpent {
+            guard !core.requests.reads.isEmpty else { return }
             guard let (number, read) = core.requests.nextRead(at: core.state.applied.index) else {
                 return
             }
@@ -336,8 +340,8 @@ public struct Node: Machine {
     /// Reconciles the session, requests and agents after a snapshot has replaced the state, so that
     /// no client sees a gap.
     mutating func handleReplacedState() {
-        guard let replaced = core.replacedState.popLast() else { return }
-        core.withContext { agents.chat.onStateReplaced(from: replaced, &$0) }
+        guard let replaced = core.replacedState.take() else { return }
+        core.withContext { agents.chat.onStateReplaced(from: replaced.value, &$0) }
         let restored =
             core.withdrawIfOutdatedCopy()
             ? nil

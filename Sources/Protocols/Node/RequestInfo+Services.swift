@@ -1,40 +1,56 @@
 extension RequestInfo {
-    /// Describes a request to a service, or a batch.
     init(_ message: ServiceMessage, numbering: RequestNumbering? = nil) {
         self.init()
-        let batch = message.batch
-        messages = batch?.commands ?? [message]
-        idempotencyKey = batch?.key
-        since =
-            batch.map { max(Services.empty.since($0), ClusterFeature.services.version) }
-            ?? Services.since(message.service)
+        describe(message, numbering: numbering)
+    }
+
+    /// Fills in a request to a service, or a batch.
+    mutating func describe(_ message: ServiceMessage, numbering: RequestNumbering? = nil) {
+        if let batch = message.batch {
+            return describe(batch, bytes: message.body.count, numbering: numbering)
+        }
+        messages = [message]
+        since = Services.since(message.service)
+        size = message.body.count + NodeCore.commandOverhead
+        guard numbering?.sequence != 0 else { return validationError = .invalidRequest }
+        claims = EntryClaims()
+        addTraits(of: message, isNumbered: numbering.isSome)
+    }
+
+    private mutating func describe(_ batch: Batch, bytes: Int, numbering: RequestNumbering?) {
+        (messages, idempotencyKey) = (batch.commands, batch.key)
+        since = max(Services.empty.since(batch), ClusterFeature.services.version)
         growth = idempotencyKey == nil ? .none : .transient
-        size = message.body.count + messages.count * NodeCore.commandOverhead
-        guard batch?.isValid ?? true, numbering?.sequence != 0 else {
-            validationError = .invalidRequest
-            return
+        size = bytes + messages.count * NodeCore.commandOverhead
+        guard batch.isValid, numbering?.sequence != 0 else {
+            return validationError = .invalidRequest
         }
         claims = EntryClaims()
-        for message in messages {
-            let traits = Services.traits(of: message)
-            claims = claims?.adding(message, traits)
-            // A batch that fails can repeat its work without using anything up.
-            work += messages.count > 1 ? 2 * Work.page : traits.sharing == .never ? Work.page : 1
-            maxWait = max(maxWait, traits.maxWait)
-            since = max(since, traits.since)
-            if traits.isList { isList = true }
-            if traits.requiresWriteAccess { requiresWriteAccess = true }
-            if traits.grantsResource { grants.append(message) }
-            if traits.maxWait > .zero, growth == .none { growth = .transient }
-            // A client-numbered command keeps waiting after the client disconnects.
-            if traits.growsState || numbering != nil && traits.maxWait > .zero { growth = .full }
-            let isPlain = batch == nil || !message.isQuery && traits.maxWait == .zero
-            if !traits.isValid || !isPlain { validationError = .invalidRequest }
-        }
+        for command in batch.commands { addTraits(of: command, isNumbered: numbering.isSome) }
+        let isPlain = maxWait == .zero && !messages.contains { $0.isQuery }
+        if !isPlain || grants.count > Batch.maxGrants { validationError = .invalidRequest }
         if let idempotencyKey, IdempotencySlot.isMalformed(idempotencyKey) {
             validationError = .invalidRequest
         }
-        if batch != nil, grants.count > Batch.maxGrants { validationError = .invalidRequest }
+    }
+
+    private mutating func addTraits(of message: ServiceMessage, isNumbered: Bool) {
+        let traits = Services.traits(of: message)
+        if traits.sharing == .never { claims = nil }
+        claims?.add(message, traits)
+        // A batch that fails can repeat its work without using anything up.
+        work += messages.count > 1 ? 2 * Work.page : traits.sharing == .never ? Work.page : 1
+        maxWait = max(maxWait, traits.maxWait)
+        since = max(since, traits.since)
+        if traits.isList { isList = true }
+        if traits.requiresWriteAccess { requiresWriteAccess = true }
+        if traits.grantsResource {
+            if messages.count == 1 { grants = messages } else { grants.append(message) }
+        }
+        if traits.maxWait > .zero, growth == .none { growth = .transient }
+        // A client-numbered command keeps waiting after the client disconnects.
+        if traits.growsState || isNumbered && traits.maxWait > .zero { growth = .full }
+        if !traits.isValid { validationError = .invalidRequest }
     }
 }
 

@@ -6,6 +6,9 @@ public enum Services {
         Members.self, Revocations.self,
     ])
 
+    /// The services for operators.
+    static let administrative = (0...UInt8.max).filter { scope(of: $0) == Permission.node }
+
     public static func traits(of request: ServiceMessage) -> CommandTraits {
         empty.traits(of: request)
     }

@@ -49,7 +49,6 @@ public struct NodeStorage: Equatable, Sendable {
     var entryStall: Stall?
     var scan = BlockScan()
     var survey = BlockSurvey()
-    private let passing = PassedByAddress()
 
     /// `state` is that of the node's snapshot, which has this size.
     package init(_ configuration: StorageConfiguration, state: some StoredState, snapshotBytes: Int)
@@ -103,6 +102,11 @@ public struct NodeStorage: Equatable, Sendable {
         case .snapshot: applied != summary.applied.index || mayNeedSnapshot
         case .blocks: true
         }
+    }
+
+    /// True if the `blocks` duty has no work that the passing of time could continue between ticks.
+    package var isIdle: Bool {
+        mutating get { !damage.hasWork && eviction.laps == nil && loads.queue.isEmpty }
     }
 
     private mutating func run(_ duty: Duty, _ state: inout some StoredState) {

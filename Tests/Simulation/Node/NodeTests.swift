@@ -528,7 +528,7 @@ struct NodeChatTests {
             let answers = net.send(leader, bob, write("k\(number % 40)", [1], as: nil), for: 10)
             #expect(answers.count == 1)
             if net[leader].core.storage.encoder != nil { taking += 1 }
-            if !net[away].core.restoration.isEmpty { restoring += 1 }
+            if net[away].core.restoration.isSome { restoring += 1 }
             guard let taken = net[leader].raft.snapshot else { continue }
             let state = try ReplicatedState(snapshotChunks: taken.chunks, checkpointEntries: 1)
             #expect(state.applied == taken.point)

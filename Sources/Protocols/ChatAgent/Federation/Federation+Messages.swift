@@ -21,7 +21,7 @@ extension Federation {
         _ node: inout AgentContext
     ) {
         func refuse(_ error: RequestError) {
-            node.reply(connection, message.failure(error, away: host))
+            node.reply(connection, message.reference.failure(error, away: host))
         }
         guard isFromMember(message, connection, node) else { return refuse(.notMember) }
         guard node.state.clusters.table[host]?.isAway == false else { return refuse(.unavailable) }
@@ -95,7 +95,8 @@ extension Federation {
         case .answered(.forwarded(let id, let sequence, let at)):
             forwards.remove(at: index)
             guard node.touch(connection) else { break }
-            node.reply(connection, forward.message.success(id: id, sequence: sequence, at: at))
+            node.reply(
+                connection, forward.message.reference.success(id: id, sequence: sequence, at: at))
         case .answered(.refused(.unavailable, _)), .failed(wasSent: false):
             retry(index, &node)
         case .failed(wasSent: true) where canRepeat:
@@ -135,6 +136,6 @@ extension Federation {
         // The first attempt may have succeeded even if a later one is refused.
         let error = forward.mayHaveHappened ? .outcomeUnknown : error
         let away = awayHost(of: forward.message.room, node)
-        node.reply(forward.connection, forward.message.failure(error, away: away))
+        node.reply(forward.connection, forward.message.reference.failure(error, away: away))
     }
 }

@@ -18,24 +18,24 @@ public struct Access: Equatable, Sendable {
         let maxUploadSize: UInt64?
     }
 
-    private let claims: [Claims]
+    private let claims: Box<Claims>
 
     /// The backend or team whose key signed the token.
-    public var issuer: String { claims[0].issuer }
+    public var issuer: String { claims.value.issuer }
     /// The user that the caller acts as; nil if the token names none.
-    public var user: String? { claims[0].user }
+    public var user: String? { claims.value.user }
     /// Nil if the token has no `iat` claim.
-    public var issued: WallTime? { claims[0].issued }
+    public var issued: WallTime? { claims.value.issued }
     /// The token is accepted for `leeway` beyond this time.
-    public var expires: WallTime { claims[0].expires }
+    public var expires: WallTime { claims.value.expires }
     /// What the caller may read and change.
-    public var write: [Scope] { claims[0].write }
+    public var write: [Scope] { claims.value.write }
     /// What the caller may only read.
-    public var read: [Scope] { claims[0].read }
+    public var read: [Scope] { claims.value.read }
     /// The caller cannot write as its user either, for example in private rooms that list the user.
-    public var isReadOnly: Bool { claims[0].isReadOnly }
+    public var isReadOnly: Bool { claims.value.isReadOnly }
     /// The length of the largest image that the caller may begin to upload.
-    public var maxUploadSize: UInt64? { claims[0].maxUploadSize }
+    public var maxUploadSize: UInt64? { claims.value.maxUploadSize }
 
     /// The tolerated clock skew.
     public static let leeway = Interval.seconds(60)
@@ -57,18 +57,17 @@ public struct Access: Equatable, Sendable {
         // A token may contain any number.
         let expires = min(max(expires, WallTime(milliseconds: 0)), Self.maxExpiry)
         let caller = user.map { "\(issuer)/\($0)" } ?? issuer
-        claims = [
+        claims = Box(
             Claims(
                 caller: TextKey(caller), issuer: issuer, user: user, issued: issued,
                 expires: expires, write: isReadOnly ? [] : write,
                 read: isReadOnly ? read + write : read, isReadOnly: isReadOnly,
-                maxUploadSize: maxUploadSize)
-        ]
+                maxUploadSize: maxUploadSize))
     }
 
     /// The caller's name in logs and revocations: `web/ann`, or `web` if the token names no user.
-    public var caller: String { claims[0].caller.text }
-    package var callerKey: TextKey { claims[0].caller }
+    public var caller: String { claims.value.caller.text }
+    package var callerKey: TextKey { claims.value.caller }
 
     /// Compares bytes, as rooms do: canonically equivalent names are different users.
     private func isUser(_ name: String?) -> Bool {

@@ -13,7 +13,6 @@ package struct Admission: Equatable, Sendable {
     private var headroom = Headroom()
     var budgets: WorkBudgets
     var disks = DiskLimits.unlimited
-    private let passing = PassedByAddress()
 
     /// More than the memory of a job that a source sends.
     private static let sourceJobBytes = 1_024
@@ -61,7 +60,7 @@ package struct Admission: Equatable, Sendable {
 
     /// Waiting requests have their own limit, so that they cannot crowd out immediate ones.
     ///
-    /// Like `checkSpace`, this is `mutating` only because a call would otherwise copy the value.
+    /// Like the checks of space, this is `mutating` only because a call would otherwise copy the value.
     package mutating func checkRequests(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         let all = load.all
         if all.pending >= maxRequests || all.pendingBytes >= maxRequestBytes {
@@ -85,7 +84,7 @@ package struct Admission: Equatable, Sendable {
         checkGrowth(info, load) ?? checkDisks(info, load) ?? checkOvershoot(info, load)
     }
 
-    func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
+    mutating func checkGrowth(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard info.growth != .none else { return nil }
         let used = withoutHeadroom(load.stateBytes)
         // Unlike the configured limit, that of the disks can drop far below the state's size. The
@@ -120,6 +119,7 @@ package struct Admission: Equatable, Sendable {
 
     /// Assumes that each member admits as much at this moment. This slows clients down to the pace of
     /// compaction, even if they only overwrite data.
+    @inline(__always)
     private func checkDisks(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
         guard disks.allowance != nil else { return nil }
         var room = disks.log

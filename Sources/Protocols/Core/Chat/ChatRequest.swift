@@ -163,12 +163,9 @@ extension ChatRequest {
     /// The maximum number of users as whom one connection may listen.
     package static let maxListenedUsers = 100
 
-    /// The reply to a `message` or a `roomCommand` that has this outcome.
+    /// The reply to a `roomCommand` that has this outcome.
     func reply(to outcome: Outcome) -> ServerMessage {
         switch (self, outcome.ofChat) {
-        case (_, .success(.sent(_, let id, let sequence, let at))):
-            guard let message else { break }
-            return .chat(message.success(id: id, sequence: sequence, at: at))
         case (_, .failure(let refusal)): return failure(RequestError(refusal))
         case (_, .success(.room(.failed(.nameTaken(let room))))):
             return .chat(.createFailed(.nameTaken, room: room))
@@ -195,7 +192,7 @@ extension ChatRequest {
         case .deleteRoom(let room, _):
             .chat(.deletionFailed(room: room, transaction: nil, error, reason: nil))
         case .send, .sendMessage, .sendMessageWithData, .sendAndMarkRead:
-            message.map { .chat($0.failure(error)) } ?? .failed(error)
+            message.map { .chat($0.reference.failure(error)) } ?? .failed(error)
         case .watchRoom(let room, _, _), .unwatchRoom(let room):
             .chat(.requestFailed(.watch(room: room), error))
         case .getHistory(let room, _, _): .chat(.requestFailed(.history(room: room), error))
@@ -285,26 +282,5 @@ extension ChatRequest {
             return MemberMessage(room: room, user: user, draft: draft)
         default: return nil
         }
-    }
-}
-
-/// A message that a user sends to a room which its connection has joined.
-public struct MemberMessage: Equatable, Sendable {
-    public let room: UniqueID
-    public let user: String
-    public let draft: MessageDraft
-
-    package func success(id: UniqueID, sequence: UInt64, at: WallTime) -> ChatReply {
-        .messageSent(
-            room: room, id: id, sequence: sequence, at: at, clientMessageID: draft.clientMessageID)
-    }
-
-    /// `away` is the room's host, if it is unreachable.
-    package func failure(_ error: RequestError, away: ClusterName? = nil) -> ChatReply {
-        // In the log, `nameTaken` means that the `client_message_id` belongs to another message.
-        .messageFailed(
-            room: room, clientMessageID: draft.clientMessageID,
-            error == .nameTaken ? .alreadyAcknowledged : error,
-            away: error == .unavailable ? away : nil)
     }
 }

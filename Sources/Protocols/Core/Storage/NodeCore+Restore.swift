@@ -23,9 +23,8 @@ extension NodeCore {
             raft.restored(
                 stamp: decoder.state.stamp, members: decoder.state.members,
                 learners: decoder.state.learners)
-            restoration = [
-                Restoration(point: snapshot.point, size: snapshot.size, decoder: decoder)
-            ]
+            restoration = Box(
+                Restoration(point: snapshot.point, size: snapshot.size, decoder: decoder))
         } catch {
             // A leader with a later version wrote it; this node needs an upgrade to continue.
             return halt(.snapshotUnreadable(at: snapshot.point.index))
@@ -34,10 +33,11 @@ extension NodeCore {
     }
 
     mutating func resumeRestoring() {
-        guard let point = restoration.first?.point else { return }
+        guard let point = restoration?.value.point else { return }
         let part = configuration.limits.snapshotPartBytes
         do throws(DecodeError) {
-            guard try restoration[0].decoder.decode(for: part), let finished = restoration.popLast()
+            guard try restoration?.value.decoder.decode(for: part) == true,
+                let finished = restoration.take()?.value
             else {
                 stepStorage(.restorePaused)
                 return
@@ -46,7 +46,7 @@ extension NodeCore {
                 return halt(.snapshotUnreadable(at: point.index))
             }
             // The agents are notified later, in `Node.handleReplacedState`.
-            if replacedState.isEmpty { replacedState = [state] }
+            if !replacedState.isSome { replacedState = Box(state) }
             state = finished.decoder.state
             appliedAt = now
             stepStorage(.restored(bytes: finished.size))

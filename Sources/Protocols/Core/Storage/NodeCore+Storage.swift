@@ -14,6 +14,8 @@ extension NodeCore {
         updateStorageInputs()
         storage.step(event, &state, at: now, into: &out)
         raft.condition = storage.condition
+        isStorageSettled =
+            if case .run(.blocks(isTick: false)) = event { storage.isIdle } else { false }
         merge(out.marks)
         for effect in out.effects { perform(effect, &woken) }
         return woken
@@ -70,7 +72,7 @@ extension NodeCore {
             if case .snapshot = $0.state { true } else { false }
         }
         storage.log.incoming = raft.incoming?.progress
-        (storage.log.isRestoring, storage.log.isCaughtUp) = (!restoration.isEmpty, session != nil)
+        (storage.log.isRestoring, storage.log.isCaughtUp) = (restoration.isSome, session != nil)
         (storage.peers.voters, storage.peers.learners) = (state.members, state.learners)
         (storage.peers.logged, storage.peers.connected) = (raft.latestMembers, peering.accepted)
         storage.peers.versions = peering.linkedVersions
