@@ -2,6 +2,7 @@
 // value is used; the on-demand one does not. Every call used here returns an error code and never throws.
 #include "CJSON.h"
 
+#include <cstring>
 #include <new>
 #include <simdjson.h>
 #include <string_view>
@@ -68,6 +69,53 @@ bool find(const cjson_parser *parser, const cjson_key *path, size_t keys,
     return true;
 }
 
+// Returns `count` if the key is not among the names.
+size_t index_of(std::string_view key, const uint8_t *names, size_t count) noexcept {
+    for (size_t index = 0; index < count; index++, names += 1 + *names) {
+        if (key == std::string_view(reinterpret_cast<const char *>(names + 1), *names)) {
+            return index;
+        }
+    }
+    return count;
+}
+
+// `value` must be zeroed.
+inline void convert(dom::element element, cjson_value &value) noexcept {
+    switch (element.type()) {
+    case dom::element_type::ARRAY:
+        value.kind = CJSON_ARRAY;
+        break;
+    case dom::element_type::OBJECT:
+        value.kind = CJSON_OBJECT;
+        break;
+    case dom::element_type::INT64:
+    case dom::element_type::UINT64:
+        value.kind = CJSON_INTEGER;
+        value.fits = element.get(value.integer) == SUCCESS;
+        (void)element.get(value.number);
+        break;
+    case dom::element_type::DOUBLE:
+        value.kind = CJSON_FRACTION;
+        (void)element.get(value.number);
+        break;
+    case dom::element_type::STRING: {
+        value.kind = CJSON_STRING;
+        std::string_view text;
+        (void)element.get(text);
+        value.bytes = reinterpret_cast<const uint8_t *>(text.data());
+        value.length = text.size();
+        break;
+    }
+    case dom::element_type::BOOL:
+        value.kind = CJSON_BOOL;
+        (void)element.get(value.flag);
+        break;
+    case dom::element_type::NULL_VALUE:
+        value.kind = CJSON_NULL;
+        break;
+    }
+}
+
 } // namespace
 
 cjson_parser *cjson_create(size_t max_bytes, size_t max_depth) {
@@ -103,52 +151,30 @@ cjson_status cjson_parse(cjson_parser *parser, const uint8_t *bytes, size_t leng
 cjson_value cjson_at(const cjson_parser *parser, const cjson_key *path, size_t keys) {
     cjson_value value = {};
     dom::element element;
-    if (!find(parser, path, keys, element)) {
-        return value;
-    }
-    switch (element.type()) {
-    case dom::element_type::ARRAY:
-        value.kind = CJSON_ARRAY;
-        break;
-    case dom::element_type::OBJECT:
-        value.kind = CJSON_OBJECT;
-        break;
-    case dom::element_type::INT64:
-    case dom::element_type::UINT64:
-        value.kind = CJSON_INTEGER;
-        value.fits = element.get(value.integer) == SUCCESS;
-        (void)element.get(value.number);
-        break;
-    case dom::element_type::DOUBLE:
-        value.kind = CJSON_FRACTION;
-        (void)element.get(value.number);
-        break;
-    case dom::element_type::STRING: {
-        value.kind = CJSON_STRING;
-        std::string_view text;
-        (void)element.get(text);
-        value.bytes = reinterpret_cast<const uint8_t *>(text.data());
-        value.length = text.size();
-        break;
-    }
-    case dom::element_type::BOOL:
-        value.kind = CJSON_BOOL;
-        (void)element.get(value.flag);
-        break;
-    case dom::element_type::NULL_VALUE:
-        value.kind = CJSON_NULL;
-        break;
+    if (find(parser, path, keys, element)) {
+        convert(element, value);
     }
     return value;
 }
 
-size_t cjson_size(const cjson_parser *parser, const cjson_key *path, size_t keys) {
+bool cjson_members(const cjson_parser *parser, const cjson_key *path, size_t keys,
+                   const uint8_t *names, size_t count, cjson_value *values) {
+    std::memset(values, 0, count * sizeof *values);
     dom::element element;
     dom::object object;
     if (!find(parser, path, keys, element) || element.get(object) != SUCCESS) {
-        return 0;
+        return false;
     }
-    return object.size();
+    bool has_others = false;
+    for (dom::key_value_pair member : object) {
+        size_t index = index_of(member.key, names, count);
+        if (index < count && values[index].kind == CJSON_MISSING) {
+            convert(member.value, values[index]);
+        } else {
+            has_others = true;
+        }
+    }
+    return has_others;
 }
 
 bool cjson_visit(cjson_parser *parser, const cjson_key *path, size_t keys, bool (*visit)(void *),

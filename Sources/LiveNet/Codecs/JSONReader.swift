@@ -138,12 +138,6 @@ public final class JSONReader {
         return value.map { scanner.compact($0) }
     }
 
-    /// How many members the object at a path has; 0 if it is not an object.
-    public func memberCount(_ key: StaticString? = nil) -> Int {
-        guard let key else { return cjson_size(parser, nil, 0) }
-        return withPath(key, nil) { cjson_size(parser, $0, $1) }
-    }
-
     /// The integer at a path; `nil` for any other value, or if it does not fit in 64 bits.
     public func int64(_ key: StaticString, _ inner: StaticString? = nil) -> Int64? {
         value(key, inner).int64
@@ -246,11 +240,13 @@ public final class JSONReader {
         Value(raw: withPath(key, inner.map(Self.raw)) { cjson_at(parser, $0, $1) })
     }
 
-    /// Looks up a member whose name is not a literal.
-    public func value(_ key: StaticString, member: String) -> Value {
-        member.withCString {
-            let inner = cjson_key(bytes: $0, length: member.utf8.count)
-            return Value(raw: withPath(key, inner) { cjson_at(parser, $0, $1) })
+    /// Looks up several members of the root, or of the object at `key`, in one pass.
+    public func find(_ names: Names, in key: StaticString? = nil, into members: inout Members) {
+        while members.raw.count < names.count { members.raw.append(cjson_value()) }
+        var path = key.map(Self.raw) ?? cjson_key()
+        members.hasOthers = members.raw.withUnsafeMutableBufferPointer {
+            cjson_members(
+                parser, &path, key == nil ? 0 : 1, names.packed, names.count, $0.baseAddress)
         }
     }
 
@@ -276,6 +272,28 @@ public final class JSONReader {
 }
 
 extension JSONReader {
+    /// Distinct member names of at most 255 bytes, prepared for `find`.
+    public struct Names: Sendable {
+        fileprivate let packed: [UInt8]
+        fileprivate let count: Int
+
+        public init(_ names: [String]) {
+            packed = names.flatMap { [UInt8($0.utf8.count)] + Array($0.utf8) }
+            count = names.count
+        }
+    }
+
+    /// The result of `find`, in the order of the names. Reusing it saves an allocation.
+    public struct Members {
+        fileprivate var raw: [cjson_value] = []
+        /// True if the object has an unknown or repeated member.
+        public fileprivate(set) var hasOthers = false
+
+        public init() {}
+
+        public subscript(index: Int) -> Value { Value(raw: raw[index]) }
+    }
+
     /// The result of a lookup. It points into the parser, so it is valid only until the next `parse`.
     public struct Value {
         fileprivate let raw: cjson_value
@@ -284,6 +302,12 @@ extension JSONReader {
         public var string: String? { utf8.map { String(decoding: $0, as: UTF8.self) } }
         public var int64: Int64? { raw.fits ? raw.integer : nil }
         public var bool: Bool? { raw.kind == CJSON_BOOL ? raw.flag : nil }
+        public var uniqueID: UniqueID? { utf8.flatMap { UniqueID(reading: $0) } }
+
+        /// True if the value is a string with the bytes of `key`.
+        public func equals(_ key: TextKey) -> Bool {
+            utf8.map { key.compare(to: UnsafeRawBufferPointer($0)) } == 0
+        }
 
         fileprivate var utf8: UnsafeBufferPointer<UInt8>? {
             raw.kind == CJSON_STRING

@@ -5,14 +5,16 @@ class BaseConnection {
     final let id: ConnectionID
     /// True while the node knows about the connection.
     private(set) final var isConnected = false
+    /// The memory pool has evicted the connection, which is about to close.
+    final var isEvicted = false
     /// What the memory pool charges for this connection on top of `ClientBudgets.connectionBytes`.
     private var chargedBytes: Int
+    /// The unsent bytes that this charge includes.
+    private var chargedOutput = 0
     /// The permissions of the latest request or `authenticate` message; nil without a valid token.
     private var access: Access?
     /// The caller to whom the pools attribute the connection.
     private var owner: String?
-    /// The memory pool has evicted the connection, which is about to close.
-    final var isEvicted = false
 
     /// Replaces any existing connection object with this ID.
     init(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
@@ -62,12 +64,18 @@ class BaseConnection {
         guard !isEvicted, !stream.isClosed else { return }
         let output = stream.heldBytes
         let isOutputCharged = stream.isStalled || output >= ClientBudgets.largeOutputBytes
+        chargedOutput = isOutputCharged ? output : 0
         // Round down to whole KiB, so that small changes need no lock.
-        let bytes = (heldBytes + stream.sessionBytes + (isOutputCharged ? output : 0)) & ~1023
+        let bytes = (heldBytes + stream.sessionBytes + chargedOutput) & ~1023
         guard bytes != chargedBytes else { return }
         let change = bytes - exchange(&chargedBytes, with: bytes)
         if change > 0 { updateOwner() }
         server.updatePool(for: id) { $0.add(change, to: id) }
+    }
+
+    /// Called after a write. Less than `largeOutputBytes` stay uncharged until the next flush.
+    final func chargeLargeOutput() {
+        if stream.heldBytes - chargedOutput >= ClientBudgets.largeOutputBytes { updateCharge() }
     }
 
     final func streamDidFlush(_ stream: Stream) { updateCharge() }

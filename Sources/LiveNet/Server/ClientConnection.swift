@@ -344,7 +344,7 @@ final class ClientConnection: BaseConnection, StreamHandler {
     }
 
     private func checkBacklog() {
-        if stream.heldBytes >= ClientBudgets.largeOutputBytes { updateCharge() }
+        chargeLargeOutput()
         // The node learns of the backlog only at the end of the iteration, which may be too late.
         guard stream.backlog > Self.maxBacklog else { return }
         stream.flush()
@@ -356,13 +356,14 @@ final class ClientConnection: BaseConnection, StreamHandler {
         // The node may still send events of an upload that was answered before the WebSocket
         // opened.
         if case .images = message { return }
-        var text: [UInt8] = []
-        text.reserveCapacity(256)
+        var text = exchange(&server.spareText, with: [])
         ChatJSON.encode(message, in: server.cluster, cause: cause, into: &text)
         if let index = ignoredFields.firstIndex(where: { $0.add(to: &text) }) {
             ignoredFields.remove(at: index)
         }
         send(text: text)
+        text.removeAll(keepingCapacity: text.capacity <= 64 << 10)
+        server.spareText = text
         if message.isHistory { stream.reportFlush() }
     }
 
@@ -399,26 +400,26 @@ final class ClientConnection: BaseConnection, StreamHandler {
         // The same read may contain more messages after one that ended the conversation.
         guard isConnected else { return }
         countRequest()
-        switch ChatJSON.parsedRequest(parsing: text, with: server.reader) {
-        case .success(let read):
+        do {
+            let request = try server.messageRequest.parse(text)
             if let refusal = ChatJSON.refusal(
-                of: read.request, isCrossOrigin: isCrossOrigin == true,
+                of: request, isCrossOrigin: isCrossOrigin == true,
                 isClosed: server.settings.access == .closed)
             {
                 return send(refusal)
             }
-            if let names = read.ignored {
+            if let names = server.messageRequest.ignored {
                 // Bound the list, because some requests are never answered.
                 if ignoredFields.count >= 16 { ignoredFields.removeFirst() }
                 ignoredFields.append(names)
             }
-            sendRequest(read.request)
-        case .failure(let refusal):
+            server.send(.request(id, consume request))
+        } catch {
             if let token = ChatJSON.token(in: server.reader) { return onToken(token) }
             if let pong = ChatJSON.pong(to: server.reader, hasLeader: hasLeader) {
                 return send(local: pong)
             }
-            send(refusal)
+            send(error)
         }
     }
 

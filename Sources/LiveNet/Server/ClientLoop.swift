@@ -21,6 +21,9 @@ final class ClientLoop {
     let settings: NodeSettings
     let budgets: ClientBudgets
     let reader = JSONReader()
+    let messageRequest: MessageRequest
+    /// The buffer for encoding WebSocket replies. Empty between them; kept for its storage.
+    var spareText: [UInt8] = []
     /// Verifies clients' tokens.
     let keys: AccessKeys
     let keyWaiters: KeyWaiters
@@ -38,7 +41,7 @@ final class ClientLoop {
     /// Indexed by `ConnectionID.slot` divided by the number of loops.
     private var connections: [BaseConnection?] = []
     /// Empty between calls of `readMessages`; kept for its storage.
-    private var spareBatch = FanOutBatch()
+    private var batch = FanOutBatch()
     private var timers = TimerHeap<Instant, ConnectionID>()
     private let timer: Timer
     private var timerAt = Instant.distantFuture
@@ -60,6 +63,7 @@ final class ClientLoop {
         self.settings = settings
         self.budgets = budgets
         self.mailbox = mailbox
+        messageRequest = MessageRequest(reader)
         keys = AccessKeys(
             cluster: settings.keySource == .cluster ? settings.key : nil, issuers: settings.issuers)
         keyWaiters = KeyWaiters(loop: loop)
@@ -195,31 +199,34 @@ final class ClientLoop {
     private func readMessages() {
         mailbox.collect(into: &incoming)
         guard !incoming.isEmpty else { return }
-        var batch = exchange(&spareBatch, with: FanOutBatch())
-        defer { spareBatch = batch }
-        while let next = incoming.next() {
-            switch consume next {
+        let estimatedSize = incoming.bytes
+        while !incoming.isEmpty {
+            switch incoming.removeFirst() {
             case .deliver(let receivers, let message):
-                if receivers != batch.receivers || batch.text.isFull { deliver(&batch) }
-                batch.receivers = receivers
+                if receivers != batch.receivers || batch.text.isFull {
+                    deliverBatch()
+                    batch.receivers = receivers
+                    batch.text.reserve(estimatedSize: estimatedSize)
+                }
                 batch.text.append { ChatJSON.encode(message, in: cluster, into: &$0) }
             case .reply(let id, let message, let info):
-                if batch.receivers.count > FanOutBatch.maxSearchedReceivers { deliver(&batch) }
+                if batch.receivers.count > FanOutBatch.maxSearchedReceivers { deliverBatch() }
                 if info.chargedBytes > 0 {
                     updatePool(for: id) { $0.add(-info.chargedBytes, to: id) }
                 }
                 guard let connection = self[id] else { continue }
-                if batch.receivers.contains(id) {
-                    let first = batch.sentCounts.updateValue(batch.text.count, forKey: id)
-                    connection.send(&batch.text, from: first ?? 0)
+                if let index = batch.receivers.firstIndex(of: id) {
+                    while batch.sentCounts.count <= index { batch.sentCounts.append(0) }
+                    let first = exchange(&batch.sentCounts[index], with: batch.text.count)
+                    connection.send(&batch.text, from: first)
                 }
                 connection.handle(answer: message, info)
             case .run(let work):
-                deliver(&batch)
+                deliverBatch()
                 work(self)
             }
         }
-        deliver(&batch)
+        deliverBatch()
     }
 
     /// Consecutive messages for the same receivers. They are encoded into one buffer that the
@@ -227,26 +234,28 @@ final class ClientLoop {
     private struct FanOutBatch {
         var receivers: [ConnectionID] = []
         var text = OutgoingMessages()
-        /// For each client that got a reply in between, how many of the messages it has already
-        /// been sent.
-        var sentCounts: [ConnectionID: Int] = [:]
+        /// How many of the messages each receiver has already been sent, because it got a reply in
+        /// between. Trailing zeros are omitted.
+        var sentCounts: [Int] = []
 
         /// With more receivers, a reply flushes the batch instead of searching it for its client.
         static let maxSearchedReceivers = 256
     }
 
-    private func deliver(_ batch: inout FanOutBatch) {
+    private func deliverBatch() {
         guard !batch.receivers.isEmpty else { return }
         // Without work budgets, only the wait for the deliveries slows down their senders.
         let isSliced =
             inputs.percent > 0
             && FlushQueue<Stream>.isLarge(batch.text.byteCount, to: batch.receivers.count)
-        for id in batch.receivers {
+        for (index, id) in batch.receivers.enumerated() {
             guard let connection = self[id] else { continue }
-            connection.send(&batch.text, from: batch.sentCounts[id] ?? 0)
+            let first = index < batch.sentCounts.count ? batch.sentCounts[index] : 0
+            connection.send(&batch.text, from: first)
             if isSliced { connection.stream.flushState.addLargeFanOut() }
         }
-        (batch.receivers, batch.sentCounts) = ([], [:])
+        batch.receivers = []
+        if !batch.sentCounts.isEmpty { batch.sentCounts.removeAll(keepingCapacity: true) }
         batch.text.removeAll()
     }
 

@@ -18,6 +18,8 @@ final class ClientLoops {
         var overflowBytes: [ConnectionID: Int] = [:]
         /// The bytes of deliveries since the loop last emptied the mailbox.
         var deliveredBytes = 0
+        /// Those of `lastReceivers` that are on this loop.
+        var receivers: [ConnectionID] = []
         var incoming = MessageBatch<NodeMessage>()
 
         init(_ clients: ClientLoop, _ mailbox: Mailbox) {
@@ -25,8 +27,9 @@ final class ClientLoops {
             self.mailbox = mailbox
         }
 
+        @inline(__always)
         func write(_ message: consuming LoopMessage, bytes: Int = 0) {
-            outgoing.append(message)
+            outgoing.append(consume message)
             outgoing.bytes += bytes
         }
 
@@ -50,9 +53,9 @@ final class ClientLoops {
     private let loop: Loop
     private var links: [Link] = []
     private var view = ClusterView()
-    /// Caches the last delivery's receivers and their split by loop, because consecutive messages
+    /// The last delivery's receivers. Their split by loop is cached, because consecutive messages
     /// of a room have the same receivers.
-    private var lastReceivers: (all: [ConnectionID], byLoop: [[ConnectionID]]) = ([], [])
+    private var lastReceivers: [ConnectionID] = []
 
     /// Once this many delivery bytes are waiting for a loop, the receivers of further messages
     /// count as slow.
@@ -151,10 +154,11 @@ final class ClientLoops {
     /// Replies to one client. Returns false if its replies far exceed what its loop can absorb.
     /// That can happen because requests that the node has already read are answered even while the
     /// mailbox is full.
-    func reply(_ id: ConnectionID, _ message: ServerMessage, _ info: AnswerInfo) -> Bool {
+    func reply(_ id: ConnectionID, _ message: consuming ServerMessage, _ info: consuming AnswerInfo)
+        -> Bool
+    {
         let link = link(of: id)
         let bytes = message.estimatedSize
-        var info = info
         if bytes >= ClientBudgets.largeOutputBytes || link.waitingBytes >= Mailbox.capacity {
             let (isKept, hasEvictions) = budgets.update(id) { $0.add(bytes, to: id) }
             if hasEvictions { announceEvictions() }
@@ -169,22 +173,27 @@ final class ClientLoops {
     }
 
     /// Sends a message to many clients. Returns those whose loop is too far behind.
-    func deliver(_ message: ServerMessage, to receivers: [ConnectionID]) -> [ConnectionID] {
-        if receivers != lastReceivers.all {
-            let byLoop = links.indices.map { loopIndex in
-                receivers.filter { Int($0.slot) % links.count == loopIndex }
+    func deliver(_ message: consuming ServerMessage, to receivers: [ConnectionID]) -> [ConnectionID]
+    {
+        guard let last = receivers.last.map(link(of:)) else { return [] }
+        if receivers != lastReceivers {
+            lastReceivers = receivers
+            for (loopIndex, link) in links.enumerated() {
+                link.receivers = receivers.filter { Int($0.slot) % links.count == loopIndex }
             }
-            lastReceivers = (receivers, byLoop)
         }
+        let bytes = message.estimatedSize
         var slow: [ConnectionID] = []
-        for (link, receivers) in zip(links, lastReceivers.byLoop) where !receivers.isEmpty {
-            let bytes = message.estimatedSize
-            link.write(.deliver(receivers, message), bytes: bytes)
+        for link in links where !link.receivers.isEmpty {
+            if link !== last { link.write(.deliver(link.receivers, copy message), bytes: bytes) }
             // Replies to other clients also fill the mailbox, but they are charged to those
             // clients.
             link.deliveredBytes += bytes
-            if min(link.waitingBytes, link.deliveredBytes) > maxWaitingBytes { slow += receivers }
+            if min(link.waitingBytes, link.deliveredBytes) > maxWaitingBytes {
+                slow += link.receivers
+            }
         }
+        last.write(.deliver(last.receivers, message), bytes: bytes)
         return slow
     }
 
@@ -218,10 +227,8 @@ final class ClientLoops {
         node.stepWallClock()
         while true {
             if link.outgoing.bytes >= Mailbox.capacity { link.post() }
-            guard link.waitingBytes < Mailbox.capacity, let message = link.incoming.next() else {
-                return
-            }
-            switch consume message {
+            guard link.waitingBytes < Mailbox.capacity, !link.incoming.isEmpty else { return }
+            switch link.incoming.removeFirst() {
             case .event(let event): node.step(event)
             case .assigned(let id, let caller): slots.assign(id, to: caller)
             case .closed(let id):

@@ -36,9 +36,8 @@ struct AnswerInfo {
 
 /// An ordered batch of messages, with an estimate of their size in memory.
 struct MessageBatch<Message> {
-    /// Messages that have been read are nil.
-    private var all: [Message?] = []
-    private var readCount = 0
+    /// A collected batch is reversed, because only the last element can be moved out cheaply.
+    private var all: [Message] = []
     var bytes = 0
 
     var isEmpty: Bool { all.isEmpty }
@@ -48,23 +47,26 @@ struct MessageBatch<Message> {
     /// Moves all of `others` to the end of this batch. Usually this only swaps the buffers.
     fileprivate mutating func takeAll(_ others: inout MessageBatch) {
         guard !all.isEmpty else { return swap(&self, &others) }
-        all += others.all
+        others.all.drain { all.append($0) }
         bytes += others.bytes
-        others.all.removeAll(keepingCapacity: true)
         others.bytes = 0
     }
 
-    /// Removes and returns the oldest message of a collected batch.
-    mutating func next() -> Message? {
-        guard !all.isEmpty else { return nil }
-        let message = all[readCount].take()
-        readCount += 1
-        if readCount == all.count {
-            // A burst must not pin its memory forever.
-            all.removeAll(keepingCapacity: all.capacity <= 8_192)
-            readCount = 0
-        }
-        return message
+    fileprivate mutating func reverse() {
+        if all.count > 1 { all.withUnsafeMutableBufferPointer { $0.reverse() } }
+    }
+
+    /// Removes and returns the oldest message of a collected batch, which must not be empty.
+    @inline(__always)
+    mutating func removeFirst() -> Message {
+        defer { if all.isEmpty { reset() } }
+        return all.removeLast()
+    }
+
+    private mutating func reset() {
+        bytes = 0
+        // A burst must not pin its memory forever.
+        if all.capacity > 8_192 { all = [] }
     }
 }
 
@@ -119,7 +121,7 @@ final class Mailbox: @unchecked Sendable {
 
     /// Moves the pending messages into `messages`, which must be empty.
     func collect(into messages: inout MessageBatch<NodeMessage>) {
-        defer { messages.bytes = 0 }
+        defer { messages.reverse() }
         monitor.locked {
             messages.takeAll(&forNode)
             if isLoopWaiting { monitor.signal() }
@@ -151,7 +153,7 @@ final class Mailbox: @unchecked Sendable {
 
     /// Moves the pending messages into `messages`, which must be empty.
     func collect(into messages: inout MessageBatch<LoopMessage>) {
-        defer { messages.bytes = 0 }
+        defer { messages.reverse() }
         monitor.locked { messages.takeAll(&forClients) }
         // The node may have stopped reading because of these.
         if messages.bytes >= Self.capacity { wakeNode() }

@@ -1,92 +1,86 @@
-/// A sequence of WebSocket text messages for any number of clients. The plain and the compressed
-/// frame of each message are built lazily, at most once.
+/// A sequence of WebSocket text messages for any number of clients. Each message is encoded into
+/// its frame. The compressed frames are built lazily, at most once.
 struct OutgoingMessages {
-    /// Byte strings stored back to back.
-    private struct PackedBytes {
+    /// Frames stored back to back.
+    private struct Frames {
         var bytes: [UInt8] = []
-        /// The start offset of each piece except the first.
-        private var starts: [Int] = []
-        private(set) var count = 0
+        /// The end offset of each frame.
+        private(set) var ends: [Int] = []
         /// The shared form of `bytes`, once a stream has needed it.
-        var payload: SharedPayload?
+        private var payload: SharedPayload?
 
-        func start(of piece: Int) -> Int {
-            piece == 0 ? 0 : piece < count ? starts[piece - 1] : bytes.count
-        }
-
-        mutating func append(_ write: (inout [UInt8]) -> Void) {
-            if count > 0 { starts.append(bytes.count) }
-            count += 1
+        mutating func endFrame() {
+            ends.append(bytes.count)
             payload = nil
-            write(&bytes)
         }
 
         mutating func removeAll() {
-            bytes.removeAll(keepingCapacity: bytes.capacity <= 256 << 10)
-            starts.removeAll(keepingCapacity: true)
-            count = 0
+            guard !ends.isEmpty else { return }
+            bytes.removeAll(keepingCapacity: payload == nil && bytes.capacity <= 256 << 10)
+            ends.removeAll(keepingCapacity: true)
+            payload = nil
+        }
+
+        mutating func write(from first: Int, to stream: Stream) {
+            guard first < ends.count else { return }
+            let range = (first == 0 ? 0 : ends[first - 1])..<bytes.count
+            guard range.count >= Stream.sharedPayloadLength else {
+                return stream.write { $0.append(bytes: bytes, in: range) }
+            }
+            guard first == 0 else { return stream.write(Array(bytes[range])) }
+            // A slow client must not pin a buffer that is mostly empty.
+            let isSparse = bytes.count < bytes.capacity / 2
+            let shared =
+                payload ?? SharedPayload(isSparse ? bytes.withUnsafeBytes(Array.init) : bytes)
+            payload = shared
+            stream.write(shared: shared)
         }
     }
 
-    private var texts = PackedBytes()
-    private var plain = PackedBytes()
-    private var compressed = PackedBytes()
+    private var plain = Frames()
+    private var compressed = Frames()
+    private var textLengths: [Int] = []
 
-    var count: Int { texts.count }
-    var byteCount: Int { texts.bytes.count }
+    private static let fullBytes = 64 << 10
+
+    var count: Int { textLengths.count }
+    var byteCount: Int { plain.bytes.count }
     /// True when adding more messages would only delay the first.
-    var isFull: Bool { texts.bytes.count >= 64 << 10 }
+    var isFull: Bool { byteCount >= Self.fullBytes }
+
+    /// Makes room for messages with this total `estimatedSize`, which is less than their JSON takes.
+    mutating func reserve(estimatedSize: Int) {
+        plain.bytes.reserveCapacity(min(estimatedSize * 3 / 2, Self.fullBytes) + 1_024)
+    }
 
     /// Adds a message, whose bytes `encode` appends.
-    mutating func append(_ encode: (inout [UInt8]) -> Void) { texts.append(encode) }
+    mutating func append(_ encode: (inout [UInt8]) -> Void) {
+        textLengths.append(WebSocketFrame.appendText(to: &plain.bytes, encode))
+        plain.endFrame()
+    }
 
-    /// Removes all messages and keeps the storage of their texts. Streams may still hold the frames.
+    /// Removes all messages. Streams may still hold the frames.
     mutating func removeAll() {
-        texts.removeAll()
-        (plain, compressed) = (PackedBytes(), PackedBytes())
+        plain.removeAll()
+        compressed.removeAll()
+        textLengths.removeAll(keepingCapacity: true)
     }
 
     /// Writes the frames of the messages starting at index `first`. With a codec, each is
     /// compressed if that makes it shorter.
     mutating func write(from first: Int, _ codec: MessageDeflate?, to stream: Stream) {
-        if codec == nil {
-            Self.write(texts, from: first, &plain, nil, to: stream)
-        } else {
-            Self.write(texts, from: first, &compressed, codec, to: stream)
+        guard let codec else { return plain.write(from: first, to: stream) }
+        for index in compressed.ends.count..<count {
+            let text = plain.bytes[..<plain.ends[index]].suffix(textLengths[index])
+            compressed.bytes.append(bytes: Self.frame(Array(text), codec))
+            compressed.endFrame()
         }
+        compressed.write(from: first, to: stream)
     }
 
     /// The frame of a text message for one client.
     static func frame(_ text: [UInt8], _ codec: MessageDeflate?) -> [UInt8] {
         let deflated = codec?.deflated(text)
         return WebSocketFrame.encoded(.text, deflated ?? text, isCompressed: deflated != nil)
-    }
-
-    private static func write(
-        _ texts: PackedBytes, from first: Int, _ frames: inout PackedBytes,
-        _ codec: MessageDeflate?,
-        to stream: Stream
-    ) {
-        if frames.count == 0 { frames.bytes.reserveCapacity(texts.bytes.count + 4 * texts.count) }
-        for piece in frames.count..<texts.count {
-            let text = texts.bytes[texts.start(of: piece)..<texts.start(of: piece + 1)]
-            if let deflated = codec?.deflated(Array(text)) {
-                frames.append { $0 += WebSocketFrame.encoded(.text, deflated, isCompressed: true) }
-            } else {
-                frames.append { WebSocketFrame.append(text: text, to: &$0) }
-            }
-        }
-        guard first == 0 else {
-            let rest = frames.bytes[frames.start(of: first)...]
-            guard rest.count < Stream.sharedPayloadLength else { return stream.write(Array(rest)) }
-            if !rest.isEmpty { stream.write { $0 += rest } }
-            return
-        }
-        guard frames.bytes.count >= Stream.sharedPayloadLength else {
-            return stream.write(frames.bytes)
-        }
-        let payload = frames.payload ?? SharedPayload(frames.bytes)
-        frames.payload = payload
-        stream.write(shared: payload)
     }
 }

@@ -192,7 +192,7 @@ extension UniqueID {
         self = id
     }
 
-    private init?(reading text: UnsafeBufferPointer<UInt8>) {
+    package init?(reading text: UnsafeBufferPointer<UInt8>) {
         guard text.count == 36 else { return nil }
         var halves: (UInt64, UInt64) = (0, 0)
         for position in 0..<36 {

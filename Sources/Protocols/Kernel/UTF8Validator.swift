@@ -28,7 +28,7 @@ public struct UTF8Validator: Equatable, Sendable {
         var index = 0
         while index < bytes.count {
             if needed == 0 {
-                index = UTF8Validator.endOfASCII(bytes, from: index)
+                if bytes[index] < 0x80 { index = UTF8Validator.endOfASCII(bytes, from: index) }
                 guard index < bytes.count else { return true }
                 guard begin(bytes[index]) else { return false }
             } else {
@@ -58,17 +58,26 @@ public struct UTF8Validator: Equatable, Sendable {
         return true
     }
 
-    /// Skips ASCII 8 bytes at a time, since chat is mostly ASCII.
+    /// Skips ASCII up to 32 bytes at a time, since chat is mostly ASCII.
     @inline(__always)
     private static func endOfASCII(_ bytes: UnsafeRawBufferPointer, from start: Int) -> Int {
-        var index = start
-        while index + 8 <= bytes.count {
-            let word = UInt64(
-                littleEndian: bytes.loadUnaligned(fromByteOffset: index, as: UInt64.self))
-            let high = word & 0x8080_8080_8080_8080
-            guard high == 0 else { return index + high.trailingZeroBitCount / 8 }
-            index += 8
+        func highBits(at offset: Int) -> UInt64 {
+            UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+                & 0x8080_8080_8080_8080
         }
+        var index = start
+        while index <= bytes.count &- 32 {
+            let front = highBits(at: index) | highBits(at: index &+ 8)
+            guard front | highBits(at: index &+ 16) | highBits(at: index &+ 24) == 0 else { break }
+            index &+= 32
+        }
+        while index <= bytes.count &- 8 {
+            let high = highBits(at: index)
+            guard high == 0 else { return index + high.trailingZeroBitCount / 8 }
+            index &+= 8
+        }
+        // The last word includes all remaining bytes.
+        if bytes.count >= 8, highBits(at: bytes.count &- 8) == 0 { return bytes.count }
         while index < bytes.count, bytes[index] < 0x80 { index += 1 }
         return index
     }

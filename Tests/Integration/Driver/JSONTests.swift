@@ -127,8 +127,23 @@ struct JSONTests {
         #expect(string(reader.text("ab", "c")) == #""\u00e9 \" ]""#)
         #expect(string(reader.text("ab", "d")) == nil)
         #expect(reader.map("l") { string(reader.text("d")) } == ["[1]", "-9e999"])
-        #expect(reader.memberCount("ab") == 1)
         #expect(error("[1e400, 01]") == .badNumber || error("[1e400, 01]") == .malformed)
+    }
+
+    @Test("one pass finds the first of each member, and notices unknown and repeated ones")
+    func findsMembers() throws {
+        let (reader, names) = (JSONReader(), JSONReader.Names(["ab", "a"]))
+        var members = JSONReader.Members()
+        let cases: [(String, [Int64?], Bool)] = [
+            (#"{"a": 1, "\u0061b": 2}"#, [2, 1], false), (#"{"a": 1, "a": 2}"#, [nil, 1], true),
+            (#"{"": 1, "abc": 2, "ab": 3}"#, [3, nil], true), ("[1]", [nil, nil], false),
+        ]
+        for (data, expected, hasOthers) in cases {
+            try reader.parse(Array(#"{"data": \#(data)}"#.utf8))
+            reader.find(names, in: "data", into: &members)
+            #expect([members[0].int64, members[1].int64] == expected)
+            #expect(members.hasOthers == hasOthers)
+        }
     }
 
     @Test("the members of an object keep the spelling of their numbers and strings")

@@ -74,8 +74,11 @@ cjson_status cjson_parse(cjson_parser *parser, const uint8_t *bytes, size_t leng
 /// Returns the value at a path; an empty path is the root. Returns CJSON_MISSING if a key is absent
 /// or its parent is not an object.
 cjson_value cjson_at(const cjson_parser *parser, const cjson_key *path, size_t keys);
-/// The number of members of the object at a path; 0 if there is no object.
-size_t cjson_size(const cjson_parser *parser, const cjson_key *path, size_t keys);
+/// Looks up `count` members of the object at a path in one pass, and stores them in `values`. Each
+/// name in `names` follows a byte with its length. Returns true if the object has an unknown or
+/// repeated member.
+bool cjson_members(const cjson_parser *parser, const cjson_key *path, size_t keys,
+                   const uint8_t *names, size_t count, cjson_value *values);
 /// Calls `visit` for each element of the array at a path until it returns false. Lookups during the
 /// call are relative to the element. `visit` must not parse. Returns false if there is no array.
 bool cjson_visit(cjson_parser *parser, const cjson_key *path, size_t keys, bool (*visit)(void *),

@@ -127,7 +127,8 @@ extension MessageRequest {
     fileprivate var sentRoom: String? { echo(Fields.roomID)?.unlessEmpty }
 
     fileprivate var room: UniqueID {
-        if let id = UniqueID(nonEmpty(Fields.roomID)) { return id }
+        if let id = value(of: Fields.roomID)?.uniqueID { return id }
+        _ = nonEmpty(Fields.roomID)
         error = .roomNotFound
         return UniqueID(high: 0, low: 0)
     }

@@ -1,13 +1,6 @@
 /// Resolves field names in WebSocket requests: `roomId` is accepted for `room_id`. An unknown name
 /// is refused if it may be significant, and otherwise listed in the reply (`FieldNames`).
 extension ChatJSON {
-    /// A request and the names in it that were ignored.
-    public struct Request: Equatable, Sendable {
-        public let request: ClientRequest
-        /// Nil if no name was ignored.
-        public let ignored: Ignored?
-    }
-
     /// The unknown names in a request, which its reply lists.
     public struct Ignored: Equatable, Sendable {
         public let names: [String]

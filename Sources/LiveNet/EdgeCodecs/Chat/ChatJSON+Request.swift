@@ -26,56 +26,7 @@ extension ChatJSON {
     public static func request(
         parsing text: [UInt8], with reader: JSONReader
     ) -> Result<ClientRequest, Refusal> {
-        parsedRequest(parsing: text, with: reader).map(\.request)
-    }
-
-    /// Like `request`, but also returns the names that were ignored.
-    public static func parsedRequest(
-        parsing text: [UInt8], with reader: JSONReader
-    ) -> Result<Request, Refusal> {
-        let isJSON = (try? reader.parse(text)) != nil
-        guard reader.root == .object else {
-            let problem = isJSON ? nil : JSONSyntax.unicodeProblem(in: text)
-            return .failure(Refusal(detail: problem.map { "The message is refused: \($0)." }))
-        }
-        // A missing type is reported as None, as clients of the documented protocol expect.
-        let name = reader.string("type")?.asName ?? "None"
-        // Fast path: nearly all requests use only documented names.
-        if let type = MessageType.all[name] {
-            let request = MessageRequest(type, in: reader)
-            if request.isCanonical { return decode(request, Names()) }
-        }
-        let names = normalize(text, reader)
-        guard let type = MessageType.all[reader.string("type")?.asName ?? name] else {
-            let message = "Unknown message type: " + name.prefix(maximumEcho)
-            let detail = names.problems.joined(separator: " ").unlessEmpty
-            return .failure(Refusal(message: message, detail: detail))
-        }
-        return decode(MessageRequest(type, in: reader), names)
-    }
-
-    private static func decode(_ fields: MessageRequest, _ names: Names) -> Result<Request, Refusal>
-    {
-        let request = fields.type.handler(fields)
-        var (error, text) = (RequestError.invalidRequest, "Missing or invalid fields: ")
-        if let request, fields.rejections.isEmpty {
-            if !names.refused.isEmpty {
-                text = "Not understood, and without it the request would mean something else: "
-                text += names.refused.joined(separator: ", ")
-            } else if let other = fields.error {
-                (error, text) = (other, "\(other.explanation)")
-            } else {
-                return .success(Request(request: request, ignored: names.ignored))
-            }
-        }
-        text += fields.rejections.map(\.names).joined(separator: ", ")
-        // Clients compare the error's own text, so the reasons go into `detail`.
-        let detail = (names.problems + fields.rejections.map(\.problem)).joined(separator: " ")
-        return .failure(
-            Refusal {
-                fields.type.writeError(fields, error, text, &$0)
-                $0.text(#","detail":"#, ifAny: detail.unlessEmpty)
-            })
+        Result { () throws(Refusal) in try MessageRequest(reader).parse(text) }
     }
 
     /// The reply to the most recently parsed message, if that is `ping`; web pages cannot send ping
@@ -119,5 +70,55 @@ extension ChatJSON {
     static func excerpt(_ json: [UInt8]) -> String {
         String(decoding: json.prefix(maximumEcho), as: UTF8.self)
             + (json.count > maximumEcho ? "..." : "")
+    }
+}
+
+extension MessageRequest {
+    package typealias Refusal = ChatJSON.Refusal
+
+    /// Decodes a client's request. Replaces the document in the reader.
+    package func parse(_ text: [UInt8]) throws(Refusal) -> ClientRequest {
+        let isJSON = (try? reader.parse(text)) != nil
+        // Nearly all requests use only documented names.
+        let names = load() && isCanonical ? nil : try normalize(text, isJSON: isJSON)
+        guard let request = type.handler(self), rejections.isEmpty else {
+            let fields = rejections.map(\.names).joined(separator: ", ")
+            throw refusal(.invalidRequest, "Missing or invalid fields: " + fields, names)
+        }
+        if let refused = names?.refused, !refused.isEmpty {
+            let text = "Not understood, and without it the request would mean something else: "
+            throw refusal(.invalidRequest, text + refused.joined(separator: ", "), names)
+        }
+        if let error { throw refusal(error, "\(error.explanation)", names) }
+        return request
+    }
+
+    /// Loads the fields under their documented names.
+    private func normalize(_ text: [UInt8], isJSON: Bool) throws(Refusal) -> ChatJSON.Names {
+        guard reader.root == .object else {
+            let problem = isJSON ? nil : JSONSyntax.unicodeProblem(in: text)
+            throw Refusal(detail: problem.map { "The message is refused: \($0)." })
+        }
+        // A missing type is reported as None, as clients of the documented protocol expect.
+        let name = reader.string("type")?.asName ?? "None"
+        let names = ChatJSON.normalize(text, reader)
+        // The reader is empty if the normalized message exceeds its limits.
+        guard load(defaultType: name) else {
+            throw Refusal(
+                message: "Unknown message type: " + name.prefix(ChatJSON.maximumEcho),
+                detail: names.problems.joined(separator: " ").unlessEmpty)
+        }
+        ignored = names.ignored
+        return names
+    }
+
+    private func refusal(_ error: RequestError, _ text: String, _ names: ChatJSON.Names?) -> Refusal
+    {
+        // Clients compare the error's own text, so the reasons go into `detail`.
+        let detail = ((names?.problems ?? []) + rejections.map(\.problem)).joined(separator: " ")
+        return Refusal {
+            type.writeError(self, error, text, &$0)
+            $0.text(#","detail":"#, ifAny: detail.unlessEmpty)
+        }
     }
 }

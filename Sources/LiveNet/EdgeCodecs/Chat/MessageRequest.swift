@@ -3,9 +3,11 @@ public final class MessageType: Sendable {
     /// Appends the reply for an error and its explanation, without the two closing braces.
     typealias ErrorWriter = @Sendable (MessageRequest, RequestError, String, inout [UInt8]) -> Void
 
-    let name: String
+    let name: TextKey
     /// The members that `data` may have.
     let fields: [AnyField]
+    fileprivate let fieldNames: JSONReader.Names
+    fileprivate let fieldIDs: [ObjectIdentifier]
     /// The prefix of the reply's `type`.
     let replyPrefix: String
     let writeError: ErrorWriter
@@ -17,42 +19,55 @@ public final class MessageType: Sendable {
         error: @escaping ErrorWriter = { ChatJSON.failed($1, $2, &$3) },
         handler: @escaping @Sendable (MessageRequest) -> ClientRequest?
     ) {
-        self.name = name
+        self.name = TextKey(name)
         self.fields = fields
+        fieldNames = JSONReader.Names(fields.map(\.name))
+        fieldIDs = fields.map(\.id)
         replyPrefix = reply ?? name + "_"
         writeError = error
         self.handler = handler
     }
 
     static let all = Dictionary(
-        uniqueKeysWithValues: serviceEdges.flatMap { $0.messageTypes }.map { ($0.name, $0) })
+        uniqueKeysWithValues: serviceEdges.flatMap { $0.messageTypes }.map { ($0.name.text, $0) })
 }
 
-/// The fields of the WebSocket request in a reader, valid until that parses another document.
+/// The fields of the WebSocket request in a reader, valid until that parses another document. One
+/// instance can parse any number of requests.
 ///
 /// Only the JSON type of a field is checked here. The service checks its bounds, and replies with
 /// codes of its own. An error lists all invalid fields, so reading one yields a placeholder.
-final class MessageRequest: FieldSource {
-    let type: MessageType
+package final class MessageRequest: FieldSource {
     let reader: JSONReader
+    private(set) var type = ChatEdge.messageTypes[0]
     /// True if the message has nothing but `type` and declared fields in `data`, each only once.
-    let isCanonical: Bool
-    private let values: [(id: ObjectIdentifier, value: JSONReader.Value)]
+    private(set) var isCanonical = false
+    private var members = JSONReader.Members()
     private(set) var rejections: [(names: String, problem: String)] = []
     /// Fails the request although no field is rejected.
     var error: RequestError?
+    /// The unknown names, which the reply must list; nil if there are none.
+    package internal(set) var ignored: ChatJSON.Ignored?
 
-    init(_ type: MessageType, in reader: JSONReader) {
-        let count = reader.memberCount("data")
-        var values: [(id: ObjectIdentifier, value: JSONReader.Value)] = []
-        values.reserveCapacity(type.fields.count)
-        for field in type.fields where values.count < count {
-            let value = reader.value("data", member: field.name)
-            if value.kind != .missing { values.append((field.id, value)) }
+    private static let envelope = JSONReader.Names(["type", "data"])
+
+    package init(_ reader: JSONReader) { self.reader = reader }
+
+    /// Replaces the fields with those in the reader. Returns false unless the type is known.
+    func load(defaultType: String = "") -> Bool {
+        reader.find(Self.envelope, into: &members)
+        let (name, data, hasOthers) = (members[0], members[1].kind, members.hasOthers)
+        // Most requests have the type of the previous one, and hashing the name is slow.
+        if !name.equals(type.name) {
+            guard let next = MessageType.all[name.string?.asName ?? defaultType] else {
+                return false
+            }
+            type = next
         }
-        let hasData = count > 0 || reader.kind("data") == .object
-        isCanonical = values.count == count && reader.memberCount() == (hasData ? 2 : 1)
-        (self.type, self.reader, self.values) = (type, reader, values)
+        reader.find(type.fieldNames, in: "data", into: &members)
+        isCanonical = !hasOthers && !members.hasOthers && (data == .object || data == .missing)
+        (rejections, error, ignored) = ([], nil, nil)
+        return true
     }
 
     /// The value of a field, or its default.
@@ -96,9 +111,11 @@ final class MessageRequest: FieldSource {
         }
     }
 
-    private func value(of field: AnyField) -> JSONReader.Value? {
+    func value(of field: AnyField) -> JSONReader.Value? {
         let id = field.id
-        guard let value = values.first(where: { $0.id == id })?.value else { return nil }
+        guard let index = type.fieldIDs.firstIndex(of: id) else { return nil }
+        let value = members[index]
+        guard value.kind != .missing else { return nil }
         return value.kind != .null || field.acceptsNull ? value : nil
     }
 }

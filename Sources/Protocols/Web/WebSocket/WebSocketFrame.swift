@@ -36,17 +36,16 @@ public struct WebSocketMask: Equatable, Sendable {
         to bytes: UnsafeMutableRawBufferPointer, key: UInt32
     ) {
         let word = repeated(key, at: position)
-        var index = 0
-        while index + 8 <= source.count {
-            let masked = source.loadUnaligned(fromByteOffset: index, as: UInt64.self) ^ word
-            bytes.storeBytes(of: masked, toByteOffset: index, as: UInt64.self)
-            index += 8
+        precondition(source.count == bytes.count)
+        // Without overflow checks, the compiler vectorizes this loop.
+        for index in 0..<source.count / 8 {
+            let masked = source.loadUnaligned(fromByteOffset: index &* 8, as: UInt64.self) ^ word
+            bytes.storeBytes(of: masked, toByteOffset: index &* 8, as: UInt64.self)
         }
         var rest = word.littleEndian
-        while index < source.count {
+        for index in source.count & ~7..<source.count {
             bytes[index] = source[index] ^ UInt8(truncatingIfNeeded: rest)
             rest >>= 8
-            index += 1
         }
     }
 
@@ -111,12 +110,13 @@ public enum WebSocketFrame {
             !opcode.isControl || (isFinal && payload.count <= 125),
             "a control frame must be final and at most 125 bytes, not \(payload.count)")
         var frame: [UInt8] = []
-        frame.reserveCapacity(payload.count + 14)
-        frame.append((isFinal ? 0x80 : 0) | (isCompressed ? 0x40 : 0) | opcode.rawValue)
-        append(length: payload.count, maskBit: mask == nil ? 0 : 0x80, to: &frame)
-        if let mask { append(UInt64(mask.key), width: 4, to: &frame) }
-        let start = frame.count
-        frame.append(contentsOf: payload)
+        frame.append(atMost: payload.count + 14) {
+            $0.put(byte: (isFinal ? 0x80 : 0) | (isCompressed ? 0x40 : 0) | opcode.rawValue)
+            put(length: payload.count, maskBit: mask == nil ? 0 : 0x80, &$0)
+            if let mask { $0.put(fixed: mask.key.byteSwapped) }
+            $0.put(payload)
+        }
+        let start = frame.count - payload.count
         if let mask {
             frame.withUnsafeMutableBytes {
                 WebSocketMask.apply(
@@ -128,9 +128,37 @@ public enum WebSocketFrame {
 
     /// Appends an unmasked frame with a complete text message.
     public static func append(text: ArraySlice<UInt8>, to frames: inout [UInt8]) {
-        frames.append(0x80 | WebSocketOpcode.text.rawValue)
-        append(length: text.count, maskBit: 0, to: &frames)
-        frames.append(contentsOf: text)
+        frames.append(atMost: text.count + 10) { cursor in
+            cursor.put(byte: finalText)
+            put(length: text.count, maskBit: 0, &cursor)
+            text.withUnsafeBytes { cursor.put($0) }
+        }
+    }
+
+    /// Appends an unmasked frame with the text that `encode` appends. Returns the text's length.
+    @inlinable @inline(__always)
+    package static func appendText(to frames: inout [UInt8], _ encode: (inout [UInt8]) -> Void)
+        -> Int
+    {
+        let start = frames.count
+        frames.append(atMost: 4) { $0.put(fixed: UInt32(0)) }
+        encode(&frames)
+        return fillHeader(at: start, in: &frames)
+    }
+
+    /// Most messages need the four bytes that were left for the header. The others are moved.
+    @usableFromInline
+    static func fillHeader(at start: Int, in frames: inout [UInt8]) -> Int {
+        let length = frames.count - start - 4
+        if (126...0xFFFF).contains(length) {
+            (frames[start], frames[start + 1]) = (finalText, 126)
+            (frames[start + 2], frames[start + 3]) = (UInt8(length >> 8), UInt8(length & 0xFF))
+        } else {
+            let text = Array(frames.suffix(length))
+            frames.removeLast(length + 4)
+            append(text: text[...], to: &frames)
+        }
+        return length
     }
 
     /// Encodes a close frame. The reason is truncated to 123 bytes at a scalar boundary.
@@ -152,22 +180,19 @@ public enum WebSocketFrame {
         return encoded(.close, payload, mask: mask)
     }
 
-    private static func append(length: Int, maskBit: UInt8, to frame: inout [UInt8]) {
+    private static var finalText: UInt8 { 0x80 | WebSocketOpcode.text.rawValue }
+
+    @inline(__always)
+    private static func put(length: Int, maskBit: UInt8, _ cursor: inout ByteCursor) {
         switch length {
         case ...125:
-            frame.append(maskBit | UInt8(length))
+            cursor.put(byte: maskBit | UInt8(length))
         case ...0xFFFF:
-            frame.append(maskBit | 126)
-            append(UInt64(length), width: 2, to: &frame)
+            cursor.put(byte: maskBit | 126)
+            cursor.put(fixed: UInt16(length).byteSwapped)
         default:
-            frame.append(maskBit | 127)
-            append(UInt64(length), width: 8, to: &frame)
-        }
-    }
-
-    private static func append(_ number: UInt64, width: Int, to frame: inout [UInt8]) {
-        for shift in stride(from: (width - 1) * 8, through: 0, by: -8) {
-            frame.append(UInt8(truncatingIfNeeded: number >> UInt64(shift)))
+            cursor.put(byte: maskBit | 127)
+            cursor.put(fixed: UInt64(length).byteSwapped)
         }
     }
 }

@@ -91,7 +91,7 @@ public struct WebSocketParser: Equatable, Sendable {
             buffer = bytes
             start = 0
         } else {
-            buffer.append(contentsOf: bytes)
+            buffer.append(bytes: bytes)
         }
     }
 
@@ -170,9 +170,7 @@ public struct WebSocketParser: Equatable, Sendable {
         var key: UInt32 = 0
         if isMasked {
             let at = start + 2 + width
-            key =
-                UInt32(buffer[at]) << 24 | UInt32(buffer[at + 1]) << 16
-                | UInt32(buffer[at + 2]) << 8 | UInt32(buffer[at + 3])
+            key = buffer.withBytes(in: at..<at + 4) { $0.loadUnaligned(as: UInt32.self).bigEndian }
         }
         start += 2 + width + (isMasked ? 4 : 0)
         return Header(
@@ -233,7 +231,7 @@ public struct WebSocketParser: Equatable, Sendable {
             }
         } else {
             let end = message.count
-            message.append(contentsOf: buffer[start..<start + count])
+            message.append(bytes: buffer, in: start..<start + count)
             start += count
             let isValid = message.withUnsafeMutableBytes { bytes in
                 let part = UnsafeMutableRawBufferPointer(rebasing: bytes[end...])
@@ -265,10 +263,10 @@ public struct WebSocketParser: Equatable, Sendable {
         let from = start
         start += count
         guard count > 0 else { return [] }
-        return buffer.withUnsafeBytes { bytes in
-            let source = UnsafeRawBufferPointer(rebasing: bytes[from..<from + count])
-            return [UInt8](unsafeUninitializedCapacity: count) { target, initialized in
-                WebSocketMask.copy(source, to: UnsafeMutableRawBufferPointer(target), key: key)
+        return buffer.withBytes(in: from..<start) { source in
+            [UInt8](unsafeUninitializedCapacity: count) { target, initialized in
+                let bytes = UnsafeMutableRawBufferPointer(start: target.baseAddress, count: count)
+                WebSocketMask.copy(source, to: bytes, key: key)
                 initialized = count
             }
         }
