@@ -115,12 +115,32 @@ struct RoomJSONTests {
     func declaredFields() {
         for type in serviceEdges.flatMap({ $0.messageTypes }) {
             for name in type.fields.map(\.name) where name != "data" {
-                let text = #"{"type":"\#(type.name)","data":{"\#(name)":1.5}}"#
+                let text = #"{"type":"\#(type.name.text)","data":{"\#(name)":1.5}}"#
                 let refusal = #expect(throws: ChatJSON.Refusal.self, "\(text)") {
                     try ChatJSON.request(parsing: Array(text.utf8), with: reader).get()
                 }
                 let reply = String(decoding: refusal?.answer ?? [], as: UTF8.self)
                 #expect(reply.contains("\(name) is 1.5, but must be"), "\(text)")
+            }
+        }
+    }
+
+    @Test("a request inherits nothing from the one that was parsed before it")
+    func reuse() {
+        let texts = [
+            #"{"type":"join_room","data":{"room_id":"\#(room)","username":"u","since":3}}"#,
+            #"{"type":"join_room","data":{"roomId":"\#(room)","username":"u","color":1}}"#,
+            #"{"type":"join_room","data":{"room_id":"x","username":"u"}}"#,
+            #"{"type":"join_room"}"#, #"{"type":"list_rooms"}"#, #"{"type":"join"}"#, "{}", "{",
+        ].map { Array($0.utf8) }
+        for first in texts {
+            for second in texts {
+                let (used, fresh) = (MessageRequest(reader), MessageRequest(reader))
+                _ = try? used.parse(first)
+                let request = try? used.parse(second)
+                let expected = try? fresh.parse(second)
+                #expect(request == expected)
+                if request != nil { #expect(used.ignored == fresh.ignored) }
             }
         }
     }

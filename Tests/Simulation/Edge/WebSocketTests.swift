@@ -41,6 +41,19 @@ private func masked(_ opcode: WebSocketOpcode, _ text: String, isFinal: Bool = t
 
 @Suite("WebSocket frames")
 struct WebSocketParserTests {
+    @Test("an invalid byte is found at every offset of an ASCII text")
+    func invalidByteInASCII() {
+        for count in 1...80 {
+            for offset in 0..<count {
+                var text = [UInt8](repeating: 0x61, count: count)
+                text[offset] = 0x80
+                #expect(!UTF8Validator.isValid(text))
+                text.insert(0xC2, at: offset)
+                #expect(UTF8Validator.isValid(text))
+            }
+        }
+    }
+
     @Test("the examples of RFC 6455 5.7 are read and written")
     func examples() {
         let hello = Array("Hello".utf8)

@@ -194,6 +194,9 @@ struct WebSocketFuzzer {
         var frames: [UInt8] = [7]
         WebSocketFrame.append(text: payload[...], to: &frames)
         try expect(frames, [7] + FrameGenerator.encoded(0x81, payload), "an appended frame")
+        var direct: [UInt8] = [7]
+        _ = WebSocketFrame.appendText(to: &direct) { $0 += payload }
+        try expect(direct, frames, "a frame that was encoded in place")
     }
 
     /// A client's parser reads the same frames without masks.
